@@ -103,7 +103,8 @@ func TestRandomJSONGivesWellFormedRowsWithoutHiddenValues(t *testing.T) {
 		members := []string{`"pin":` + pick(`"SECRET"`, `["SECRET"]`, "null", "1")}
 		for range random.IntN(4) {
 			members = append(members, fmt.Sprintf("%q:%s", pick("id", "id", "a", "A", "a_string", "_offset", "pin_json", ""),
-				pick("1", "2", "1.5", "1e999", "9007199254740993", "99999999999999999999", `"x"`, "null", "true", "[]", `{"b":1}`)))
+				pick("1", "2", "1.5", "1e999", "9007199254740993", "99999999999999999999",
+					`"x"`, "null", "true", "[]", `{"b":1}`)))
 		}
 		return "{" + strings.Join(members, ",") + "}"
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"hash/crc32"
+	"math"
 	"slices"
 	"strconv"
 
@@ -72,7 +73,43 @@ type Trail struct {
 
 	Repeats    int    `json:"repeats,omitempty"`     // how many of them are yet to come again
 	DeletedKey uint32 `json:"deleted_key,omitempty"` // the checksum of the key, if the last event was a delete
+
+	Serial serial `json:"serial,omitzero"` // of the last change
+
+	// Compaction keeps the repeat of an event, and removes its original. So the trail only knows the positions after
+	// Floor, which is that of the first change after the last hole in the offsets. The caller sets IsAfterHole.
+	IsAfterHole bool      `json:"after_hole,omitempty"`
+	Floor       [4]uint64 `json:"floor,omitzero"`
 }
+
+// serial numbers changes in a way that outlasts a failover and a restart of Debezium. It is a GTID, or PostgreSQL's
+// transaction with the LSN of the change. Only the numbers of one series can be compared.
+type serial struct {
+	Series uint32 `json:"series,omitempty"` // 0: it is not known
+	Number uint64 `json:"number,omitempty"`
+}
+
+// orderOf returns -1 if the trail has passed a change, 0 if the change is at the last position, and otherwise 1.
+func (t *Trail) orderOf(e *Event) int {
+	s, own, last := &e.Stamp, e.origin.serial, t.Last.Position
+	switch order := s.compare(&t.Last); {
+	case !s.hasPosition(), s.Micros > t.Last.Micros, t.IsAfterHole:
+		return 1
+	case e.origin.hasUnorderedChanges && slices.Equal(s.Position[:2], last[:2]):
+		return 0
+	case order >= 0:
+		return order
+	case t.isUpToFloor(s):
+		return 1
+	case own.Series == 0 || own.Series != t.Serial.Series:
+		return -1
+	case own.Number == t.Serial.Number && s.Position[0] == last[0] && s.Position[2] == last[2]:
+		return -1 // it is earlier in the same transaction of the same binlog
+	}
+	return cmp.Compare(own.Number, t.Serial.Number)
+}
+
+func (t *Trail) isUpToFloor(s *Stamp) bool { return slices.Compare(s.Position[:], t.Floor[:]) <= 0 }
 
 // restartMillis is the least time that a connector needs to start again.
 const restartMillis = 1000
@@ -92,10 +129,7 @@ func (t *Trail) Follow(e *Event) (isRepeat bool) {
 		return false
 	}
 
-	order, sum := s.compare(&t.Last), checksum(e.before, e.row)+uint32(e.op)+uint32(e.origin.row)<<8
-	if !s.hasPosition() || s.Micros > t.Last.Micros {
-		order = 1
-	}
+	order, sum := t.orderOf(e), checksum(e.before, e.row)+uint32(e.op)+uint32(e.origin.row)<<8+uint32(s.Position[3])<<4
 
 	// One statement can insert equal rows at one position, if their table has no key.
 	isUnique := t.Count == 1 && (!e.key.IsNull() || e.origin.hasRow)
@@ -114,7 +148,13 @@ func (t *Trail) Follow(e *Event) (isRepeat bool) {
 		}
 		return true
 	}
-	t.Last, t.LastSum = Stamp{s.Position, max(s.Micros, t.Last.Micros), s.Sent}, sum
+
+	if t.IsAfterHole || order > 0 && t.isUpToFloor(s) {
+		if t.IsAfterHole, t.Floor = false, s.Position; e.origin.hasUnorderedChanges {
+			t.Floor[2] = math.MaxUint64 // any change of the transaction may be missing
+		}
+	}
+	t.Last, t.LastSum, t.Serial = Stamp{s.Position, max(s.Micros, t.Last.Micros), s.Sent}, sum, e.origin.serial
 	t.Count++
 	return false
 }
@@ -134,6 +174,9 @@ type origin struct {
 	row              int64 // within an event of the binlog
 	hasRow           bool
 	beginsSnapshot   bool
+	serial           serial
+
+	hasUnorderedChanges bool // positions may go back within a transaction
 }
 
 func (o *origin) name() tablestream.Name {
@@ -161,17 +204,27 @@ var sourceFields = map[string]func(*Event, connectapi.Value){
 	},
 	"pos": func(e *Event, v connectapi.Value) { e.Stamp.Position[1] = uint64(numberOf(v)) },
 	"row": func(e *Event, v connectapi.Value) { e.origin.row, e.origin.hasRow = numberOf(v), true },
+	"gtid": func(e *Event, v connectapi.Value) { // UUID:NUMBER, or DOMAIN-SERVER-NUMBER
+		text := v.Encoded()
+		at := bytes.LastIndexAny(text, ":-") + 1
+		e.origin.serial = serial{crc32.Checksum(text[:at], castagnoli), digitsIn(text[at:])}
+	},
 
 	// PostgreSQL has the LSN of the last commit and that of the change, as in ["24023128","24023400"].
 	"sequence": func(e *Event, v connectapi.Value) {
 		if commit, change, isPair := bytes.Cut(v.Encoded(), []byte(",")); isPair {
 			e.Stamp.Position[2], e.Stamp.Position[3] = digitsIn(commit), digitsIn(change)
+			e.origin.serial.Number = e.Stamp.Position[3]
 		}
 	},
+	"txId": func(e *Event, v connectapi.Value) { e.origin.serial.Series = checksum(v) },
 
-	// SQL Server.
+	// SQL Server. If one statement changes several keys, the LSNs of its deletes and inserts need not ascend.
 	"commit_lsn": func(e *Event, v connectapi.Value) { e.Stamp.Position[0], e.Stamp.Position[1] = parseLSN(v.Encoded()) },
-	"change_lsn": func(e *Event, v connectapi.Value) { e.Stamp.Position[2], e.Stamp.Position[3] = parseLSN(v.Encoded()) },
+	"change_lsn": func(e *Event, v connectapi.Value) {
+		e.Stamp.Position[2], e.Stamp.Position[3] = parseLSN(v.Encoded())
+		e.origin.hasUnorderedChanges = true
+	},
 }
 
 func numberOf(v connectapi.Value) int64 {

@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablesource/messages"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/schemas"
 )
 
 // message is a record of a topic with its event.
@@ -105,10 +106,18 @@ func (k *Task) decodeKey(ctx context.Context, r *kgo.Record) (connectapi.Value, 
 	return connectapi.NewValue(connectapi.OptionalBytesSchema, r.Key), nil
 }
 
+// locate returns a problem with the place of its message.
+func locate(r *kgo.Record, problem error) error {
+	if schemas.CodeOf(problem) == schemas.SchemaNotFound {
+		problem = fmt.Errorf("%w. Check that source.schema_registry names the registry of the topic's producers", problem)
+	}
+	return fmt.Errorf("the message at offset %d in partition %d of topic %s can't be read: %w", r.Offset, r.Partition,
+		r.Topic, problem)
+}
+
 // explain returns the cause of a pause at a message.
 func explain(r *kgo.Record, problem error) error {
-	err := fmt.Errorf("the message at offset %d in partition %d of topic %s can't be read: %w", r.Offset, r.Partition,
-		r.Topic, problem)
+	err := locate(r, problem)
 	if messages.IsObstacle(problem) {
 		return err
 	}

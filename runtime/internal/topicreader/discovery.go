@@ -47,6 +47,10 @@ type leftOut struct {
 	isFinal   bool // later messages would not change that
 	isPaused  bool // it is shown as a paused table
 	isWarning bool
+
+	// sampled is set while unreadable messages wait for a readable one. It has the offset at which the search goes on in
+	// each partition, since reading the whole topic at each refresh would hold up the other tables.
+	sampled map[int32]int64
 }
 
 // refresh follows the topics and their partitions, and notes where they begin and end.
@@ -107,6 +111,9 @@ func (k *Task) listWithRetries(ctx context.Context) (map[string]*listing, error)
 // list returns the topics that the source selects and may read.
 func (k *Task) list(ctx context.Context) (map[string]*listing, error) {
 	details, err := k.admin.ListTopics(ctx)
+	if err == nil {
+		err = k.findDenials(ctx, details)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -174,31 +181,36 @@ func (k *Task) isOutput(topic string) bool {
 
 // discover makes a table of a topic that has none, or notes why it can't.
 func (k *Task) discover(ctx context.Context, topic string, l *listing) error {
-	if u := k.unused[topic]; u != nil && (u.isFinal || u.isPaused || u.isWarning && slices.Equal(u.parts, l.parts)) {
-		u.listing = *l
+	last, sampled := cmp.Or(k.unused[topic], &leftOut{}), map[int32]int64{}
+	if last.listing = *l; last.sampled != nil {
+		sampled = last.sampled
+	} else if last.isFinal || last.isPaused || last.isWarning {
 		return nil
 	}
 
 	shown := strings.TrimPrefix(topic, topicspec.ConnectorPrefix(k.Spec.Prefix))
 	u := &leftOut{listing: *l, name: messages.NameOfTopic(shown), reason: "it has no messages with rows yet"}
 	k.unused[topic] = u
-	events, unreadable, err := k.sample(ctx, topic, l)
+	events, unreadable, err := k.sample(ctx, l, sampled)
 	switch {
 	case err != nil:
 		return err
 	case len(events) > 0:
 	case unreadable == nil:
+		if last.sampled != nil {
+			k.unused[topic] = last
+		}
 		return nil
 	case tablestream.IsRecord(unreadable.record.Value):
 		u.reason, u.isFinal = "it is a table stream", true
 		return nil
-	case k.Spec.DeadLetterTopic != "":
-		u.reason = fmt.Sprintf("none of its messages can be read, so they wait for one that can: %.500s", unreadable.problem)
-		u.isWarning = true
-		return nil
 	default:
-		u.reason = fmt.Sprintf("%.900s. To store messages as they are, add format=text or format=bytes to the URL",
-			explain(unreadable.record, unreadable.problem))
+		cause := explain(unreadable.record, unreadable.problem)
+		if k.Spec.DeadLetterTopic != "" {
+			u.sampled = sampled
+			cause = fmt.Errorf("it waits for its first readable message: %w", locate(unreadable.record, unreadable.problem))
+		}
+		u.reason = fmt.Sprintf("%.900s. To store messages as they are, add format=text or format=bytes to the URL", cause)
 		_, u.isPaused = k.Settings.StreamOf(u.name)
 		u.isWarning = !u.isPaused
 		return nil
@@ -270,13 +282,13 @@ func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 var errEnough = errors.New("the sample is complete")
 
 // sample returns the first events of a topic's partitions in the order of their times, without tombstones, and the
-// first message that can't be read.
+// first message that can't be read. It begins at the offsets in next, and advances them.
 func (k *Task) sample(
-	ctx context.Context, topic string, l *listing,
+	ctx context.Context, l *listing, next map[int32]int64,
 ) (events []*messages.Event, unreadable *message, _ error) {
 	parser := k.Settings.NewParser()
 	for _, part := range l.parts {
-		if part.Start == part.End {
+		if part.Start = max(part.Start, next[part.Partition]); part.Start >= part.End {
 			continue
 		}
 
@@ -284,6 +296,7 @@ func (k *Task) sample(
 		readCtx, cancel := context.WithTimeout(ctx, listTimeout)
 		err := k.cluster.ReadPart(readCtx, k.admin, part, func(r *kgo.Record) error {
 			m := &message{}
+			next[r.Partition] = r.Offset + 1
 			switch err := k.decode(readCtx, parser, r, m); {
 			case err != nil:
 				return err
@@ -302,7 +315,7 @@ func (k *Task) sample(
 		})
 		if cancel(); err != nil && !errors.Is(err, errEnough) &&
 			(unreadable == nil || !errors.Is(err, context.DeadlineExceeded)) {
-			return nil, nil, fmt.Errorf("reading the first messages of topic %s: %w", topic, err)
+			return nil, nil, fmt.Errorf("reading the first messages of topic %s: %w", part.Topic, err)
 		}
 	}
 

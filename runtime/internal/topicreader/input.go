@@ -47,6 +47,7 @@ type input struct {
 	partitions []*partition
 
 	isListed, hasPolicy bool
+	isDenied            bool  // the pipeline selects the topic, but may not read it
 	unreadable          int64 // messages in the present replay
 }
 
@@ -207,8 +208,8 @@ func (in *input) skipExpired() {
 		}
 
 		if s.replay == nil {
-			s.noteGap(fmt.Sprintf("the messages at offsets %d to %d in partition %d of topic %s have expired before they were read",
-				p.cursor.Next, p.start-1, i, in.table.Topic))
+			s.noteGap(fmt.Sprintf("the messages at offsets %d to %d in partition %d of topic %s have expired "+
+				"before they were read", p.cursor.Next, p.start-1, i, in.table.Topic))
 		} else if s.replay.isComplete {
 			s.abandonReplay()
 			return
@@ -254,6 +255,9 @@ func (in *input) decodeHead(ctx context.Context, p *partition) error {
 		if p.cursor.Next < min(r.Offset, p.start) { // skipExpired reports that
 			in.seek(p, p.cursor)
 			return nil
+		}
+		if mayBeCompacted := in.WasCompacted || !in.hasPolicy; mayBeCompacted && r.Offset > p.cursor.Next {
+			p.cursor.IsAfterHole = true
 		}
 		if !r.Attrs.IsControl() {
 			p.cursor.Next = r.Offset

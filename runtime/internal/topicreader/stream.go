@@ -107,7 +107,7 @@ func (s *stream) resume() {
 
 // advance takes the messages that wait, and sends the records of loads and barriers that are due.
 func (s *stream) advance(ctx context.Context) error {
-	if s.obstacle != nil || s.Definition == nil {
+	if s.followDenials(); s.obstacle != nil || s.Definition == nil {
 		return nil
 	}
 	if s.needsLoad() && s.replay == nil {
@@ -215,8 +215,8 @@ func (s *stream) refuse(in *input, p *partition, problem error) {
 
 	case s.replay != nil:
 		if in.unreadable++; s.replay.isComplete && in.unreadable > in.DeadLetters { // the table has the row of this message (I4)
-			s.pause(fmt.Errorf("its resync would lose the message at offset %d in partition %d of topic %s, which can no longer be "+
-				"read: %w", r.Offset, r.Partition, r.Topic, problem))
+			s.pause(fmt.Errorf("its resync would lose the message at offset %d in partition %d of topic %s, "+
+				"which can no longer be read: %w", r.Offset, r.Partition, r.Topic, problem))
 			return
 		}
 
