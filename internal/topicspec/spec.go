@@ -81,7 +81,8 @@ func ConnectorPrefix(prefix string) string { return prefix + ".source." }
 // ofPipeline matches the topics that any pipeline keeps for itself. Those of source connectors are missing, since a
 // name such as shop.production.source.orders may be a user's.
 var ofPipeline = regexp.MustCompile(
-	`^[\w-]+\.[a-z2-7]{10}(-signal|\.(replica-state|events-state\..+|table\.[\w-]*\..+|keys\..+\.table\..+))$`)
+	`^[\w-]+\.[a-z2-7]{10}(-signal|\.(([\w-]+\.)?replica-state|events-state\..+|table\.[\w-]*\..+|keys\..+\.table\..+|` +
+		`[\w-]+\.table\.[\w-]*\..+))$`) // with several servers, the name of one follows the id
 
 // Selects reports whether a source with some patterns reads a topic, as far as the name of the topic tells.
 func (s Spec) Selects(patterns []string, topic string) bool {
@@ -102,7 +103,7 @@ func (s Spec) Select(patterns, topics []string) (selected []string) {
 	for _, topic := range topics {
 		prefix, isState := strings.CutSuffix(topic, tablestream.StateTopicSuffix)
 		if isState && prefix != s.Prefix && ofPipeline.MatchString(topic) {
-			prefixes = append(prefixes, prefix+".")
+			prefixes = append(prefixes, prefix+".", prefix+SignalSuffix)
 		}
 	}
 

@@ -118,7 +118,26 @@ func TestServersShareATable(t *testing.T) {
 	t.Log("A removed server keeps its rows and its columns.")
 	f.read("eu")
 	eu.exec("TRUNCATE orders")
-	f.syncAndCompare()
+	f.expectRun("sync --once", 0, "us: the server is removed", "drop the replication slot penstock_")
+	f.expectMerged()
+}
+
+func TestATruncationRemovesKeysInAnySpelling(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	for _, kind := range []string{sqlite, iceberg} { // they store these keys as strings
+		t.Run(kind, func(t *testing.T) {
+			eu, us := newDatabase(t, postgres), newDatabase(t, postgres)
+			f := newFleet(eu, us, kind)
+			f.execOnAll("CREATE TABLE rates (n NUMERIC PRIMARY KEY); INSERT INTO rates VALUES (1.50), (100), (-0.10)",
+				"CREATE TABLE terms (i INTERVAL PRIMARY KEY); INSERT INTO terms VALUES ('1 year 2 hours')")
+			f.once()
+
+			eu.exec("TRUNCATE rates, terms; INSERT INTO rates VALUES (1.5)")
+			f.once()
+
+			f.expectRun("verify", 0)
+		})
+	}
 }
 
 func TestAMigrationReachesServersOneByOne(t *testing.T) {

@@ -313,7 +313,8 @@ func TestAPatternLeavesOutInternalTopicsAndTheOwnOutput(t *testing.T) {
 
 	for _, topic := range []string{
 		"_schemas", "out.orders", "private", "q.zzzzzzzzzz.replica-state", "q.zzzzzzzzzz.source.a", "q.zzzzzzzzzz-signal",
-		"shop.production.source.new",
+		"m.zzzzzzzzzz.eu.table.shop.a", "m.zzzzzzzzzz.eu.replica-state", "m.zzzzzzzzzz.eu.schema-history",
+		"m.zzzzzzzzzz.eu-signal", "shop.production.source.new",
 	} {
 		must(t, w.EnsureTopic(t.Context(), topic, nil))
 		must(t, w.writer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(`{"n":1}`)}).FirstErr())

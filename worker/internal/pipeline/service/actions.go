@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -195,7 +196,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 	err := e.alter(ctx, name, func(p topics.Pipeline) error {
 		flow := e.flows.observe(e.flows.membersOf(p))
 		tables, targets, err := selectIn(flow, request)
-		if err != nil {
+		if err = cmp.Or(e.checkListed(p, request.Tables), err); err != nil {
 			return err
 		}
 		if request.SkipsWaiting {

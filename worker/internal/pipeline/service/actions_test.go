@@ -95,3 +95,16 @@ func TestOnlyTargetsThatAdoptRenewTheirClaims(t *testing.T) {
 }
 
 //tier:race Its goroutines share state.
+
+func TestAResyncDoesNotPassOverAServerThatIsDown(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.locked(func() { w.failures = map[string]string{"shop.sources.us": "it is down"} })
+		must(w.apply(`{name: shop, targets: {a: {url: "sql://a"}},
+  sources: {eu: {url: "db://cdc:x@eu/shop"}, us: {url: "db://cdc:x@us/shop"}}}`))
+		time.Sleep(time.Second)
+
+		_, err := w.leader.ResyncPipeline(w.ctx, "shop", api.PipelineRequest{Tables: []string{"*"}})
+
+		w.contains(err, "Server us has not listed its tables")
+	})
+}

@@ -384,7 +384,7 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 		return nil, errs.Errorf(errs.Invalid, "%s", strings.Join(lines, "\n"))
 	}
 
-	for _, warning := range found {
+	for _, warning := range append(found, e.warnOfRemovals(before, after)...) {
 		server, _ := pipelinefile.ServerOf(after.File, warning.Subject) // as the status names it
 		warnings = append(warnings, cmp.Or(server, warning.Subject)+": "+warning.Message)
 	}

@@ -39,6 +39,7 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	}
 	if err == nil {
 		plan.Problems, plan.Warnings, err = e.examine(ctx, before, after)
+		plan.Warnings = append(plan.Warnings, e.warnOfRemovals(before, after)...)
 	}
 	if errs.KindOf(err) == errs.Invalid {
 		plan.Problems = []api.PlanMessage{{Message: err.Error()}}

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -181,4 +182,38 @@ func (v *verifier) checkVerifiable(p topics.Pipeline, only string) error {
 		}
 	}
 	return nil
+}
+
+// checkListed returns an error if some patterns could match tables of a server that has not listed them. A request would
+// otherwise succeed without that server.
+func (e *editor) checkListed(p topics.Pipeline, patterns []string) error {
+	for _, server := range slices.Sorted(maps.Keys(p.File.Sources)) {
+		mayMatch := func(pattern string) bool {
+			_, named := tablestream.CutPartName(pattern)
+			return named == "" || named == server
+		}
+		flow := e.flows.observe(members{pipeline: p.File.Name}.on(server))
+		if flow.Source.Tables == nil && slices.ContainsFunc(patterns, mayMatch) {
+			return errs.Errorf(errs.Invalid, "Server %s has not listed its tables: try again when it runs, or name the "+
+				"parts of other servers as TABLE@SERVER", server)
+		}
+	}
+	return nil
+}
+
+// warnOfRemovals returns a warning for each server that an edit removes. Its cleanup runs later and only once, and a server
+// is often removed because it is down.
+func (e *editor) warnOfRemovals(before, after topics.Pipeline) (warnings []api.PlanMessage) {
+	for _, server := range slices.Sorted(maps.Keys(before.File.Sources)) {
+		if _, stays := after.File.Sources[server]; stays {
+			continue
+		}
+
+		message := "the server is removed. Its rows stay in the targets, and its waiting changes are discarded"
+		for _, r := range e.resourcesOf(before.Connectors[sourceOn(before.File.Name, server)]) {
+			message += fmt.Sprintf(". If it is unreachable, drop the %s %s there yourself", r.Kind, r.Name)
+		}
+		warnings = append(warnings, api.PlanMessage{Subject: pipelinefile.SourcePart(server), Message: message})
+	}
+	return warnings
 }

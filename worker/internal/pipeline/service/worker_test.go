@@ -81,7 +81,7 @@ var sourceClass, sinkClass = newClasses()
 
 func newClasses() (source, sink *plugins.ConnectorClass) {
 	source, sink = &plugins.ConnectorClass{}, &plugins.ConnectorClass{}
-	source.Name, source.Config = "database", &connectapi.ConfigDef{}
+	source.Name, source.Config = "database", must(connectapi.NewConfigDef(connectapi.ConfigKey{Name: tablestream.ServerKey}))
 	source.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,
 		Changes:     &connectapi.ChangeStream{TopicPrefix: connectapi.Derived{"{prefix}"}, SignalTopic: connectapi.Derived{"{prefix}-signal"}},
@@ -95,6 +95,7 @@ func newClasses() (source, sink *plugins.ConnectorClass) {
 	sink.Config = must(connectapi.NewConfigDef(
 		connectapi.ConfigKey{Name: tablestream.ClaimKey},
 		connectapi.ConfigKey{Name: tablestream.SkippedKey},
+		connectapi.ConfigKey{Name: tablestream.ServersKey},
 	))
 	sink.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,

@@ -47,7 +47,7 @@ func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int6
 	for in := gob.NewDecoder(io.NewSectionReader(file, 0, math.MaxInt64)); ; {
 		var keys [][]byte
 		if err := in.Decode(&keys); errors.Is(err, io.EOF) {
-			return nil
+			return t.checkSwept(ctx, step.server, generation)
 		} else if err != nil {
 			return fmt.Errorf("reading the keys of deleted rows: %w", err)
 		}
@@ -55,6 +55,22 @@ func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int6
 			return err
 		}
 	}
+}
+
+// checkSwept returns an error if deletes have missed their rows. It scans only a table whose key makes that possible.
+func (t *sharedTable) checkSwept(ctx context.Context, server string, generation int64) error {
+	whole, err := t.current()
+	if err != nil || !slices.ContainsFunc(whole.Columns, hasSpellings) {
+		return err
+	}
+	return t.findOlderRows(ctx, server, generation, func([][]byte) error {
+		return errUndeletable(whole, server, generation)
+	})
+}
+
+func errUndeletable(t *contract.Table, server string, generation int64) error {
+	return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows "+
+		"of server %s whose %s is not %d", t.Name, server, t.ColumnWith(contract.RoleGeneration).Name, generation)}
 }
 
 // findOlderRows passes on the encoded keys of the rows for sweep, some at a time.
@@ -71,10 +87,10 @@ func (t *sharedTable) findOlderRows(ctx context.Context, server string, generati
 		return !c.IsKey && c.Source != tablestream.ShardColumn &&
 			c.Role != contract.RoleGeneration && c.Role != contract.RoleDeleted
 	})
-	d := &tablestream.Definition{}
+	encoders := make([]keyEncoder, len(columns))
 	for i, c := range columns {
-		if d.Columns = append(d.Columns, tablestream.Column{Schema: tablestream.Schema{Schema: c.Type.Schema}}); c.IsKey {
-			d.Key = append(d.Key, i)
+		if c.IsKey {
+			columns[i], encoders[i] = t.keyReading(c)
 		}
 	}
 
@@ -88,11 +104,16 @@ func (t *sharedTable) findOlderRows(ctx context.Context, server string, generati
 			return nil
 		}
 
-		key, isValid := tablescan.EncodeKey(d, tablescan.Tuple(row.AppendKey(nil, d.Key)))
-		if !isValid {
-			return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows "+
-				"of server %s whose %s is not %s", t.name, server, columns[generationAt].Name, current)}
+		key, isValid := []byte{}, true
+		for i, encode := range encoders {
+			if encode != nil && isValid {
+				key, isValid = encode(key, row.Text(i))
+			}
 		}
+		if !isValid {
+			return errUndeletable(whole, server, generation)
+		}
+
 		if keys, size = append(keys, key), size+len(key); size < sweepBytes {
 			return nil
 		}
