@@ -23,6 +23,17 @@ type changes struct {
 	replaced map[string]*patch // the keys whose rows go; the patch is nil unless one takes values from them
 }
 
+// newChanges returns empty changes with room for some batches.
+func newChanges(batches []*replica.Batch) *changes {
+	var all, replacing int
+	for _, b := range batches {
+		if all += len(b.Rows); b.Op != replica.Append {
+			replacing += len(b.Rows)
+		}
+	}
+	return &changes{added: make([]rows.Row, 0, all), replaced: make(map[string]*patch, replacing)}
+}
+
 // patch is a row that lacks some values.
 type patch struct {
 	index   int    // in added
@@ -50,7 +61,7 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 			return err
 		}
 
-		ch := &changes{replaced: map[string]*patch{}}
+		ch := newChanges(batches)
 		for _, b := range batches {
 			if err := ch.add(s.Table, key, b); err != nil {
 				return table.Reject(err)
