@@ -91,6 +91,7 @@ func (e *environment) readTopicSettings(
 	cfg.MayRead, cfg.IsInternal = rights.mayRead, e.isInternalTopic
 
 	options, registry := e.converterOptions(rights, account), keysUnder(settings, "value.converter.")
+	cfg.LacksRegistry = cfg.Overrides["bootstrap.servers"] != "" && registry["schema.registry.url"] == ""
 	problems := make([]error, 4)
 	cfg.Spec, problems[0] = topicspec.Parse(own.Spec)
 	cfg.Settings, problems[1] = messages.NewSettings(own)

@@ -191,3 +191,24 @@ func TestEventsInEachEncodingBecomeTablesInEachMode(t *testing.T) {
 		must(t, err)
 	}
 }
+
+func TestAnOutsideTopicNeitherReplacesOlderRowsNorUsesOurSchemas(t *testing.T) {
+	tier.In(t, tier.Full)
+	s := startTopicServer(t, api.PipelineSource{})
+	s.file.Source.URL = "kafka://" + s.Broker + "?topics=clicks,avro"
+	client := s.kafkaClient()
+	_, err := kadm.NewClient(client).CreateTopics(t.Context(), 1, 1, nil, "clicks", "avro")
+	must(t, err)
+	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "clicks", Value: []byte(`{"id": 1}`)},
+		&kgo.Record{Topic: "avro", Value: []byte{0, 0, 0, 0, 1, 2}}).FirstErr())
+	copied := s.addSQLite("copy", "")
+	_, err = copied.Exec("CREATE TABLE clicks (id INTEGER); INSERT INTO clicks VALUES (7), (8)")
+	must(t, err)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: s.file.Targets["copy"].URL, Adopt: []string{"*"}}
+
+	s.apply()
+
+	s.awaitInStatus("older than its topic")
+	s.awaitInStatus("Set source.schema_registry")
+	s.awaitIDs(copied, "clicks", 2, 15)
+}

@@ -80,6 +80,8 @@ func (k *Task) decodeValue(ctx context.Context, r *kgo.Record) (connectapi.Value
 	switch format := k.Settings.Format; {
 	case format == "bytes":
 		return connectapi.NewValue(connectapi.OptionalBytesSchema, r.Value), nil
+	case format != "text" && k.LacksRegistry && k.Values.IsRegistered(r, r.Value):
+		return connectapi.Value{}, errors.New("its schema is in a registry. Set source.schema_registry to the URL of that")
 	case format != "text":
 		return k.Values.Decode(ctx, r, r.Value)
 	case !utf8.Valid(r.Value):

@@ -32,6 +32,9 @@ type Config struct {
 	Keys, Values *convert.Detector
 	Log          *slog.Logger
 
+	// LacksRegistry is true if the topics are on another cluster, whose schema ids mean nothing in the worker's own registry.
+	LacksRegistry bool
+
 	IsInternal func(topic string) bool
 	MayRead    func(topic string) bool
 

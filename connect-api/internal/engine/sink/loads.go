@@ -31,6 +31,9 @@ func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record
 	if r.Partial != "" {
 		return ld.beginPartial(ctx, r)
 	}
+	if err := ld.table.checkAdoptionFrom(ctx, r.Definition); err != nil {
+		return err
+	}
 	return ld.beginBlocks(ctx, r)
 }
 

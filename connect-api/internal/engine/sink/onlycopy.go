@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -42,6 +43,21 @@ func (ld *loader) beginPartial(ctx context.Context, r *tablestream.Record) error
 	s.NeedsLoad, s.IsRejected = false, false
 	s.EndLoad()
 	return t.useShape()
+}
+
+// checkAdoptionFrom returns an error if the load of a topic would replace rows that somebody else has written. Even a topic that
+// begins at its first offset may lack them, since it may be younger than the table.
+func (t *storedTable) checkAdoptionFrom(ctx context.Context, d *tablestream.Definition) error {
+	if !d.IsOnlyCopy || !t.exists || t.state.Live != nil {
+		return nil
+	}
+	if adopter, canSurvey := t.target.(contract.Adopter); canSurvey {
+		if survey, err := adopter.Survey(ctx, t.name); err != nil || !survey.HasRows {
+			return err
+		}
+	}
+	return &contract.BlockedError{Err: errors.New("it is not replaced, since it may have rows that are older than its topic. " +
+		"Rename or drop the table, and a new one gets the rows of the topic")}
 }
 
 func (t *storedTable) warnOfMissing(message string) {
