@@ -47,7 +47,7 @@ func matrixSection(rows, rounds int) error {
 	}
 	defer stopServers()
 	m := &matrix{from: from, to: to, folder: testenv.TempDir("pstables"), rows: rows, rounds: rounds}
-	defer os.RemoveAll(m.folder)
+	defer m.close()
 
 	var ratios []float64
 	var failures []error
@@ -63,6 +63,15 @@ func matrixSection(rows, rounds int) error {
 		fmt.Printf("\n%d cells: the median is %.2f, and the worst %.2f\n", len(ratios), stats.Median(ratios), slices.Min(ratios))
 	}
 	return errors.Join(failures...)
+}
+
+func (m *matrix) close() {
+	for _, server := range []*testenv.MySQL{m.fromMySQL, m.toMySQL} {
+		if server != nil {
+			server.Stop()
+		}
+	}
+	_ = os.RemoveAll(m.folder)
 }
 
 func (m *matrix) measure(c cell, onRatio func(float64)) error {
