@@ -169,7 +169,7 @@ type Definition struct {
 	// Vectors describes the embeddings in the last columns. See [Definition.VectorColumn].
 	Vectors []Vector `json:"vectors,omitempty"`
 
-	// IsOnlyCopy says that the source may be unable to send the rows again, as when it reads a topic. A replica must then not
+	// IsOnlyCopy is true if the source may be unable to send the rows again, as when it reads a topic. A replica must then not
 	// skip changes in the hope of a load.
 	IsOnlyCopy bool `json:"only_copy,omitempty"`
 

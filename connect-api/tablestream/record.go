@@ -20,8 +20,8 @@ const BlockBytes = 512 << 10
 // since a plugin that ignored them could take two keys for one.
 const magic, magicWithOriginals = "\x00PTS\x01", "\x00PTS\x02"
 
-// magicOfOnlyCopy begins the records of a table with [Definition.IsOnlyCopy]. A plugin that ignored [Header.Partial] would replace
-// that table by fewer rows.
+// magicOfOnlyCopy begins the records of a table with [Definition.IsOnlyCopy]. A plugin that ignored [Header.Partial]
+// would replace that table by fewer rows.
 const magicOfOnlyCopy = "\x00PTS\x03"
 
 // cutMagic returns what follows the magic of a record, and whether this release knows its version.
@@ -100,7 +100,7 @@ type Header struct {
 	// SendsOriginals says that the source had [OriginalsKey] set, so a row without originals needs none.
 	SendsOriginals bool `json:"sends_originals,omitempty"`
 
-	// HasNewRows says that all changes insert whole rows, with keys that the table has never had. In a table without a key, no
+	// HasNewRows is true if all changes insert whole rows, with keys that the table has never had. In a table without a key, no
 	// change will delete these rows. A sink may ignore it.
 	HasNewRows bool `json:"new_rows,omitempty"`
 
@@ -114,7 +114,7 @@ type Header struct {
 	MayOverlap   bool     `json:"may_overlap,omitempty"` // of Block: replicas may have some of its rows already
 	Rows         int      `json:"rows,omitempty"`        // of Block
 
-	// Partial says of a LoadBegin why the load lacks rows. A replica that has rows keeps them, and ignores the load.
+	// Partial is the reason why the load of a LoadBegin lacks rows. A replica that has rows keeps them, and ignores the load.
 	Partial string `json:"partial,omitempty"`
 
 	// Ranges makes a Describe a step of a load in ranges.

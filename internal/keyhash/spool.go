@@ -13,7 +13,8 @@ import (
 
 // An entry for each row would cost a first load several times as much as the rows themselves, and keep its transactions in the
 // source open for that long. Scattered keys cost most, since each small batch overlaps all others in Pebble. So the batches of a
-// first read are spooled, each as one value. Whoever first needs the table's entries sorts many batches at once, and indexes them.
+// first read are spooled, each as one value. Whoever first needs the table's entries sorts many batches at once, and
+// indexes them.
 
 // sortBytes is how much of a spool is sorted at once.
 const sortBytes = 24 << 20
@@ -104,7 +105,8 @@ func (p *Pass) Index(ctx context.Context) error {
 	return nil
 }
 
-// putSorted stores the entries for the rows of a sorter, and then removes the batches before end. A crash in between repeats both.
+// putSorted stores the entries for the rows of a sorter, and then removes the batches before end. A crash in between
+// repeats both.
 func (p *Pass) putSorted(s *sorter, end []byte) error {
 	slices.SortFunc(s.rows, func(a, b spooledRow) int {
 		return cmp.Or(bytes.Compare(s.keyOf(a), s.keyOf(b)), cmp.Compare(a.slot, b.slot))

@@ -52,7 +52,7 @@ type Spec struct {
 	Prefix          string `json:"prefix"` // of the pipeline's topics
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
 
-	// HasConnector says that the pipeline runs a source connector, and reads only the topics of that connector.
+	// HasConnector is true if the pipeline runs a source connector, and reads only the topics of that connector.
 	HasConnector bool `json:"connector,omitempty"`
 
 	Outputs []eventspec.Spec `json:"outputs,omitempty"` // the pipeline's Kafka targets

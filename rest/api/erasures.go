@@ -18,7 +18,7 @@ type ForgetRequest struct {
 	RemovesTags bool `json:"remove_tags,omitempty"`
 }
 
-// ErasureReport says which past rows a job has removed. It has no value of any key or row.
+// ErasureReport describes which past rows a job has removed. It has no value of any key or row.
 type ErasureReport struct {
 	Tables []ErasedTable `json:"tables,omitempty"`
 	Tags   []string      `json:"tags,omitempty"` // that have, or had, the rows

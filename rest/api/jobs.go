@@ -6,7 +6,7 @@ import (
 	"net/url"
 )
 
-// JobKind says what a [PipelineJob] does.
+// JobKind describes what a [PipelineJob] does.
 type JobKind string
 
 // The kinds of jobs.
@@ -16,7 +16,7 @@ const (
 	JobExpire JobKind = "expire" // applies the keep of all targets
 )
 
-// JobState says how a [PipelineJob] has ended, if it has.
+// JobState describes how a [PipelineJob] has ended, if it has.
 type JobState string
 
 // The states of a job.
@@ -49,7 +49,7 @@ type TagRequest struct {
 	Removes bool   `json:"remove,omitempty"`
 }
 
-// TagReport says what has become of a tag.
+// TagReport describes what has become of a tag.
 type TagReport struct {
 	Name   string         `json:"name"`
 	Tables map[string]int `json:"tables,omitempty"` // how many have got or lost the tag, by target

@@ -43,14 +43,14 @@ type Stream struct {
 	Name  tablestream.Name `json:"name"`
 }
 
-// Place says how to find some rows of the source in one table stream.
+// Place describes how to find some rows of the source in one table stream.
 type Place struct {
 	Stream
 	Former   Stream  `json:"former,omitzero"`       // before the last rename
 	SecretID string  `json:"hash_key_id,omitempty"` // if the keys have hashes
 	Matches  []Match `json:"matches,omitempty"`
 
-	// IsAbandoned says that the target no longer takes the table, so that all its rows are past ones.
+	// IsAbandoned is true if the target no longer takes the table, so that all its rows are past ones.
 	IsAbandoned bool `json:"abandoned,omitempty"`
 
 	// Keyless names the fields of documents that embed the table without its key.

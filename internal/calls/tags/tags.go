@@ -30,7 +30,7 @@ type Moment struct {
 	ID string `json:"id"`
 }
 
-// Sent says which tables a source has sent a moment to.
+// Sent describes which tables a source has sent a moment to.
 type Sent struct {
 	Tables []Table `json:"tables,omitempty"`
 	Halted []Table `json:"halted,omitempty"` // are loading or paused, and have not got it
@@ -41,7 +41,7 @@ type Table struct {
 	Topic string           `json:"topic"`
 	Name  tablestream.Name `json:"name"`
 
-	// Inconsistency says why the table's rows at the moment may not be those of the source.
+	// Inconsistency is the reason why the table's rows at the moment may not be those of the source.
 	Inconsistency string `json:"inconsistency,omitempty"`
 }
 

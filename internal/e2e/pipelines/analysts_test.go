@@ -102,6 +102,7 @@ func TestAnIncrementalModelOfDbtEqualsItsSource(t *testing.T) {
 	warehouse := newDatabaseAt(t, postgres, server.Port, "analytics")
 	g.replace("cdc@db", "postgres@"+server.Addr(), "loader@warehouse", "postgres@"+server.Addr())
 	g.exports += "export DO_NOT_TRACK=1 PATH=$PATH:" + filepath.Join(testenv.Cache(), "dbt/bin") + "\n"
+	g.exports += "export PGPASSWORD=" + testenv.PostgresPassword + "\n"
 	blocks := g.blocks("dbt.md", "Incremental models with dbt and a scheduler")
 	must(t, os.Mkdir(filepath.Join(g.folder, "models"), 0o700))
 	for name, text := range map[string]string{
@@ -109,7 +110,7 @@ func TestAnIncrementalModelOfDbtEqualsItsSource(t *testing.T) {
 		"models/order_facts.sql": blocks[1],
 		"dbt_project.yml":        "{name: shop, profile: shop, flags: {send_anonymous_usage_stats: false}}",
 		"profiles.yml": fmt.Sprintf("shop: {outputs: {default: {type: postgres, host: 127.0.0.1, port: %d, user: postgres, "+
-			"password: '', dbname: analytics, schema: marts}}}", server.Port),
+			"password: %q, dbname: analytics, schema: marts}}}", server.Port, testenv.PostgresPassword),
 	} {
 		must(t, os.WriteFile(filepath.Join(g.folder, name), []byte(text), 0o600))
 	}

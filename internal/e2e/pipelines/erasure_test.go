@@ -263,7 +263,9 @@ func TestKeepIsRefusedWhereItCannotWork(t *testing.T) {
 
 	p.useFile(db, `{name: shop, sources: {eu: {url: "SOURCE"}, us: {url: "SOURCE_us"}},
   targets: {t: {url: "TARGET0", mode: history, keep: 1d}}}`)
-	p.expectFailure("tables that servers share")
+	if code, printed := p.tryOnce(); code != 2 || !strings.Contains(printed, "keep can't be used with sources") {
+		t.Errorf("sync has exited with %d, want a refusal of the file:\n%s", code, printed)
+	}
 }
 
 func TestForgetTakesKeysAsDatabasesPrintThem(t *testing.T) {

@@ -36,7 +36,7 @@ type streamState struct {
 	Checkpoints []checkpoint `json:"checkpoints"`
 }
 
-// checkpoint says which messages the records of a stream have, up to one of them.
+// checkpoint describes which messages the records of a stream have, up to one of them.
 type checkpoint struct {
 	Loaded int64                 `json:"loaded,omitempty"`
 	Inputs map[string]inputState `json:"topics"`

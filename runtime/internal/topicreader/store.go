@@ -148,7 +148,7 @@ func (w *store) findEnd(ctx context.Context, s *stream) error {
 func (w *store) close() {
 	if w.writing != nil {
 		w.cancel()
-		<-w.writing
+		<-w.writing //nolint:errcheck // the next task repeats a failed write
 	}
 	for _, client := range []*kgo.Client{w.producer, w.transactional} {
 		if client != nil {

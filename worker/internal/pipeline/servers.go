@@ -71,9 +71,6 @@ func (in Input) compileServers() (map[string]map[string]string, error) {
 	first := in
 	first.File = pipelinefile.ForServer(in.File, servers[0])
 	for _, name := range pipelinefile.TargetNames(in.File) {
-		if in.File.Targets[name].Keep != "" {
-			return nil, fmt.Errorf("targets.%s: past rows can't be removed from tables that servers share. Remove keep", name)
-		}
 		config, err := first.compileTarget(name)
 		if err != nil {
 			return nil, err

@@ -32,8 +32,8 @@ type history struct {
 	All, Large, Compared          []column
 }
 
-// Query returns the query for a history with some columns. The key has the names that its columns have in the source, and from is
-// the SQL that names the table.
+// Query returns the query for a history with some columns. The key has the names that its columns have in the source,
+// and from is the SQL that names the table.
 func Query(from string, key []string, columns []api.ReplicaColumn) (string, error) {
 	if len(key) == 0 {
 		return "", errors.New("it has no key, so its changes can't be linked to versions. Give it a primary key")

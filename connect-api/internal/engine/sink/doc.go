@@ -22,8 +22,8 @@
 // A session (session.go) uses the catalog and stored tables to write ranges, to scan, to plan and to cut over.
 // It also tags versions (tags.go), and has package erasure remove past rows.
 //
-// The other packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the rows of each
-// mode, tablestate is the stored state, and errclass says what an error means.
+// The other packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the
+// rows of each mode, tablestate is the stored state, and errclass says what an error means.
 //
 // With several servers, package shared wraps the target, and each server's part of a table counts as a table here.
 //

@@ -139,8 +139,8 @@ func (e *Encoder) BinaryEncoder() BinaryEncoder {
 	return nil
 }
 
-// CopyEncoder is like BinaryEncoder, but also encodes arrays with one dimension. Only COPY can take those, since other statements
-// get the cells of a column as an array themselves.
+// CopyEncoder is like BinaryEncoder, but also encodes arrays with one dimension. Only COPY can take those, since other
+// statements get the cells of a column as an array themselves.
 func (e *Encoder) CopyEncoder() BinaryEncoder {
 	if e.field.Kind != table.Array || e.element == nil || e.isForOriginals || e.column.IsPrepared || e.column.HasFullSchema {
 		return e.BinaryEncoder()

@@ -12,9 +12,10 @@ import (
 
 // BulkStatement is a prepared statement of SQLite that takes many rows at once.
 //
-// SQLite has one writer, so the time within its transactions decides how fast a load is. The driver spends as much of that time as
-// SQLite itself: it allocates twice for each text, and searches all arguments for each parameter, which rules out long statements.
-// So this type binds values with the driver's own package for the C interface. It may only be used within [sql.Conn.Raw].
+// SQLite has one writer, so the time within its transactions decides how fast a load is. The driver spends as much of
+// that time as SQLite itself: it allocates twice for each text, and searches all arguments for each parameter, which
+// rules out long statements. So this type binds values with the driver's own package for the C interface. It may only be
+// used within [sql.Conn.Raw].
 type BulkStatement struct {
 	tls        *libc.TLS
 	db, stmt   uintptr
@@ -27,7 +28,8 @@ type BulkStatement struct {
 // BulkBytes bounds the texts and blobs of one execution of a [BulkStatement].
 const BulkBytes = 256 << 10
 
-// ErrNeedsDriver means that a [BulkStatement] has failed within a transaction that goes on. The driver can find the row and the cause.
+// ErrNeedsDriver means that a [BulkStatement] has failed within a transaction that goes on. The driver can find the row
+// and the cause.
 var ErrNeedsDriver = errors.New("the rows have to be written one by one")
 
 // PrepareBulk prepares a statement on a driver's connection to SQLite.

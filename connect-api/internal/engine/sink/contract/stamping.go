@@ -1,7 +1,7 @@
 package contract
 
-// Stamping is what [Target.Sweep] does in a table that has a column with RoleSyncedAt. [Step.Fill] then has a value for that column.
-// With the zero value Sweep ignores it, so the target can't have the column in the mode soft_delete.
+// Stamping is what [Target.Sweep] does in a table that has a column with RoleSyncedAt. [Step.Fill] then has a value for
+// that column. With the zero value Sweep ignores it, so the target can't have the column in the mode soft_delete.
 type Stamping uint8
 
 const (

@@ -103,7 +103,8 @@ type Traits struct {
 
 	Stamping Stamping
 
-	// CopiesPlainly is true if the tables of a one-off copy end without the columns that have a role. Their rows are then not hashed.
+	// CopiesPlainly is true if the tables of a one-off copy end without the columns that have a role. Their rows are then
+	// not hashed.
 	CopiesPlainly bool
 
 	// KeepsTransactions says that the tables are written together, so that no transaction of the source is split. See [Transactor].

@@ -25,7 +25,7 @@ func (s Stamp) Next() Stamp {
 	return s
 }
 
-// Clock gives out the stamps of a table. It follows the wall clock, but never goes back.
+// Clock issues the stamps of a table. It follows the wall clock, but never goes back.
 type Clock struct {
 	Last   Stamp `json:"last,omitempty"`   // of the last write that readers can see
 	Loaded Stamp `json:"loaded,omitempty"` // of the rows of the last load
