@@ -53,6 +53,8 @@ func readAfterEachStep(t *testing.T, m *memory) {
 }
 
 // The fake clock stands still between pauses, and is behind the stamps after each resync.
+//
+//tier:slowrace It takes a minute with the race detector.
 func TestAnIncrementalReaderMissesNoRow(t *testing.T) {
 	for kind, newTarget := range map[string]func(*memory) replica.Target{
 		"blocks":   func(m *memory) replica.Target { return spoolingMemory{m} },
