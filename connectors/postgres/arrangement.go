@@ -164,6 +164,10 @@ func (e *computeError) Error() string { // the server's text may quote a value
 // computeColumns fills in the computed columns of the new row, and of the old one if the stream has all its other values.
 func (s *sender) computeColumns(ctx context.Context, table *streamedTable, m *pgoutput.Message) error {
 	a := table.arrangement
+	if a == nil || a.generator == nil {
+		return nil
+	}
+
 	var rows []pgoutput.Tuple
 	if m.HasOld && m.IsOldFull {
 		rows = append(rows, m.Old)
@@ -171,7 +175,7 @@ func (s *sender) computeColumns(ctx context.Context, table *streamedTable, m *pg
 	if m.Kind != pgoutput.Delete {
 		rows = append(rows, m.New)
 	}
-	if a == nil || a.generator == nil || len(rows) == 0 {
+	if len(rows) == 0 {
 		return nil
 	}
 

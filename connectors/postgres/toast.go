@@ -20,6 +20,10 @@ import (
 
 // completeRow fills in the values that the new row of an update lacks, where the old row or toast.mode allows that.
 func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgoutput.Message) error {
+	if !slices.ContainsFunc(m.New, func(v pgoutput.Value) bool { return v.IsUnchanged }) {
+		return nil
+	}
+
 	hasNewKey, lacksValues := m.Kind == pgoutput.Insert, false // a row filter can turn an update into an insert
 	for i, column := range table.Relation.Columns {
 		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && column.IsInIdentity

@@ -198,9 +198,11 @@ func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
 		return
 	}
 
-	s.origin.table = table.id
-	s.encodedSource = s.source.append(s.encodedSource[:0], &s.origin)
-	change.Source, change.TableNumber = s.encodedSource, table.Relation.OID
+	s.origin.table, change.TableNumber = table.id, table.Relation.OID
+	if makesEvents := s.replicas == nil || s.settings.SendsEvents || s.settings.Details != ""; makesEvents {
+		s.encodedSource = s.source.append(s.encodedSource[:0], &s.origin)
+		change.Source = s.encodedSource
+	}
 
 	s.incremental.observeChange(table)
 	s.out.AddChange(change)

@@ -13,6 +13,16 @@ const (
 	gatherTime    = 2 * time.Millisecond
 	gatherBytes   = 64 << 10
 	maxQuickReads = 4
+
+	// A flow of backlogBytes without a break is taken for a backlog. Its messages gather for longer, while each read still has
+	// at least minBacklogReadBytes. A steady flow of small transactions has less, and keeps its latency.
+	backlogGatherTime   = 10 * time.Millisecond
+	backlogBytes        = 1 << 20
+	minBacklogReadBytes = 16 << 10
+
+	// busyLowWaterMark is the low-water mark between the reads of a busy socket. Without it, each packet would wake Go's
+	// poller although nobody reads, both during a pause and while the reader works on the last messages.
+	busyLowWaterMark = 1 << 20
 )
 
 // gatheringConn is the socket of a replication session. The server writes each change by itself, and to wake up for each would
@@ -21,9 +31,12 @@ const (
 type gatheringConn struct {
 	net.Conn
 	buffer, unread []byte
+	isTCP          bool // a tunnel or a Unix socket may buffer too little for a long pause
 
 	readAt     time.Time
 	quickReads int
+	flowBytes  int           // since the last break
+	pause      time.Duration // before the next read, from readAt
 }
 
 // gathering returns a function that dials a gatheringConn.
@@ -38,7 +51,8 @@ func gathering(dial pgconn.DialFunc) pgconn.DialFunc {
 }
 
 func newGatheringConn(conn net.Conn) *gatheringConn {
-	return &gatheringConn{Conn: conn, buffer: make([]byte, readBufferBytes)}
+	_, isTCP := conn.(*net.TCPConn)
+	return &gatheringConn{Conn: conn, buffer: make([]byte, readBufferBytes), isTCP: isTCP}
 }
 
 func (c *gatheringConn) Read(p []byte) (int, error) {
@@ -54,9 +68,8 @@ func (c *gatheringConn) Read(p []byte) (int, error) {
 }
 
 func (c *gatheringConn) fill() error {
-	if pause := gatherTime - time.Since(c.readAt); c.quickReads >= maxQuickReads && pause > 0 {
-		setLowWaterMark(c.Conn, gatherBytes) // or each packet would wake Go's poller, although nobody reads
-		time.Sleep(pause)
+	if c.isBusy() {
+		time.Sleep(c.pause - time.Since(c.readAt))
 		setLowWaterMark(c.Conn, 1)
 	}
 
@@ -65,13 +78,31 @@ func (c *gatheringConn) fill() error {
 		return err
 	}
 
-	now := time.Now()
-	if c.quickReads++; n >= gatherBytes || now.Sub(c.readAt) > 3*gatherTime {
-		c.quickReads = 0
+	c.unread = c.buffer[:n]
+	if c.noteRead(n, time.Now()); c.isBusy() {
+		setLowWaterMark(c.Conn, busyLowWaterMark)
 	}
-	c.unread, c.readAt = c.buffer[:n], now
 	return nil
 }
+
+// noteRead chooses the pause after a read of n bytes.
+func (c *gatheringConn) noteRead(n int, now time.Time) {
+	c.quickReads, c.flowBytes = c.quickReads+1, c.flowBytes+n
+	if wasBreak := n < gatherBytes && now.Sub(c.readAt) > 3*gatherTime; wasBreak {
+		c.quickReads, c.flowBytes = 0, 0
+	}
+
+	switch c.readAt = now; {
+	case n >= gatherBytes: // more may be waiting
+		c.pause = 0
+	case c.isTCP && c.flowBytes >= backlogBytes && n >= minBacklogReadBytes:
+		c.pause = backlogGatherTime
+	default:
+		c.pause = gatherTime
+	}
+}
+
+func (c *gatheringConn) isBusy() bool { return c.quickReads >= maxQuickReads }
 
 // setLowWaterMark sets the number of bytes from which a socket counts as readable. A tunnel has no such mark.
 func setLowWaterMark(conn net.Conn, bytes int) {

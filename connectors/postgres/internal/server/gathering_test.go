@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"io"
 	"net"
 	"testing"
@@ -42,4 +43,61 @@ func TestAReaderOfSingleMessagesKeepsUpWithFewReadsOfItsSocket(t *testing.T) {
 			t.Errorf("the reader is %v behind, after %d reads", lag, socket.reads)
 		}
 	})
+}
+
+func TestASingleByteWakesTheReaderOfABusySocket(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = listener.Close() }()
+	go func() {
+		if echo, err := listener.Accept(); err == nil {
+			_, _ = io.Copy(echo, echo)
+			_ = echo.Close()
+		}
+	}()
+
+	socket, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = socket.Close() }()
+	conn, message := newGatheringConn(socket), []byte{0}
+
+	for i := range 100 {
+		conn.pause = 0 // without a pause, the read usually has to wait for the echo
+		deadlineErr := conn.SetDeadline(time.Now().Add(time.Minute))
+		_, writeErr := conn.Write([]byte{byte(i)})
+		_, readErr := conn.Read(message)
+
+		if err := errors.Join(deadlineErr, writeErr, readErr); err != nil || message[0] != byte(i) {
+			t.Fatalf("message %d is %v, %v", i, message, err)
+		}
+	}
+}
+
+func TestOnlyABacklogOverTCPGathersForLonger(t *testing.T) {
+	for name, test := range map[string]struct {
+		isTCP        bool
+		reads, bytes int
+		gap, want    time.Duration
+	}{
+		"a backlog":               {true, 100, 30_000, gatherTime, backlogGatherTime},
+		"a backlog in a tunnel":   {false, 100, 30_000, gatherTime, gatherTime},
+		"a reader that is behind": {true, 100, readBufferBytes, gatherTime, 0},
+		"a short burst":           {true, 10, 30_000, gatherTime, gatherTime},
+		"small transactions":      {true, 10_000, 1000, gatherTime, gatherTime},
+		"large rows now and then": {true, 100, 30_000, time.Second, gatherTime},
+	} {
+		conn := gatheringConn{isTCP: test.isTCP}
+
+		for range test.reads {
+			conn.noteRead(test.bytes, conn.readAt.Add(test.gap))
+		}
+
+		if conn.pause != test.want {
+			t.Errorf("%s: the pause is %v, want %v", name, conn.pause, test.want)
+		}
+	}
 }
