@@ -48,7 +48,7 @@ type Batch struct {
 type Change struct {
 	statements.Statement
 	Place    int    // among the changes of the batch
-	first    int    // of its cells, of which it has one for each column of its shape
+	first    int    // of its cells, of which it has one for each column of a shape that is not binary
 	keyCells cell   // all cells of its key, each followed by its length
 	rowCells cell   // see binaryRow
 	size     int    // of its cells
@@ -86,6 +86,12 @@ func (b *Batch) Reset() {
 	b.copyable, b.hasAbandonedStream = 0, false
 }
 
+// Grow makes room in an empty batch for rows of about rowBytes each, or for as many of them as fill it.
+func (b *Batch) Grow(rows, rowBytes int) {
+	rows = min(rows, maxBatchBytes/max(rowBytes, 1))
+	b.Changes, b.data = slices.Grow(b.Changes, rows), slices.Grow(b.data, rows*rowBytes)
+}
+
 // Add adds an empty change for a record. The pointer is valid until the next call.
 func (b *Batch) Add(record *connectapi.Record) *Change {
 	b.Changes, b.records = append(b.Changes, Change{Place: len(b.Changes)}), append(b.records, *record)
@@ -101,7 +107,7 @@ func (b *Batch) RemoveLast() {
 // RecordOf returns the record that a change was added for.
 func (b *Batch) RecordOf(c *Change) *connectapi.Record { return &b.records[c.Place] }
 
-// value returns the cell of a change for the column with an index in its shape.
+// value returns the cell of a change for the column with an index in its shape, which must not be binary.
 func (b *Batch) value(c *Change, index int) (value []byte, isNull bool) {
 	at := b.cells[c.first+index]
 	if at == nullCell {

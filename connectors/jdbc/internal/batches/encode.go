@@ -156,7 +156,7 @@ func (c *Change) leaveOut(columns []*cells.Column) error {
 }
 
 // encodeBinary adds values to the batch as a row of COPY's binary format, and reports whether it could.
-// The cells of the change lie within that row. Its key is also added as text, which all changes are compared by.
+// The change has no other cells than that row. Its key is also added as text, which all changes are compared by.
 func (b *Batch) encodeBinary(c *Change, l *Layout, values []connectapi.Value) bool {
 	for _, e := range l.Encoders[:l.Shape.KeyCount] {
 		if v := values[e.Field().Index]; v.IsNull() || b.encodeCell(c, e, v) != nil {
@@ -165,12 +165,11 @@ func (b *Batch) encodeBinary(c *Change, l *Layout, values []connectapi.Value) bo
 	}
 
 	start := len(b.data)
-	data, ranges := binary.BigEndian.AppendUint16(b.data, uint16(len(l.Encoders))), b.cells[:c.first]
-	for i, e := range l.Encoders {
+	data := binary.BigEndian.AppendUint16(b.data, uint16(len(l.indexes)))
+	for i, index := range l.indexes {
 		data = binary.BigEndian.AppendUint32(data, nullLength)
-		v := values[e.Field().Index]
+		v := values[index]
 		if v.IsNull() {
-			ranges = append(ranges, nullCell)
 			continue
 		}
 
@@ -180,10 +179,9 @@ func (b *Batch) encodeBinary(c *Change, l *Layout, values []connectapi.Value) bo
 			return false
 		}
 		binary.BigEndian.PutUint32(data[from-4:], uint32(len(data)-from))
-		ranges = append(ranges, cell{from, len(data)})
 	}
 
-	b.data, b.cells = data, ranges
+	b.data, b.cells = data, b.cells[:c.first]
 	c.Shape, c.rowCells = l.Shape.BinaryShape(), cell{start, len(data)}
 	return true
 }

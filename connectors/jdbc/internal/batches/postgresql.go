@@ -3,8 +3,8 @@ package batches
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -59,15 +59,7 @@ func mayCopyUpserts(s statements.Statement, rows []*Change) bool {
 func (b *Batch) runWithArrays(
 	ctx context.Context, tx *Transaction, sql string, columns []*cells.Column, rows []*Change,
 ) (int64, error) {
-	arrays, types := make([][]byte, len(columns)), make([]uint32, len(columns))
-	buffer := b.buffer[:0]
-	for i, c := range columns {
-		start := len(buffer)
-		buffer, types[i] = b.appendArray(buffer, c, rows, i)
-		arrays[i] = buffer[start:]
-	}
-	b.keepBuffer(buffer)
-
+	arrays, types, size := b.encodeArrays(columns, rows)
 	formats := []int16{pgtype.BinaryFormatCode}
 	if lockstep.IsMember(ctx) {
 		result, err := lockstep.Exec(ctx, lockstep.Statement{SQL: sql, Values: arrays, Types: types, Formats: formats})
@@ -79,6 +71,9 @@ func (b *Batch) runWithArrays(
 
 	var found int64
 	err := tx.withPostgreSQL(func(server *pgconn.PgConn) error {
+		const framingBytes, bytesPerParameter = 128, 8
+		server.Frontend().Send(reservation(framingBytes + len(sql) + bytesPerParameter*len(arrays) + size))
+
 		result, err := server.ExecParams(ctx, sql, arrays, types, formats, nil).Close()
 		found = result.RowsAffected()
 		return err
@@ -86,23 +81,13 @@ func (b *Batch) runWithArrays(
 	return found, err
 }
 
-// appendArray appends one column of the rows as an array, and returns its type.
-func (b *Batch) appendArray(dst []byte, c *cells.Column, rows []*Change, index int) (_ []byte, oid uint32) {
-	element := cells.ArrayType(c, rows[0].IsBinary)
+// reservation is an empty message that makes room for so many bytes in the driver's buffer. The driver starts each request
+// with a small buffer, and would otherwise copy all earlier parameters for nearly each one that it adds.
+type reservation int
 
-	const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
-	for _, n := range [...]uint32{dimensions, mayHaveNulls, element.OID, uint32(len(rows)), firstIndex} {
-		dst = binary.BigEndian.AppendUint32(dst, n)
-	}
-	for _, row := range rows {
-		if value, isNull := b.value(row, index); isNull {
-			dst = binary.BigEndian.AppendUint32(dst, nullLength)
-		} else {
-			dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(value))), value...)
-		}
-	}
-	return dst, element.ArrayOID
-}
+func (reservation) Frontend()                           {}
+func (reservation) Decode([]byte) error                 { return errors.ErrUnsupported }
+func (r reservation) Encode(dst []byte) ([]byte, error) { return slices.Grow(dst, int(r)), nil }
 
 // runCopy inserts rows with COPY.
 func (b *Batch) runCopy(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) (int64, error) {

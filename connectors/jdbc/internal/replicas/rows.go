@@ -74,6 +74,12 @@ func (r *Target) writeRows(ctx context.Context, tx *batches.Transaction, l *batc
 	encoded := r.takeBatch()
 	defer r.batches.Put(encoded)
 
+	if b.Op != replica.Append && len(b.Rows) > 0 { // a garbage collection may have emptied the pool
+		const extraBytesPerCell = 6 // for its length, and for numbers of a fixed size
+		encoded.Reset()
+		encoded.Grow(len(b.Rows), len(b.Rows[0])+extraBytesPerCell*len(b.Columns))
+	}
+
 	for rows := rowsOf(b); rows.hasMore() && err == nil; {
 		if err = encodeSome(ctx, encoded, l, rows); err == nil {
 			err = runBatch(ctx, tx, encoded)
