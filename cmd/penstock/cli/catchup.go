@@ -71,6 +71,8 @@ func (s *session) followWith(
 		shortest, longest := pacer.pauses(asked, time.Now())
 		if changed != nil && isLoading(status) { // the server signals the end of a load, so polling would only cost CPU
 			longest = max(longest, maxStatusPause)
+		} else if changed != nil { // it also signals that a target has caught up, but not each step of a start
+			longest = max(longest, min(time.Since(pacer.began)/20, maxStatusPause))
 		}
 		if !wait.Sleep(ctx, shortest) {
 			return last, ctx.Err()
