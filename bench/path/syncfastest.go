@@ -51,12 +51,26 @@ func (s source) loadWithPeer(peer, table string) arm {
 }
 
 // fastestBacklog compares how fast a backlog with an update for each row of shop.orders gets from one PostgreSQL server into another.
+// The same backlog in MySQL, which goes into the same target server, shows what the kind of source costs.
 func fastestBacklog(rows, rounds int) error {
 	from, to, stopServers, err := startTwoPostgres()
 	if err != nil {
 		return err
 	}
 	defer stopServers()
+
+	mysql, err := startMySQLWithOrders(rows)
+	if err != nil {
+		return err
+	}
+	defer mysql.Stop()
+
+	mysqlRun, runErr := newSyncRun()
+	mysqlCopyURL, copyErr := emptyDatabase(to, "from_mysql")
+	if err := errors.Join(runErr, copyErr); err != nil {
+		return err
+	}
+	defer os.RemoveAll(mysqlRun.dir)
 
 	run, runErr := newSyncRun()
 	ourURL, ourErr := emptyDatabase(to, "ours")
@@ -68,8 +82,9 @@ func fastestBacklog(rows, rounds int) error {
 
 	url := from.URL("postgres")
 	ours := func() (cost, error) { return run.once(url, ourURL) }
+	fromMySQL := func() (cost, error) { return mysqlRun.once(mysqlSource(mysql, "shop", rows).url, mysqlCopyURL) }
 	theirs := func() (cost, error) { return measurePeer("changes", url, "shop.orders", theirURL) }
-	for _, load := range []func() (cost, error){ours, theirs} {
+	for _, load := range []func() (cost, error){ours, fromMySQL, theirs} {
 		if _, err := load(); err != nil {
 			return err
 		}
@@ -79,26 +94,34 @@ func fastestBacklog(rows, rounds int) error {
 		title:   fmt.Sprintf("a backlog of %d updates to distinct keys in random order, from PostgreSQL into PostgreSQL", rows),
 		count:   rows,
 		unit:    "row",
-		ours:    []arm{{"penstock sync --once", ours}},
+		ours:    []arm{{"penstock sync --once", ours}, {"the same from MySQL", fromMySQL}},
 		peers:   []arm{{"apitap, log_based", theirs}},
-		prepare: func() error { return updateEachOrder(from, rows) },
+		prepare: func() error { return updateEachOrder(from, mysql, rows) },
 	}.run(rounds)
+	if err != nil {
+		return err
+	}
 
 	const sum = "select sum(quantity)::bigint from "
-	want, sourceErr := queryNumber(url, sum+"shop.orders")
-	ourSum, ourErr := queryNumber(ourURL, sum+"shop.orders")
-	theirSum, theirErr := queryNumber(theirURL, sum+"public.orders") // in this mode, apitap drops the schema
-	if err = errors.Join(err, sourceErr, ourErr, theirErr); err == nil && (ourSum != want || theirSum != want) {
-		err = fmt.Errorf("the quantities add up to %d, but to %d in our target and to %d in apitap's", want, ourSum, theirSum)
+	want, err := queryNumber(url, sum+"shop.orders")
+	if err != nil {
+		return err
 	}
-	return err
+
+	// In this mode, apitap drops the schema.
+	for target, table := range map[string]string{ourURL: "shop.orders", mysqlCopyURL: "shop.orders", theirURL: "public.orders"} {
+		if got, err := queryNumber(target, sum+table); err != nil || got != want {
+			return errors.Join(fmt.Errorf("the quantities add up to %d, but to %d in %s", want, got, target), err)
+		}
+	}
+	return nil
 }
 
-// updateEachOrder commits a thousand updates at a time.
-func updateEachOrder(server *testenv.Postgres, rows int) error {
+// updateEachOrder commits the same transactions of a thousand updates in both servers.
+func updateEachOrder(postgres *testenv.Postgres, mysql *testenv.MySQL, rows int) error {
 	var updates []string
 	for numbers := range slices.Chunk(rand.Perm(rows), 1000) {
 		updates = append(updates, updateOrders(numbers))
 	}
-	return postgresDatabase(server).exec(append(updates, "checkpoint")...)
+	return errors.Join(mysql.Exec(updates...), postgresDatabase(postgres).exec(append(updates, "checkpoint")...))
 }
