@@ -57,9 +57,15 @@ func newGatheringConn(conn net.Conn) *gatheringConn {
 
 func (c *gatheringConn) Read(p []byte) (int, error) {
 	if len(c.unread) == 0 {
-		if err := c.fill(); err != nil {
+		if len(p) >= 2*gatherBytes { // a reader without TLS has a large buffer of its own
+			return c.gather(p)
+		}
+
+		n, err := c.gather(c.buffer)
+		if n == 0 {
 			return 0, err
 		}
+		c.unread = c.buffer[:n]
 	}
 
 	n := copy(p, c.unread)
@@ -67,22 +73,22 @@ func (c *gatheringConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (c *gatheringConn) fill() error {
+// gather reads the socket, after a pause if it is busy.
+func (c *gatheringConn) gather(p []byte) (int, error) {
 	if c.isBusy() {
 		time.Sleep(c.pause - time.Since(c.readAt))
 		setLowWaterMark(c.Conn, 1)
 	}
 
-	n, err := c.Conn.Read(c.buffer)
+	n, err := c.Conn.Read(p)
 	if n == 0 {
-		return err
+		return 0, err
 	}
 
-	c.unread = c.buffer[:n]
 	if c.noteRead(n, time.Now()); c.isBusy() {
 		setLowWaterMark(c.Conn, busyLowWaterMark)
 	}
-	return nil
+	return n, nil
 }
 
 // noteRead chooses the pause after a read of n bytes.
