@@ -109,7 +109,8 @@ func fastestBacklog(rows, rounds int) error {
 	}
 
 	// In this mode, apitap drops the schema.
-	for target, table := range map[string]string{ourURL: "shop.orders", mysqlCopyURL: "shop.orders", theirURL: "public.orders"} {
+	copies := map[string]string{ourURL: "shop.orders", mysqlCopyURL: "shop.orders", theirURL: "public.orders"}
+	for target, table := range copies {
 		if got, err := queryNumber(target, sum+table); err != nil || got != want {
 			return errors.Join(fmt.Errorf("the quantities add up to %d, but to %d in %s", want, got, target), err)
 		}

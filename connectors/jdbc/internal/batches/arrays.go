@@ -14,8 +14,9 @@ const (
 	lengthBytes      = 4 // before each value, in both
 )
 
-// encodeArrays returns the first columns of the rows as arrays for PostgreSQL, with their types and their total size. The arrays
-// are valid until the next statement. A batch is larger than the CPU's caches, so all arrays are filled together, row by row.
+// encodeArrays returns the first columns of the rows as arrays for PostgreSQL, with their types and their total size.
+// The arrays are valid until the next statement. A batch is larger than the CPU's caches, so all arrays are filled
+// together, row by row.
 func (b *Batch) encodeArrays(columns []*cells.Column, rows []*Change) (arrays [][]byte, types []uint32, total int) {
 	sizes := slices.Repeat([]int{arrayHeaderBytes}, len(columns))
 	for _, row := range rows {
