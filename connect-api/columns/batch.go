@@ -61,10 +61,9 @@ func (b *Batch) AppendRows(dst []byte, fields []*connectapi.Schema) (_ []byte, e
 		return nil, errors.New("the vectors of a load are not those of its table")
 	}
 
-	var scratch []byte
 	for row := range b.Rows {
 		for i, schema := range fields {
-			if dst, err = connectapi.AppendNested(dst, b.Vectors[i].ValueAt(row, schema, &scratch)); err != nil {
+			if dst, err = b.Vectors[i].AppendFieldAt(dst, row, schema); err != nil {
 				return nil, err
 			}
 		}

@@ -3,6 +3,7 @@ package columns
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -328,6 +329,30 @@ func (v *Vector) ValueAt(row int, schema *connectapi.Schema, scratch *[]byte) co
 	return connectapi.NewValue(schema, v.BytesAt(row))
 }
 
+// AppendFieldAt appends the value of a row as an encoded field of a struct.
+func (v *Vector) AppendFieldAt(dst []byte, row int, schema *connectapi.Schema) ([]byte, error) {
+	if v.IsNull(row) {
+		return connectapi.AppendNested(dst, connectapi.NewValue(schema, nil))
+	}
+	if schema.Optional() {
+		dst = connectapi.AppendNotNull(dst)
+	}
+
+	switch v.Form {
+	case Integer:
+		return connectapi.AppendInt(dst, v.Numbers[row]), nil
+	case Text, Bytes:
+		return connectapi.AppendBytes(dst, v.BytesAt(row)), nil
+	case Encoded:
+		return append(dst, v.BytesAt(row)...), nil
+	case Decimal, Instant: // their length takes one byte, and is doubled like each encoded integer
+		field := v.Form.appendValue(append(dst, 0), v.Numbers[row])
+		field[len(dst)] = byte(2 * (len(field) - len(dst) - 1))
+		return field, nil
+	}
+	return v.Form.appendValue(dst, v.Numbers[row]), nil
+}
+
 // appendValue appends the encoded value for a number of a vector.
 func (f Form) appendValue(dst []byte, n int64) []byte {
 	switch f {
@@ -340,14 +365,8 @@ func (f Form) appendValue(dst []byte, n int64) []byte {
 	case Instant:
 		return append(table.AppendTimestamp(dst, time.UnixMicro(n).UTC()), 'Z')
 	case Decimal:
-		size := 1
-		for n>>(8*size-1) != n>>63 {
-			size++
-		}
-		for size--; size >= 0; size-- {
-			dst = append(dst, byte(n>>(8*size)))
-		}
-		return dst
+		size := bits.Len64(uint64(n^n>>63))/8 + 1 // with room for the sign
+		return binary.BigEndian.AppendUint64(dst, uint64(n)<<uint(64-8*size))[:len(dst)+size]
 	}
 	return connectapi.AppendInt(dst, n)
 }
@@ -359,6 +378,10 @@ func (v *Vector) Fits(f *table.Fitter) bool {
 	}
 	if !f.IsLimited() {
 		return true
+	}
+
+	if kind := table.TypeOf(f.Schema).Kind; v.Form == Text && (kind == table.String || kind == table.UUID) {
+		return f.Holds(connectapi.NewValue(f.Schema, v.Data)) // only their characters are limited
 	}
 
 	checked := v

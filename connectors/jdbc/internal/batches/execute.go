@@ -75,8 +75,6 @@ func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement
 		found, err = b.runWithArrays(ctx, tx, s.SQL(d, len(rows)), s.Columns, rows)
 	case s.Verb == statements.Insert && tx.Loader != nil:
 		found, err = int64(len(rows)), b.runLoad(ctx, tx, s, rows)
-	case s.Verb == statements.Upsert && tx.LoadsSQLite:
-		found, err = int64(len(rows)), b.upsertInBulk(ctx, tx, s, rows)
 	case tx.Kept != nil && mayKeep(s, rows):
 		found, err = int64(len(rows)), b.runKept(ctx, tx.Kept, s, rows)
 	case s.Verb == statements.Insert && s.Table.AllowsCopy:

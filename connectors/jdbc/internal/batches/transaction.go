@@ -33,8 +33,6 @@ type Transaction struct {
 	Loader  *DataLoader     // nil unless it writes a load into MySQL
 	Kept    *KeptStatements // nil unless it writes a group of tables without triggers into MySQL
 
-	LoadsSQLite bool
-
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt
 	preparedAs   statements.Statement

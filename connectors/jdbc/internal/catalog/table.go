@@ -19,6 +19,7 @@ type Table struct {
 	IsWayBack   bool   // it lacks the columns that replicas add
 	AllowsCopy  bool   // in PostgreSQL
 	AllowsMerge bool   // in PostgreSQL
+	AllowsBulk  bool   // it gets the ranges of a load into SQLite
 	IsLinked    bool   // a change may affect other rows, as through a foreign key or a trigger
 	MaxRowBytes int    // that the server accepts; 0: there is no limit
 

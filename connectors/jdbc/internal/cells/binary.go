@@ -140,8 +140,11 @@ func (e *Encoder) BinaryEncoder() BinaryEncoder {
 }
 
 // CopyEncoder is like BinaryEncoder, but also encodes arrays with one dimension. Only COPY can take those, since other
-// statements get the cells of a column as an array themselves.
+// statements get the cells of a column as an array themselves. For SQLite, it encodes the values of [sqldb.BulkRows].
 func (e *Encoder) CopyEncoder() BinaryEncoder {
+	if e.dialect == sqldb.SQLite && !e.isForOriginals {
+		return e.bulkEncoder()
+	}
 	if e.field.Kind != table.Array || e.element == nil || e.isForOriginals || e.column.IsPrepared || e.column.HasFullSchema {
 		return e.BinaryEncoder()
 	}
@@ -255,12 +258,18 @@ func appendBinaryFloat64(dst []byte, v connectapi.Value) ([]byte, bool) {
 	return binary.BigEndian.AppendUint64(dst, math.Float64bits(f)), err == nil
 }
 
-// appendBinaryDecimal appends a decimal of up to 64 bits. The format has its digits in groups of four, counted from the
-// point. Before them are their number, the power of 10,000 of the first one, the sign and the scale.
 func (e *Encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, bool) {
+	if n, isSmall := table.SmallUnscaled(v.Encoded()); isSmall {
+		return appendBinaryUnscaled(dst, n, e.field.Scale)
+	}
+	return nil, false
+}
+
+// appendBinaryUnscaled appends a decimal of up to 64 bits. The format has its digits in groups of four, counted from the
+// point. Before them are their number, the power of 10,000 of the first one, the sign and the scale.
+func appendBinaryUnscaled(dst []byte, n int64, scale int) ([]byte, bool) {
 	const maxSmallScale = 64
-	n, isSmall := table.SmallUnscaled(v.Encoded())
-	if !isSmall || e.field.Scale < 0 || e.field.Scale > maxSmallScale {
+	if scale < 0 || scale > maxSmallScale {
 		return nil, false
 	}
 
@@ -270,7 +279,7 @@ func (e *Encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, b
 	}
 
 	groups := make([]uint16, 0, 6) // the last one is first
-	if digits := e.field.Scale % 4; digits > 0 {
+	if digits := scale % 4; digits > 0 {
 		limit := [...]uint64{1, 10, 100, 1000}[digits]
 		groups, size = append(groups, uint16(size%limit*(10_000/limit))), size/limit
 	}
@@ -278,7 +287,7 @@ func (e *Encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, b
 		groups = append(groups, uint16(size%10_000))
 	}
 
-	for _, n := range [...]int{len(groups), len(groups) - 1 - (e.field.Scale+3)/4, sign, e.field.Scale} {
+	for _, n := range [...]int{len(groups), len(groups) - 1 - (scale+3)/4, sign, scale} {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(n))
 	}
 	for i := len(groups) - 1; i >= 0; i-- {

@@ -127,11 +127,6 @@ func StoredKey(d sqldb.Dialect, c *Column, arg any) any {
 	return arg
 }
 
-// TakesOnlyText reports whether [Argument] returns each cell of the column as a string.
-func (c *Column) TakesOnlyText(d sqldb.Dialect) bool {
-	return !c.isUntyped(d) && !c.IsBinary(d) && c.Kind != table.Float64 && c.Kind != table.Int64 && c.Kind != table.Bits
-}
-
 // Argument returns a cell for a driver. Numbers are no strings there, since MySQL would compare those as doubles.
 func Argument(d sqldb.Dialect, c *Column, cell []byte, isNull bool) any {
 	switch {

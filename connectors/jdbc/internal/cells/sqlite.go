@@ -2,6 +2,7 @@ package cells
 
 import (
 	"regexp"
+	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -65,4 +66,29 @@ func (e *Encoder) appendUntyped(dst []byte, v connectapi.Value) ([]byte, error) 
 	dst, err := e.typed.Append(append(dst, byte(e.typed.column.Kind)), v)
 	e.isRounded, e.hasOldDate = e.typed.TakeRounding(), e.typed.hasOldDate
 	return dst, err
+}
+
+// bulkEncoder returns the encoder for [sqldb.BulkRows]. Its values are those of [Argument].
+func (e *Encoder) bulkEncoder() BinaryEncoder {
+	c := e.column
+	hasOnlyTexts := e.typed == nil && !slices.Contains([]table.Kind{table.Bytes, table.Float64, table.Int64, table.Bits}, c.Kind)
+
+	return func(dst []byte, v connectapi.Value) ([]byte, bool) {
+		asText, err := e.Append(append(dst, sqldb.BulkText), v)
+		if isRounded := e.TakeRounding(); err != nil || isRounded || hasOnlyTexts {
+			return asText, err == nil && !isRounded
+		}
+
+		switch value := Argument(sqldb.SQLite, c, asText[len(dst)+1:], false).(type) {
+		case int64:
+			return sqldb.AppendBulkInteger(dst, value), true
+		case float64:
+			return sqldb.AppendBulkFloat(dst, value), true
+		case []byte:
+			return append(append(dst, sqldb.BulkBlob), value...), true
+		case string:
+			return append(append(dst, sqldb.BulkText), value...), true
+		}
+		return nil, false
+	}
 }

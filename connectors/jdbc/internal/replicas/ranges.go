@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -72,10 +73,6 @@ func (r *Target) recordRange(ctx context.Context, tx *batches.Transaction, l *re
 
 // OpenRanges implements [replica.Loader].
 func (r *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
-	if r.DB.Dialect == sqldb.SQLite {
-		return r.openSQLiteRanges(l), nil
-	}
-
 	if l.MayOverlap { // an earlier load may have been given up before it had added the key
 		r.Cache.HasKey.Set(r.NameOf(l.Table), false)
 		if err := r.ensureKey(ctx, l.Table); err != nil {
@@ -83,15 +80,36 @@ func (r *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.Range
 		}
 	}
 
-	w := &serverRanges{target: r, load: l}
-	isInstant := func(c replica.Column) bool { return columns.FormOf(c.Type) == columns.Instant }
-	if hasChosenTypes(l.Table) && slices.ContainsFunc(l.Table.Columns, isInstant) {
-		return struct{ replica.RangeWriter }{w}, nil // a column of texts needs the source's spelling, which vectors lack
+	var w replica.RangeWriter
+	switch r.DB.Dialect {
+	case sqldb.SQLite:
+		w = r.openSQLiteRanges(l)
+	case sqldb.PostgreSQL:
+		w = &copyRanges{serverRanges: &serverRanges{target: r, load: l}}
+	default:
+		w = &serverRanges{target: r, load: l}
 	}
-	if r.DB.Dialect == sqldb.PostgreSQL {
-		return &copyRanges{serverRanges: w}, nil
+
+	if r.needsSpelling(ctx, l.Table) {
+		return struct{ replica.RangeWriter }{w}, nil
 	}
 	return w, nil
+}
+
+// needsSpelling reports whether a table may store instants as texts. Those need the source's spelling, which vectors lack.
+func (r *Target) needsSpelling(ctx context.Context, t *replica.Table) bool {
+	var present *sqldb.Table
+	return slices.ContainsFunc(t.Columns, func(c replica.Column) bool {
+		switch {
+		case columns.FormOf(c.Type) != columns.Instant:
+			return false
+		case !hasChosenTypes(t):
+			return r.DB.Dialect == sqldb.SQLite && !cells.Declare(sqldb.SQLite, c.Name, c.Native).Kind.HasDate()
+		case present == nil:
+			present, _ = r.DB.Describe(ctx, r.DB, r.NameOf(t)) // the first write reports an error
+		}
+		return present == nil || present.Column(c.Name) == nil || !cells.NewColumn(r.DB.Dialect, *present.Column(c.Name)).Kind.HasDate()
+	})
 }
 
 // EndRanges implements [replica.Indexer]. It first counts the ranges, since a database may lose its last commits in a

@@ -48,6 +48,7 @@ func (r *Target) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool
 
 func (r *Target) newSpool(ctx context.Context, t *replica.Table) (_ *spool, err error) {
 	s := &spool{target: r, of: t, inserted: r.takeBatch(), next: r.takeBatch()}
+	s.next.Reset()
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, s.cancel)()
 
@@ -103,20 +104,32 @@ func (s *spool) add(rows *rowSource) (err error) {
 	}
 
 	for rows.hasMore() {
-		if err := encodeSome(s.ctx, s.next, s.layout, rows); err != nil {
+		if err := encodeLoad(s.ctx, s.next, s.layout, rows); err != nil {
 			return err
 		}
-		if err := s.inserting.Wait(); err != nil {
+		if s.next.WantsMoreLoaded() { // each COPY takes the server long to set up
+			continue
+		}
+		if err := s.flush(); err != nil {
 			return err
 		}
-
-		s.inserted, s.next = s.next, s.inserted
-		s.inserting.Go(func() error {
-			s.inUse.Lock()
-			defer s.inUse.Unlock()
-			return runBatch(s.ctx, s.tx, s.inserted)
-		})
 	}
+	return nil
+}
+
+// flush begins to insert the encoded rows, when those before them are inserted.
+func (s *spool) flush() error {
+	if err := s.inserting.Wait(); err != nil {
+		return err
+	}
+
+	s.inserted, s.next = s.next, s.inserted
+	s.next.Reset()
+	s.inserting.Go(func() error {
+		s.inUse.Lock()
+		defer s.inUse.Unlock()
+		return runBatch(s.ctx, s.tx, s.inserted)
+	})
 	return nil
 }
 
@@ -124,7 +137,7 @@ func (s *spool) add(rows *rowSource) (err error) {
 func (s *spool) commitAfter(ctx context.Context, finish func(context.Context, *batches.Transaction) error) error {
 	defer context.AfterFunc(ctx, s.cancel)()
 
-	if err := s.unlessKeyIsTooLong(ctx, s.inserting.Wait()); err != nil {
+	if err := s.unlessKeyIsTooLong(ctx, cmp.Or(s.flush(), s.inserting.Wait())); err != nil {
 		return err
 	}
 

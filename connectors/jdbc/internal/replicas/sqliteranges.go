@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 )
@@ -34,12 +35,20 @@ func (r *Target) openSQLiteRanges(l *replica.Load) *sqliteRanges {
 }
 
 func (w *sqliteRanges) Add(ctx context.Context, number int64, b *replica.Batch) error {
-	upserts := *b
-	upserts.Op = replica.Upsert
-	layout, err := w.layoutFor(ctx, b)
+	return w.add(ctx, number, rowsOf(new(*b)))
+}
 
-	for rows := rowsOf(&upserts); rows.hasMore() && err == nil; {
-		if err = w.target.Explain(encodeMore(ctx, w.rows, layout, rows)); err == nil && w.rows.IsFull() {
+// AddColumns implements [replica.ColumnWriter].
+func (w *sqliteRanges) AddColumns(ctx context.Context, number int64, b *columns.Batch) error {
+	return w.add(ctx, number, rowsIn(w.load, b))
+}
+
+func (w *sqliteRanges) add(ctx context.Context, number int64, rows *rowSource) error {
+	rows.Op = replica.Upsert
+	layout, err := w.layoutFor(ctx, rows.Batch)
+
+	for rows.hasMore() && err == nil {
+		if err = w.target.Explain(encodeLoad(ctx, w.rows, layout, rows)); err == nil && w.rows.IsFull() {
 			err = w.write(ctx, number, func(*batches.Transaction) error { return nil })
 		}
 	}
@@ -54,10 +63,17 @@ func (w *sqliteRanges) layoutFor(ctx context.Context, b *replica.Batch) (*batche
 	}
 
 	r.lastLoad = loadLayout{name: l.Table.Name, generation: l.Generation}
-	err := r.InTransaction(ctx, func(tx *batches.Transaction) (err error) {
-		if err = r.fence(ctx, tx, l); err == nil {
-			r.lastLoad.Layout, err = r.layoutOf(ctx, tx, l.Table, b)
+	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
+		if err := r.fence(ctx, tx, l); err != nil {
+			return err
 		}
+		target, err := r.describeForRows(ctx, tx, l.Table)
+		if err != nil {
+			return err
+		}
+
+		target.AllowsBulk = true
+		r.lastLoad.Layout, err = r.newLayout(target, b)
 		return err
 	})
 	return r.lastLoad.Layout, err
@@ -82,7 +98,6 @@ func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*bat
 		if err := tx.ExecAll(ctx, largeCache); err != nil {
 			return err
 		}
-		tx.LoadsSQLite = true
 		if err := runBatch(ctx, tx, w.rows); err != nil {
 			return err
 		}

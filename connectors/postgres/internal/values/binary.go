@@ -25,6 +25,8 @@ func (o *Options) binaryEncoder(c Column, ofText encoder) encoder {
 		return appendBinaryInteger
 	case "float8":
 		return appendBinaryFloat64
+	case "uuid":
+		return appendBinaryUUID
 	case "date":
 		return o.binaryDateEncoder(ofText)
 	case "timestamp":
@@ -61,6 +63,25 @@ func appendBinaryFloat64(dst, raw []byte) ([]byte, error) {
 		number = math.Float64frombits(javaNaN)
 	}
 	return connectapi.AppendFloat64(dst, number), nil
+}
+
+func appendBinaryUUID(dst, raw []byte) ([]byte, error) {
+	if len(raw) != uuidBytes {
+		return nil, errMalformed
+	}
+	text := printUUID((*[uuidBytes]byte)(raw))
+	return connectapi.AppendBytes(dst, text[:]), nil
+}
+
+const uuidBytes = 16
+
+func printUUID(raw *[uuidBytes]byte) (text [36]byte) {
+	const digits = "0123456789abcdef"
+	text[8], text[13], text[18], text[23] = '-', '-', '-', '-'
+	for i, at := range [uuidBytes]byte{0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34} {
+		text[at], text[at+1] = digits[raw[i]>>4], digits[raw[i]&0xf]
+	}
+	return text
 }
 
 // binaryDateEncoder returns an encoder of days since the year 2000. It leaves infinite dates to ofText.

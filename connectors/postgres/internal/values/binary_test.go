@@ -18,6 +18,7 @@ func TestBinaryValuesGiveTheSameEventsAsTexts(t *testing.T) {
 		{"int NOT NULL", "SELECT (random() - 0.5) * 4e9", "'-2147483648', '2147483647'"},
 		{"bigint", "SELECT (random() - 0.5) * 1e19", "'-9223372036854775808', '9223372036854775807'"},
 		{"float8", "SELECT (random() - 0.5) * 10 ^ (random() * 600 - 300)", "'NaN', 'Infinity', '-Infinity', '-0', '5e-324'"},
+		{"uuid", "SELECT md5(random()::text)::uuid", "'00000000-0000-0000-0000-000000000000', NULL"},
 		{"date", randomTimes, rareTimes + ", '5874897-12-31'"},
 		{"date NOT NULL", randomTimes, rareTimes},
 		{"timestamp", randomTimes, rareTimes},

@@ -28,6 +28,10 @@ func (c *Codec) VectorDecoder(column Column, v *columns.Vector) VectorDecoder {
 		return decodeBinaryTimestamp
 	case isBinary && v.Form == columns.Float64 && name == "float8":
 		return decodeBinaryFloat64
+	case isBinary && name == "uuid":
+		return decodeBinaryUUID
+	case name == "bool" && v.Form == columns.Bool:
+		return decodeBool
 	case name == "numeric" && v.Form == columns.Decimal:
 		return (*columns.Vector).AppendDecimal
 	case v.Form == columns.Text && slices.Contains([]string{"text", "varchar", "bpchar", "citext", "uuid", "jsonb"}, name):
@@ -44,6 +48,10 @@ func (c *Codec) VectorDecoder(column Column, v *columns.Vector) VectorDecoder {
 		}
 
 		var err error
+		if v.Form == columns.Encoded { // AppendField would walk through the value to find its end
+			field, err = c.encode(field[:0], value)
+			return err == nil && v.AppendBytes(field)
+		}
 		field, err = c.Append(field[:0], value)
 		return err == nil && v.AppendField(field)
 	}
@@ -96,4 +104,21 @@ func decodeBinaryFloat64(v *columns.Vector, raw []byte) bool {
 	}
 	v.AppendNumber(int64(bits))
 	return true
+}
+
+func decodeBinaryUUID(v *columns.Vector, raw []byte) bool {
+	if len(raw) != uuidBytes {
+		return false
+	}
+	text := printUUID((*[uuidBytes]byte)(raw))
+	return v.AppendBytes(text[:])
+}
+
+func decodeBool(v *columns.Vector, text []byte) bool {
+	var n int64
+	if string(text) == "t" {
+		n = 1
+	}
+	v.AppendNumber(n)
+	return n == 1 || string(text) == "f"
 }

@@ -3,7 +3,6 @@ package tableread
 import (
 	"context"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -101,8 +100,7 @@ func (o *ColumnOutput) encodeInputs() (isEncoded bool) {
 		}
 
 		var err error
-		value := o.inputs.Vectors[i].ValueAt(0, o.member.Columns[source].Schema.Schema, &o.scratch)
-		if data, err = connectapi.AppendNested(data, value); err != nil {
+		if data, err = o.inputs.Vectors[i].AppendFieldAt(data, 0, o.member.Columns[source].Schema.Schema); err != nil {
 			return false
 		}
 		o.row.Ends[source] = len(data)

@@ -117,8 +117,8 @@ type rangeHasher struct {
 	member *Member
 
 	// These are reused.
-	key          tablestream.Change
-	row, scratch []byte
+	key tablestream.Change
+	row []byte
 }
 
 // adapt removes from a request what a polled table can't use. Native rows can't be hashed, and only exact
@@ -176,14 +176,15 @@ func (h *rangeHasher) addColumns(b *columns.Batch) (err error) {
 
 	schemas, starts := h.member.Projection.Schemas(), make([]int, len(b.Vectors)+1)
 	for row := range b.Rows {
-		h.row, h.key.Row, h.key.Originals = h.row[:0], h.key.Row[:0], nil
+		encoded := h.row[:0]
 		for i, schema := range schemas {
-			if h.row, err = connectapi.AppendNested(h.row, b.Vectors[i].ValueAt(row, schema, &h.scratch)); err != nil {
+			if encoded, err = b.Vectors[i].AppendFieldAt(encoded, row, schema); err != nil {
 				return err
 			}
-			starts[i+1] = len(h.row)
+			starts[i+1] = len(encoded)
 		}
 
+		h.row, h.key.Row, h.key.Originals = encoded, h.key.Row[:0], nil
 		for _, i := range h.read.definition.Key {
 			h.key.Row = append(h.key.Row, h.row[starts[i]:starts[i+1]]...)
 		}

@@ -71,9 +71,14 @@ func (s *Store) createWithIndexOn(t *replica.Table, hash *replica.Column) []stri
 		define, key = s.defineUnlimited, s.hashedKey(t)
 	}
 
+	columns := t.Columns
+	if s.numbersByRowID(t) {
+		columns, key = columns[:len(columns)-1], nil
+	}
+
 	var parts []string
-	for i := range t.Columns {
-		parts = append(parts, define(t, &t.Columns[i]))
+	for i := range columns {
+		parts = append(parts, define(t, &columns[i]))
 	}
 	parts = append(parts, key...)
 

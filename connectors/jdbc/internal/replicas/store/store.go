@@ -117,6 +117,7 @@ func (s *Store) Describe(ctx context.Context, tx *batches.Transaction, name sqld
 	d := s.DB.Dialect
 	target := catalog.NewTable(name)
 	target.SetDescription(d, description)
+	s.addRowID(target)
 	target.AllowsCopy = d == sqldb.PostgreSQL
 	if d.IsMySQL() {
 		err = tx.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.MaxRowBytes)
