@@ -42,6 +42,7 @@ func (p *Pass) spool(rows []Row) []uint64 {
 
 	_ = p.batch.Set(spoolOf(t.Number, t.Loads.Batches), data, nil) // see put
 	t.isIndexed = false
+	p.store.isSpooling.Store(true)
 	return slots
 }
 
@@ -112,6 +113,7 @@ func (p *Pass) putSorted(s *sorter, end []byte) error {
 		return cmp.Or(bytes.Compare(s.keyOf(a), s.keyOf(b)), cmp.Compare(a.slot, b.slot))
 	})
 
+	p.store.isSpooling.Store(false)
 	w := p.store.newPass(p.name, p.table)
 	defer w.free()
 	for _, r := range s.rows {

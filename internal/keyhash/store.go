@@ -33,6 +33,7 @@ type Store struct {
 	header       header
 	tables       map[string]*tableRecord
 	acknowledged atomic.Int64
+	isSpooling   atomic.Bool // the last rows were spooled, and not given entries
 
 	// These let Add run beside the other methods. They are locked in this order.
 	closing  sync.RWMutex // guards isClosed
@@ -80,16 +81,22 @@ func open(folder string, sent Position, log *slog.Logger) (*Store, error) {
 	span := pebble.KeyRange{Start: []byte(rowPrefix), End: withPrefix(spoolPrefix).UpperBound}
 	o.Experimental.SpanPolicyFunc = pebble.MakeStaticSpanPolicyFunc(bytes.Compare, span, pebble.SpanPolicy{})
 
-	// The files of the first level are soon written again.
+	// The files of the first level are soon written again, and so are spooled rows.
+	s := &Store{tables: map[string]*tableRecord{}}
 	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
-	o.Levels[1].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
+	o.Levels[1].Compression = func() *sstable.CompressionProfile {
+		if s.isSpooling.Load() {
+			return sstable.NoCompression
+		}
+		return sstable.SnappyCompression
+	}
 
 	db, err := pebble.Open(folder, o)
 	if err != nil {
 		return nil, err
 	}
 
-	s := &Store{db: db, tables: map[string]*tableRecord{}}
+	s.db = db
 	if err := s.recover(sent); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}

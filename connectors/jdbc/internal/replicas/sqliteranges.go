@@ -101,8 +101,14 @@ func (w *sqliteRanges) write(ctx context.Context, number int64, finish func(*bat
 		if err := runBatch(ctx, tx, w.rows); err != nil {
 			return err
 		}
-		return finish(tx)
+		if err := finish(tx); err != nil {
+			return err
+		}
+		return r.PostponeCheckpoint(ctx, tx)
 	})
+	if err == nil && (number > 0 || w.rows.IsFull()) { // a small table is not worth it
+		r.CheckpointBesideWriters(ctx)
+	}
 	if err == nil || errors.Is(err, errHasRange) {
 		return nil
 	}

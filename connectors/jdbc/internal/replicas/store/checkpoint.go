@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -27,4 +30,27 @@ func (s *Store) Checkpoint(ctx context.Context) error {
 			"Close that program before you move the file", s.DB.Database())
 	}
 	return nil
+}
+
+// SQLite makes a checkpoint within each large commit, so the next writer of a load would wait for that and for the disk. A load
+// makes its checkpoints between its turns instead. But the WAL only starts over after a checkpoint that no write has overlapped. So
+// SQLite still makes one when the WAL has 64 MB, and no other checkpoint may be in its way then.
+
+func (s *Store) checkpointTurn() *semaphore.Weighted { return SQLiteTurn(s.DB.Database() + "-wal") }
+
+// PostponeCheckpoint is the last call in a transaction of a load into SQLite.
+func (s *Store) PostponeCheckpoint(ctx context.Context, tx *batches.Transaction) error {
+	if err := s.checkpointTurn().Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.checkpointTurn().Release(1)
+	return tx.ExecAll(ctx, "PRAGMA wal_autocheckpoint = 16000")
+}
+
+// CheckpointBesideWriters makes a postponed checkpoint, unless one is under way.
+func (s *Store) CheckpointBesideWriters(ctx context.Context) {
+	if s.checkpointTurn().TryAcquire(1) {
+		defer s.checkpointTurn().Release(1)
+		_, _ = s.DB.ExecContext(ctx, "PRAGMA wal_checkpoint(PASSIVE)") // after an error, the rows stay in the WAL
+	}
 }
