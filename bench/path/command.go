@@ -20,6 +20,7 @@ type cost struct {
 	seconds, cpuSeconds float64
 	residentMB          float64 // the peak of the sum
 	togetherMB          float64 // the same, but the pages of a program that several processes run count once
+	dataMB              float64 // the same without the pages of programs
 	diskMB              float64 // the peak of its data directory
 	columnsMB           float64 // what the columns of the source take in its Parquet files
 }
@@ -45,6 +46,7 @@ func measureCommand(command *exec.Cmd, dataDir string) (c cost, output []byte, e
 			pids := append(descendants(command.Process.Pid), command.Process.Pid)
 			c.residentMB = max(c.residentMB, sumOfResidentMB(pids))
 			c.togetherMB = max(c.togetherMB, process.ResidentTogetherMB(pids))
+			c.dataMB = max(c.dataMB, process.ResidentDataMB(pids))
 			c.diskMB = max(c.diskMB, allocatedMB(dataDir))
 
 		case err := <-ended:
@@ -158,6 +160,7 @@ func medianCost(costs []cost) cost {
 		cpuSeconds: median(func(c cost) float64 { return c.cpuSeconds }),
 		residentMB: median(func(c cost) float64 { return c.residentMB }),
 		togetherMB: median(func(c cost) float64 { return c.togetherMB }),
+		dataMB:     median(func(c cost) float64 { return c.dataMB }),
 		diskMB:     median(func(c cost) float64 { return c.diskMB }),
 		columnsMB:  median(func(c cost) float64 { return c.columnsMB }),
 	}
@@ -168,6 +171,9 @@ func (c cost) print(name string, count int, unit string) {
 		c.cpuSeconds*1e6/float64(count))
 	if c.residentMB > 0 {
 		fmt.Printf(" %5.0f MB (%.0f with each program once)", c.residentMB, c.togetherMB)
+	}
+	if c.dataMB > 0 {
+		fmt.Printf(" %5.0f MB without programs", c.dataMB)
 	}
 	if c.diskMB > 0 {
 		fmt.Printf(" %5.0f MB on disk", c.diskMB)

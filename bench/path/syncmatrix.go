@@ -57,6 +57,7 @@ func matrixSection(rows, rounds int) error {
 				failures = append(failures, m.measure(c, func(ratio float64) { ratios = append(ratios, ratio) }))
 			}
 		}
+		failures = append(failures, execOn(from.URL("postgres"), "drop database if exists "+s.name+" with (force)"))
 	}
 
 	if len(ratios) > 0 {
@@ -87,7 +88,10 @@ func (m *matrix) measure(c cell, onRatio func(float64)) error {
 
 func (m *matrix) cellsOf(t shape) []cell {
 	inPostgres := sync.OnceValues(func() (source, error) { return t.createInPostgres(m.from, m.rows, m.folder) })
-	inMySQL := sync.OnceValues(func() (source, error) { return m.copyIntoMySQL(t, inPostgres) })
+
+	// The peer is slower with MySQL, so a share of the rows takes it as long. The smaller table replaces the larger.
+	inMySQL := sync.OnceValues(func() (source, error) { return m.copyIntoMySQL(t, inPostgres, 0.65) })
+	smallInMySQL := func() (source, error) { return m.copyIntoMySQL(t, inPostgres, 0.12) }
 
 	intoIceberg := func(command ...string) func(source) (arm, []arm) {
 		return func(s source) (arm, []arm) {
@@ -106,6 +110,9 @@ func (m *matrix) cellsOf(t shape) []cell {
 		{"from PostgreSQL into Iceberg", inPostgres, intoIceberg("sync", "--once")},
 		{"from PostgreSQL into PostgreSQL", inPostgres, intoPostgres},
 	}
+	if t.isPrepared {
+		return cells[1:]
+	}
 	if !t.hasAllRoutes {
 		return cells
 	}
@@ -115,7 +122,7 @@ func (m *matrix) cellsOf(t shape) []cell {
 		cell{"by copy into SQLite", inPostgres, func(s source) (arm, []arm) { return m.armsIntoSQLite(t, s) }},
 		cell{"from MySQL into Iceberg", inMySQL, intoIceberg("sync", "--once")},
 		cell{"from MySQL into PostgreSQL", inMySQL, intoPostgres},
-		cell{"from MySQL into MySQL", inMySQL, func(s source) (arm, []arm) { return m.armsIntoMySQL(t, s) }},
+		cell{"from MySQL into MySQL", smallInMySQL, func(s source) (arm, []arm) { return m.armsIntoMySQL(t, s) }},
 	)
 }
 
@@ -173,7 +180,15 @@ func (m *matrix) armsIntoPostgres(t shape, s source) (arm, []arm) {
 		if err != nil {
 			return cost{}, err
 		}
-		return kept.loadIntoPostgres(m.to, func(target string) (cost, error) { return t.load(s, target, "sync", "--once") })
+		return kept.loadIntoPostgres(m.to, func(target string) (cost, error) {
+			if !t.isPrepared {
+				return t.load(s, target, "sync", "--once")
+			}
+			if err := execOn(target, fmt.Sprintf("create schema %s; create table %s (%s); %s", t.name, t.table(), t.columns, t.addKey())); err != nil {
+				return cost{}, err
+			}
+			return t.load(s, target, "sync", "--once", "--adopt")
+		})
 	}}
 	if t.rule != "" {
 		return ours, []arm{{"without the rule", func() (cost, error) { return s.loadIntoPostgres(m.to, s.loadInto) }}}
@@ -227,7 +242,7 @@ func (m *matrix) armsIntoMySQL(t shape, s source) (arm, []arm) {
 		[]arm{{"apitap", counted(func() (cost, error) { return measurePeer("transfer", s.url, t.name, target) })}}
 }
 
-func (m *matrix) copyIntoMySQL(t shape, inPostgres func() (source, error)) (source, error) {
+func (m *matrix) copyIntoMySQL(t shape, inPostgres func() (source, error), share float64) (source, error) {
 	s, err := inPostgres()
 	if err == nil && m.fromMySQL == nil {
 		args := append([]string{"--secure-file-priv=" + m.folder, "--local-infile=ON"}, testenv.FullSizeMySQL...)
@@ -240,7 +255,9 @@ func (m *matrix) copyIntoMySQL(t shape, inPostgres func() (source, error)) (sour
 	}
 
 	file := filepath.Join(m.folder, "mysql.tsv")
-	if err := psql(m.from, s.url, fmt.Sprintf(`\copy (table %s order by %s) to '%s'`, t.table(), cmp.Or(t.key, "id"), file)); err != nil {
+	s.rows = int(share * float64(s.rows))
+	query := fmt.Sprintf("select * from (table %s limit %d) t order by %s", t.table(), s.rows, cmp.Or(t.key, "id"))
+	if err := psql(m.from, s.url, fmt.Sprintf(`\copy (%s) to '%s'`, query, file)); err != nil {
 		return s, err
 	}
 	return mysqlSource(m.fromMySQL, t.name, s.rows, t.table()), t.createInMySQL(m.fromMySQL, file)

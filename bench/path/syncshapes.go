@@ -22,6 +22,7 @@ type shape struct {
 	order, rule  string
 	partitions   int
 	hasAllRoutes bool
+	isPrepared   bool // its target has the empty table already
 }
 
 const lineitemColumns = `l_orderkey bigint not null, l_partkey bigint not null, l_suppkey bigint not null, l_linenumber bigint not null,
@@ -52,33 +53,37 @@ func twentyTimes(list string) (all string) {
 	return all
 }
 
+// With -rows 2000000, each table takes its fastest peer about ten seconds on two cores.
+const smallSize, eventsSize = 6.5, 1.5
+
 var shapes = []shape{
-	{name: "lineitem", key: "l_orderkey, l_linenumber", columns: lineitemColumns, hasAllRoutes: true},
-	{name: "events", key: "id", columns: eventsColumns},
+	{name: "lineitem", key: "l_orderkey, l_linenumber", size: 3, columns: lineitemColumns, hasAllRoutes: true},
+	{name: "events", key: "id", size: eventsSize, columns: eventsColumns},
 	{
-		name: "wide", key: "id", size: 0.4,
+		name: "wide", key: "id", size: 0.55,
 		columns: "id bigint not null" + twentyTimes("i# int, l# varchar(20), b# boolean, d# date, m# decimal(12,2), f# double precision"),
 		values: "n" + twentyTimes(`hashint4(n + #) % 1000, case when (n + #) % 9 = 0 then 'label ' || n % 50 end, hashint4(n - #) > 0,
 			date '2020-01-01' + hashint4(n + #) % 900, hashint4(n - #) % 100000 / 100.0, case when (n + #) % 11 = 0 then n / 7.0::float8 end`),
 	},
 	{
-		name: "documents", key: "id", size: 0.04, columns: serialColumns + ", body text",
+		name: "documents", key: "id", size: 0.11, columns: serialColumns + ", body text",
 		values: serialValues + ", (select string_agg('the order ' || hashint4(n + i) % 5000 || ' has been shipped', ' ') from generate_series(1, 380) i)",
 	},
-	{name: "random", key: "id", size: 5, columns: "id uuid not null, " + smallColumns, values: "md5(n::text)::uuid, " + smallValues, hasAllRoutes: true},
-	{name: "keyless", size: 5, columns: serialColumns, values: serialValues, hasAllRoutes: true},
+	{name: "random", key: "id", size: smallSize, columns: "id uuid not null, " + smallColumns, values: "md5(n::text)::uuid, " + smallValues, hasAllRoutes: true},
+	{name: "keyless", size: smallSize, columns: serialColumns, values: serialValues, hasAllRoutes: true},
 	{
-		name: "texts", key: "tenant, code", size: 5, columns: "tenant text, code text, " + smallColumns,
+		name: "texts", key: "tenant, code", size: smallSize, columns: "tenant text, code text, " + smallColumns,
 		values: "'tenant ' || n % 200, 'order ' || n, " + smallValues,
 	},
-	{name: "updated", key: "id", size: 5, columns: serialColumns, values: serialValues, order: " order by n % 2, n"},
-	{name: "partitions", key: "id", size: 5, columns: serialColumns, values: serialValues, partitions: 50},
+	{name: "updated", key: "id", size: smallSize, columns: serialColumns, values: serialValues, order: " order by n % 2, n"},
+	{name: "partitions", key: "id", size: smallSize, columns: serialColumns, values: serialValues, partitions: 50},
 	{
-		name: "arrays", key: "id", size: 3, columns: serialColumns + ", mood mood, tags text[], scores int[]",
+		name: "arrays", key: "id", size: 3.2, columns: serialColumns + ", mood mood, tags text[], scores int[]",
 		values: serialValues + ", ('{sad,ok,glad}'::mood[])[1 + n % 3], array['tag' || n % 20, 'all'], array[n % 7, n % 100, n]",
 	},
-	{name: "masked", key: "id", size: 5, columns: serialColumns, values: serialValues, rule: "mask: {email: hash}"},
-	{name: "filtered", key: "id", size: 5, columns: serialColumns, values: serialValues, rule: `where: "row.customer < 75000"`},
+	{name: "masked", key: "id", size: smallSize, columns: serialColumns, values: serialValues, rule: "mask: {email: hash}"},
+	{name: "filtered", key: "id", size: smallSize, columns: serialColumns, values: serialValues, rule: `where: "row.customer < 75000"`},
+	{name: "prepared", key: "id", size: 3, columns: serialColumns, values: serialValues, isPrepared: true},
 }
 
 func (s shape) table() string { return s.name + "." + s.name }
@@ -125,9 +130,10 @@ func (s shape) createInPostgres(server *testenv.Postgres, rows int, folder strin
 	if file := filepath.Join(folder, s.name+".tsv"); s.values == "" {
 		const ordersAtScaleOne = 1_500_000
 		if _, err = os.Stat(file); err != nil {
-			_, _, err = runPeers("generate", folder, fmt.Sprint(float64(rows)/ordersAtScaleOne), strconv.Itoa(rows))
+			events := eventsSize * float64(rows)
+			_, _, err = runPeers("generate", folder, fmt.Sprint(events/ordersAtScaleOne), strconv.Itoa(int(events)))
 		}
-		fill = fmt.Sprintf(`\copy %s from '%s'`, s.table(), file)
+		fill = fmt.Sprintf(`\copy %s from program 'head -n %d "%s"'`, s.table(), count, file)
 	}
 	if err := cmp.Or(err, psql(server, url, create, fill, s.addKey(), "vacuum analyze", "checkpoint")); err != nil {
 		return none, err
@@ -139,7 +145,8 @@ func (s shape) createInPostgres(server *testenv.Postgres, rows int, folder strin
 
 // createInMySQL creates the table with the rows of a file.
 func (s shape) createInMySQL(mysql *testenv.MySQL, file string) error {
-	return mysql.Exec("set sql_log_bin = 0, time_zone = '+00:00'", "alter instance disable innodb redo_log", "create database "+s.name,
+	return mysql.Exec("set sql_log_bin = 0, time_zone = '+00:00'", "alter instance disable innodb redo_log",
+		"drop database if exists "+s.name, "create database "+s.name,
 		fmt.Sprintf("create table %s (%s)", s.table(), typesInMySQL.Replace(s.columns)), s.addKey(),
 		fmt.Sprintf("load data infile '%s' into table %s", file, s.table()),
 		"alter instance enable innodb redo_log", "analyze table "+s.table())

@@ -44,6 +44,18 @@ func ResidentTogetherMB(pids []int) (total float64) {
 	return total
 }
 
+// ResidentDataMB returns the resident memory of processes without the pages of their programs. How many of those the kernel maps
+// depends on its page cache, and it can drop them at any time. Shared memory counts once.
+func ResidentDataMB(pids []int) (total float64) {
+	var shared float64
+	for _, pid := range pids { // one that has just ended counts as 0
+		private, _ := statusMB(pid, "RssAnon")
+		mapped, _ := statusMB(pid, "RssShmem")
+		total, shared = total+private, max(shared, mapped)
+	}
+	return total + shared
+}
+
 // PeakResidentMB returns the most resident memory that a process has had.
 func PeakResidentMB(pid int) (float64, error) { return statusMB(pid, "VmHWM") }
 

@@ -171,6 +171,21 @@ func TestAVectorFitsOnlyIfEachValueDoes(t *testing.T) {
 	}
 }
 
+func TestAVectorOfTextsDoesNotFitIfOneHasNUL(t *testing.T) {
+	text := table.TypeOf(connectapi.StringSchema)
+	fitter, err := table.Limits{NoNULCharacters: true}.NewFitter("t", "c", text, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	v := columns.NewVector(text, false)
+	for i, value := range []string{"", "a", "b\x00", "c"} {
+		if v.AppendText([]byte(value)); v.Fits(fitter) != (i < 2) {
+			t.Errorf("after %q, the vector fits: %t", value, i >= 2)
+		}
+	}
+}
+
 func ExampleBatch() {
 	b := columns.Batch{Vectors: []columns.Vector{
 		columns.NewVector(table.TypeOf(connectapi.Int64Schema), true),

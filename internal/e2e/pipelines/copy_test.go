@@ -85,6 +85,21 @@ func testReplace(t *testing.T, kinds ...string) {
 	}
 }
 
+func TestCopyIntoSQLiteLeavesNoRowNumbers(t *testing.T) {
+	target := newTarget(t, sqlite)
+	db, p := newSQLiteSource(t, target)
+	db.exec(`CREATE TABLE a (n INT); INSERT INTO a SELECT 7 FROM ` + sqliteSeries + ` LIMIT 50;
+		CREATE VIEW v AS SELECT n AS rowid FROM a; CREATE VIEW w AS SELECT n AS _ROWID_ FROM a`)
+	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, targets: {t: {url: "TARGET0"}}, tables: [{match: v}, {match: w}]}`)
+
+	for _, flags := range [][]string{nil, {"--replace"}} {
+		p.copy(0, "Copied 2 tables", flags...)
+
+		expectRows(t, openTarget(t, target), "SELECT * FROM v UNION SELECT * FROM w", "7")
+		expectRows(t, openTarget(t, target), "SELECT count(*) FROM v, w", "2500")
+	}
+}
+
 func TestCopyRefusesToReplaceWhatIsNotItsOwn(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newSQLiteSource(t, newTarget(t, sqlite))

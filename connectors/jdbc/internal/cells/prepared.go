@@ -80,16 +80,31 @@ func isPaddedInSource(t *table.Type) bool { return t.SourceType() == "BPCHAR" }
 func (e *Encoder) needsCheck() bool {
 	c := e.column
 	mayChangeTexts := c.isPadded(e.dialect) || c.Type == "name" || c.Type == "uuid" && e.field.Kind != table.UUID
-	length, hasLength := DeclaredLength(e.field.Type)
-	mayBeNarrower := c.Size >= 0 && (!hasLength || length > c.Size)
-	return c.IsPrepared && (mayChangeTexts || mayBeNarrower || e.converter != nil || c.Labels != nil)
+	return c.IsPrepared && (mayChangeTexts || e.mayBeNarrower() || e.converter != nil || c.Labels != nil)
 }
+
+// mayBeNarrower reports whether the size of the column may be too small for a value of the field.
+func (e *Encoder) mayBeNarrower() bool {
+	switch f, c := e.field, e.column; {
+	case c.Size < 0:
+		return false
+	case c.Kind == table.Decimal && f.HasScale && f.Precision > 0:
+		return f.Scale > c.Scale || f.Precision-f.Scale > c.Size-max(c.Scale, 0)
+	case c.hasSeconds():
+		return c.Size < microsecondDigits
+	default:
+		length, hasLength := DeclaredLength(f.Type)
+		return !hasLength || length > c.Size
+	}
+}
+
+const microsecondDigits = 6
 
 func (c *Column) hasSeconds() bool { return IsTemporal(c.Kind) || c.Kind == table.Duration }
 
 // checkKept returns an error if the database would store another value than that of a cell, and not refuse it.
 func (e *Encoder) checkKept(cell []byte) error {
-	const microsecondDigits, maxNameBytes = 6, 63
+	const maxNameBytes = 63
 	switch c := e.column; {
 	case e.isRounded, e.element != nil && e.element.isRounded:
 		return errRounded

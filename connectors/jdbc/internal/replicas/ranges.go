@@ -138,7 +138,7 @@ func (r *Target) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 
 // flushEarly has PostgreSQL hand the pages of a transaction to the disk in steps of a megabyte, unless the user has chosen a step.
 // Otherwise the kernel collects gigabytes of a load, and all commits on that server stall while it writes them at once.
-const flushEarly = "SELECT set_config(name, '1MB', true) FROM pg_settings WHERE name = 'backend_flush_after' AND setting = '0'"
+const flushEarly = "SELECT set_config('backend_flush_after', '1MB', true) WHERE current_setting('backend_flush_after', true) = '0'"
 
 // commitToDisk makes the commit of a range wait for the disk, if the database does not.
 const commitToDisk = "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'"

@@ -42,7 +42,9 @@ func (l *rangeLoad) beginRange(t *testing.T, of *replica.Table, number int64, id
 	must(t, err)
 	t.Cleanup(w.Close)
 
-	must(t, w.Add(t.Context(), number, l.batches(replica.Append, ids...)[0]))
+	if len(ids) > 0 {
+		must(t, w.Add(t.Context(), number, l.batches(replica.Append, ids...)[0]))
+	}
 	return w
 }
 

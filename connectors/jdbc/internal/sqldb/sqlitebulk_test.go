@@ -1,13 +1,16 @@
 package sqldb
 
 import (
+	"cmp"
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
 )
 
 // This test also fails if an upgrade of the driver hides the handle of its connections.
-func TestABulkStatementStoresEachKindOfValueAndLeavesRefusalsToTheDriver(t *testing.T) {
+func TestBulkRowsStoreEachKindOfValueAndLeaveRefusalsToTheDriver(t *testing.T) {
 	db, err := openSQLite(&jdbcURL{database: filepath.Join(t.TempDir(), "a.db")})
 	if err != nil {
 		t.Fatal(err)
@@ -20,24 +23,29 @@ func TestABulkStatementStoresEachKindOfValueAndLeavesRefusalsToTheDriver(t *test
 	defer func() { _ = conn.Close() }()
 	_, createErr := conn.ExecContext(t.Context(), "BEGIN; CREATE TABLE t (v UNIQUE)")
 
-	err = conn.Raw(func(driverConn any) error {
-		s, err := PrepareBulk(driverConn, "INSERT INTO t VALUES (?), (?)")
-		if err != nil {
-			return err
-		}
-		defer s.Close()
+	var rows BulkRows
+	for _, value := range [][]byte{
+		AppendBulkInteger(nil, -1), AppendBulkFloat(nil, 0.5),
+		{BulkText},
+		{BulkText, 0xc3, 0xa9},
+		{BulkBlob},
+		{BulkBlob, 0},
+		nil,
+		{BulkText, '1'},
+		{BulkText, '2'},
+		{BulkText, '1'},
+	} {
+		rows = append(binary.BigEndian.AppendUint32(append(rows, 0, 1), uint32(cmp.Or(len(value), -1))), value...)
+	}
 
-		for _, pair := range [][2]any{{int64(-1), 0.5}, {"", "é"}, {[]byte{}, []byte{0}}, {nil, "1"}, {"new", "1"}} {
-			s.Bind(pair[0])
-			s.Bind(pair[1])
-			err = s.Exec()
-		}
-		return err
-	})
+	err = conn.Raw(func(driverConn any) error { return rows.Exec(driverConn, "INSERT INTO t VALUES (?), (?)") })
 
+	if left := fmt.Sprint(rows.Next(), rows.Next(), len(rows)); left != "[2] [1] 0" {
+		t.Errorf("the driver gets %s, want the rows of the refused statement", left)
+	}
 	var got string
 	readErr := conn.QueryRowContext(t.Context(), "SELECT group_concat(quote(v) ORDER BY rowid) FROM t").Scan(&got)
-	if want := "-1,0.5,'','é',X'',X'00',NULL,'1'"; got != want || !errors.Is(err, ErrNeedsDriver) {
+	if want := "-1,0.5,'','é',X'',X'00',NULL,'1'"; got != want || !errors.Is(err, ErrRefusedInBulk) {
 		t.Errorf("the table has %s, want %s and a refusal (%v)", got, want, errors.Join(createErr, err, readErr))
 	}
 }
