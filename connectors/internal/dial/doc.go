@@ -7,4 +7,6 @@
 // All connections of a process that have the same settings share one SSH connection, since bastions limit the rate of logins. It
 // is opened by the first Dial, and closed when it has been unused for a while. If it breaks or the bastion is silent, all its
 // connections end as if the database had closed them. The connectors then connect again, and their Dial opens a new tunnel.
+//
+// [GatherStream] and [GatherResults] let a source read a busy socket in large pieces.
 package dial

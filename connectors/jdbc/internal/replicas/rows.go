@@ -81,7 +81,8 @@ func (r *Target) writeRows(ctx context.Context, tx *batches.Transaction, l *batc
 	}
 
 	for rows := rowsOf(b); rows.hasMore() && err == nil; {
-		if err = encodeSome(ctx, encoded, l, rows); err == nil {
+		encoded.Reset()
+		if err = encodeMore(ctx, encoded, l, rows); err == nil {
 			err = runBatch(ctx, tx, encoded)
 		}
 	}
@@ -188,13 +189,7 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 	return target, err
 }
 
-// encodeSome fills a batch of cells with as many rows as it takes.
-func encodeSome(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource) error {
-	into.Reset()
-	return encodeMore(ctx, into, usual, b)
-}
-
-// encodeMore is like encodeSome, but keeps the rows that the batch has.
+// encodeMore adds as many rows to a batch as it takes.
 func encodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource) error {
 	statement := statements.Statement{Verb: verbs[b.Op], Shape: usual.Shape}
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
@@ -202,8 +197,18 @@ func encodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 		statement.Verb = statements.Patch
 	}
 
-	mayCopy := b.Op == replica.Append && !lockstep.IsMember(ctx)
+	mayCopy := b.Op == replica.Append && !lockstep.IsMember(ctx) || usual.Shape.Table.AllowsBulk
+	var vectors *batches.Vectors
+	if mayCopy && b.vectors != nil && usual.TakesLoaded() {
+		vectors = usual.PlanVectors(b.vectors)
+	}
+
 	for b.hasMore() && !into.IsFull() {
+		if vectors != nil && into.AddLoadedAt(vectors, b.next) {
+			b.next++
+			continue
+		}
+
 		values, originals, err := b.read()
 		if err != nil {
 			return err
@@ -228,7 +233,7 @@ func encodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 	return nil
 }
 
-// runBatch writes the rows from encodeSome.
+// runBatch writes the rows from encodeMore.
 func runBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) error {
 	if err := b.CopyLoaded(ctx, tx); err != nil {
 		return err

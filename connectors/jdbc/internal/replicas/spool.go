@@ -104,7 +104,7 @@ func (s *spool) add(rows *rowSource) (err error) {
 	}
 
 	for rows.hasMore() {
-		if err := encodeLoad(s.ctx, s.next, s.layout, rows); err != nil {
+		if err := encodeMore(s.ctx, s.next, s.layout, rows); err != nil {
 			return err
 		}
 		if s.next.WantsMoreLoaded() { // each COPY takes the server long to set up

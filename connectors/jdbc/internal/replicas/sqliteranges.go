@@ -48,7 +48,7 @@ func (w *sqliteRanges) add(ctx context.Context, number int64, rows *rowSource) e
 	layout, err := w.layoutFor(ctx, rows.Batch)
 
 	for rows.hasMore() && err == nil {
-		if err = w.target.Explain(encodeLoad(ctx, w.rows, layout, rows)); err == nil && w.rows.IsFull() {
+		if err = w.target.Explain(encodeMore(ctx, w.rows, layout, rows)); err == nil && w.rows.IsFull() {
 			err = w.write(ctx, number, func(*batches.Transaction) error { return nil })
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
 // Until the handshake is over, it is not known whether a MySQL server is at the other end. go-mysql would wait for it
@@ -36,7 +38,7 @@ func openSocket(ctx context.Context, cfg *Config) (*limitedConn, error) {
 		return nil, err
 	}
 
-	c := &limitedConn{Conn: conn, timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime), maxBytes: handshakeMaxBytes}
+	c := &limitedConn{Conn: dial.GatherResults(conn), timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime), maxBytes: handshakeMaxBytes}
 	c.timer = time.AfterFunc(c.timeLimit, func() {
 		c.isOverdue.Store(true)
 		conn.Close()

@@ -1,12 +1,10 @@
 package server
 
 import (
-	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strconv"
@@ -14,7 +12,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/dial"
@@ -33,7 +30,6 @@ const LockTimeout = 2 * time.Second
 
 const (
 	maxAnswerBytes  = 256 << 20 // of a question to the catalog; that is half a million tables
-	readBufferBytes = 256 << 10
 	oldestVersion   = 13
 	maxMessageBytes = 1<<30 + 1<<20 // the server can't build a larger one
 )
@@ -156,12 +152,16 @@ func (t *Target) driverConfig(h host, parameters map[string]string) (*pgconn.Con
 		cfg.DialFunc, cfg.LookupFunc = t.Dial, dial.KeepName
 	}
 
-	if parameters["replication"] == "" { // the driver would ask the kernel for each 8 KB of a load
-		cfg.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
-			return pgproto3.NewFrontend(bufio.NewReaderSize(r, readBufferBytes), w)
+	connect, gather := cfg.DialFunc, dial.GatherResults
+	if parameters["replication"] != "" {
+		gather = dial.GatherStream
+	}
+	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := connect(ctx, network, address)
+		if err != nil {
+			return nil, err
 		}
-	} else {
-		cfg.DialFunc = gathering(cfg.DialFunc)
+		return gather(conn), nil
 	}
 
 	cfg.RuntimeParams = map[string]string{"application_name": t.Application, "client_encoding": "UTF8"}

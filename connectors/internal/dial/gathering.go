@@ -1,18 +1,17 @@
-package server
+package dial
 
 import (
-	"context"
 	"net"
+	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 const (
-	gatherTime    = 2 * time.Millisecond
-	gatherBytes   = 64 << 10
-	maxQuickReads = 4
+	gatherTime      = 2 * time.Millisecond
+	gatherBytes     = 64 << 10
+	maxQuickReads   = 4
+	readBufferBytes = 256 << 10
 
 	// A flow of backlogBytes without a break is taken for a backlog. Its messages gather for longer, while each read still has
 	// at least minBacklogReadBytes. A steady flow of small transactions has less, and keeps its latency.
@@ -25,13 +24,15 @@ const (
 	busyLowWaterMark = 1 << 20
 )
 
-// gatheringConn is the socket of a replication session. The server writes each change by itself, and to wake up for each would
-// cost more than all other work. So after some small reads in quick succession, messages are left to gather for a moment. This
-// happens below TLS, whose reads return one message each however many have come.
+// gatheringConn is the socket of a source. A server writes each change by itself, and a result in pieces of a few kilobytes. To
+// wake up for each would cost about as much as all other work. So after some small reads in quick succession, messages are left to
+// gather for a moment. This happens below TLS, whose reads return one message each however many have come.
 type gatheringConn struct {
 	net.Conn
 	buffer, unread []byte
 	isTCP          bool // a tunnel or a Unix socket may buffer too little for a long pause
+	hasRequests    bool
+	hasWritten     atomic.Bool // since the last read
 
 	readAt     time.Time
 	quickReads int
@@ -39,15 +40,14 @@ type gatheringConn struct {
 	pause      time.Duration // before the next read, from readAt
 }
 
-// gathering returns a function that dials a gatheringConn.
-func gathering(dial pgconn.DialFunc) pgconn.DialFunc {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dial(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return newGatheringConn(conn), nil
-	}
+// GatherStream returns a socket for a stream of changes, whose reads wake the process less often.
+func GatherStream(conn net.Conn) net.Conn { return newGatheringConn(conn) }
+
+// GatherResults is like GatherStream for a session with requests. It only pauses within large responses.
+func GatherResults(conn net.Conn) net.Conn {
+	c := newGatheringConn(conn)
+	c.hasRequests = true
+	return c
 }
 
 func newGatheringConn(conn net.Conn) *gatheringConn {
@@ -73,9 +73,18 @@ func (c *gatheringConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+func (c *gatheringConn) Write(p []byte) (int, error) {
+	c.hasWritten.Store(true)
+	return c.Conn.Write(p)
+}
+
 // gather reads the socket, after a pause if it is busy.
 func (c *gatheringConn) gather(p []byte) (int, error) {
-	if c.isBusy() {
+	wasBusy := c.isBusy()
+	if c.hasWritten.Swap(false) && c.hasRequests {
+		c.flowBytes, c.pause = 0, 0
+	}
+	if wasBusy {
 		time.Sleep(c.pause - time.Since(c.readAt))
 		setLowWaterMark(c.Conn, 1)
 	}
@@ -99,6 +108,8 @@ func (c *gatheringConn) noteRead(n int, now time.Time) {
 	}
 
 	switch c.readAt = now; {
+	case c.hasRequests && n < 2*gatherBytes:
+		c.pause = gatherTime
 	case n >= gatherBytes: // more may be waiting
 		c.pause = 0
 	case c.isTCP && c.flowBytes >= backlogBytes && n >= minBacklogReadBytes:
@@ -108,7 +119,12 @@ func (c *gatheringConn) noteRead(n int, now time.Time) {
 	}
 }
 
-func (c *gatheringConn) isBusy() bool { return c.quickReads >= maxQuickReads }
+func (c *gatheringConn) isBusy() bool {
+	if c.hasRequests {
+		return c.isTCP && c.flowBytes >= readBufferBytes
+	}
+	return c.quickReads >= maxQuickReads
+}
 
 // setLowWaterMark sets the number of bytes from which a socket counts as readable. A tunnel has no such mark.
 func setLowWaterMark(conn net.Conn, bytes int) {

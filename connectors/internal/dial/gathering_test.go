@@ -1,4 +1,4 @@
-package server
+package dial
 
 import (
 	"errors"
@@ -100,4 +100,27 @@ func TestOnlyABacklogOverTCPGathersForLonger(t *testing.T) {
 			t.Errorf("%s: the pause is %v, want %v", name, conn.pause, test.want)
 		}
 	}
+}
+
+// responder is a socket that always has 8 KB to read.
+type responder struct{ net.Conn }
+
+func (responder) Read([]byte) (int, error)    { return 8 << 10, nil }
+func (responder) Write(p []byte) (int, error) { return len(p), nil }
+
+func TestOnlyLargeResponsesGather(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := GatherResults(responder{})
+		conn.(*gatheringConn).isTCP = true
+
+		for i, size := range []int{200 << 10, 200 << 10, 1 << 20, 8 << 10} {
+			began := time.Now()
+			_, writeErr := conn.Write([]byte("query"))
+			_, readErr := io.ReadFull(conn, make([]byte, size))
+
+			if err := errors.Join(writeErr, readErr); err != nil || (time.Since(began) > 0) != (size == 1<<20) {
+				t.Errorf("response %d of %d bytes has taken %v (%v)", i, size, time.Since(began), err)
+			}
+		}
+	})
 }
