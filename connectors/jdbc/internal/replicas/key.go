@@ -54,7 +54,7 @@ func (r *Target) ensureKey(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT relname FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r'
 		AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p')`
 	name := r.NameOf(t)
-	if r.DB.Dialect != sqldb.PostgreSQL || r.Cache.HasKey.Get(name) || t.IsPrepared {
+	if r.DB.Dialect != sqldb.PostgreSQL || r.Cache.HasKey.Get(name) || t.IsPrepared && !t.IsStaged {
 		return nil
 	}
 

@@ -133,6 +133,22 @@ func TestPostgreSQLBuildsTheKeyAfterTheRanges(t *testing.T) {
 	l.expectKeys("1")
 }
 
+func TestTheStagingTableOfAPreparedTableGetsItsKeyAfterTheRanges(t *testing.T) {
+	l := beginRangeLoad(t, newDatabase(t, sqldb.PostgreSQL))
+	l.end(t)
+	staged := *l.table
+	staged.IsStaged, staged.IsPrepared = true, true
+	indexes := "SELECT count(*) FROM pg_index WHERE indrelid = '" + l.target.Quoted(&staged) + "'::regclass"
+
+	for range 2 {
+		must(t, l.target.Stage(t.Context(), l.stepTo(takesRanges, &staged)))
+		l.Expect(indexes, "0")
+
+		must(t, l.target.EndRanges(t.Context(), l.stepTo(takesRanges, &staged), true))
+		l.Expect(indexes, "1")
+	}
+}
+
 func TestASwapInPostgreSQLKeepsWhatUsersHaveAdded(t *testing.T) {
 	const facts = `SELECT
 		(SELECT string_agg(indexdef, ';' ORDER BY indexname) FROM pg_indexes WHERE schemaname = current_schema AND tablename = 't'),

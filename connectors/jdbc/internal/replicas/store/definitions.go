@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
@@ -143,7 +144,7 @@ const minRowsWithoutKey = 10_000
 
 // CreateForLoad is like CreateTable for the table of a step. It leaves out the indexes that can wait for the end of its ranges.
 func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
-	if !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || t.IsPrepared {
+	if !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || s.needsKeyAtOnce(t) {
 		return s.CreateTable(t)
 	}
 	if s.DB.Dialect != sqldb.PostgreSQL { // their primary keys are part of the table
@@ -155,4 +156,11 @@ func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
 		columns = append(columns, s.DefineColumn(t, &t.Columns[i]))
 	}
 	return []string{"CREATE TABLE " + s.Quoted(t) + " (" + strings.Join(columns, ", ") + ")"}
+}
+
+// needsKeyAtOnce reports whether the key of a prepared table has to check each loaded row. The user's types may take different texts
+// or times for equal, and no later load would fix that. They can't do so with integers and UUIDs.
+func (s *Store) needsKeyAtOnce(t *replica.Table) bool {
+	mayCollide := func(c replica.Column) bool { return c.IsKey && !c.Type.Kind.IsInteger() && c.Type.Kind != table.UUID }
+	return t.IsPrepared && (s.DB.Dialect != sqldb.PostgreSQL || !t.IsStaged || slices.ContainsFunc(t.Columns, mayCollide))
 }
