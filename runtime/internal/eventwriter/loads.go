@@ -36,6 +36,8 @@ type response struct {
 	Rows    int64         `json:"rows,omitempty"`
 	IsFull  bool          `json:"full,omitempty"` // the request has to be repeated
 	Failure *load.Failure `json:"failure,omitempty"`
+
+	IsKeyless bool `json:"keyless,omitempty"` // the table has no key
 }
 
 func decodeRequest(message []byte) (r request, rows []byte, err error) {
@@ -134,7 +136,7 @@ func (t *table) admit(r request) response {
 	case r.Op != opOpen && r.Ticket != ticket:
 		return refusal(load.TargetBusy, "it was restarted, or has sent later changes")
 	}
-	return response{Ticket: ticket}
+	return response{Ticket: ticket, IsKeyless: len(s.Definition.Key) == 0}
 }
 
 func (t *table) addRows(ctx context.Context, rows []byte, hasOriginals bool) (count int64, err error) {
@@ -181,9 +183,10 @@ func (s *session) Close(context.Context) error {
 
 // rangeWriter is the [load.Writer] that passes rows to the task.
 type rangeWriter struct {
-	request request
-	call    load.Call
-	rows    int64 // since Open
+	request   request
+	call      load.Call
+	rows      int64 // since Open
+	isKeyless bool
 }
 
 func (w *rangeWriter) send(ctx context.Context, op string, rows []byte) error {
@@ -204,7 +207,7 @@ func (w *rangeWriter) send(ctx context.Context, op string, rows []byte) error {
 		case result.Failure != nil:
 			return result.Failure
 		case !result.IsFull:
-			w.request.Ticket, w.rows = result.Ticket, w.rows+result.Rows
+			w.request.Ticket, w.rows, w.isKeyless = result.Ticket, w.rows+result.Rows, result.IsKeyless
 			return nil
 		case !wait.Sleep(ctx, checkpointInterval):
 			return load.Fail(load.TargetAway, ctx.Err())
@@ -222,7 +225,12 @@ func (w *rangeWriter) Add(ctx context.Context, _ int64, rows load.Rows) error {
 	return w.send(ctx, opAdd, rows.Data)
 }
 
-func (*rangeWriter) EndRange(context.Context, load.RangeEnd) (wantsMore bool, err error) {
+// EndRange refuses a repeated range of a table without a key, which only a shared snapshot can have. Consumers may have
+// its rows twice, and can't tell them from equal rows. So the load has to begin again, which sends a truncation.
+func (w *rangeWriter) EndRange(_ context.Context, end load.RangeEnd) (wantsMore bool, err error) {
+	if end.IsRepeated && w.isKeyless {
+		return false, load.Fail(load.SnapshotLost, errors.New("it may have got rows without a key twice"))
+	}
 	return false, nil
 }
 

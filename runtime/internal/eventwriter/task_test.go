@@ -321,6 +321,20 @@ func TestARowThatIsLoadedAgainKeepsItsIDOnlyIfItIsUnchanged(t *testing.T) {
 	}
 }
 
+func TestARepeatedRangeWithoutAKeyMakesItsLoadBeginAgain(t *testing.T) {
+	f := newFixture(t)
+	f.definition = &tablestream.Definition{Name: f.definition.Name, Columns: f.definition.Columns}
+	f.must(f.definition.Seal())
+	f.mark(tablestream.StepBegin, 1)
+	f.start()
+
+	_, err := f.openRange(1, 0).EndRange(t.Context(), load.RangeEnd{IsRepeated: true})
+
+	if failure, isFailure := errors.AsType[*load.Failure](err); !isFailure || failure.Kind != load.SnapshotLost {
+		t.Errorf("the end of the range gives %v", err)
+	}
+}
+
 func TestALargerRequestSizeKeepsTheLimitsOfTopics(t *testing.T) {
 	f := newFixture(t)
 	f.cfg.Overrides = map[string]string{"max.request.size": "8000000"}
