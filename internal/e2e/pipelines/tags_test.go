@@ -104,6 +104,7 @@ func TestWaitAndTagWorkBesideARunningSync(t *testing.T) {
 
 	p.expectOf("tag bank quiet --keep 1h", 0, "tagged for 1h")
 	p.expectOf("tag bank quiet --remove", 0, "tag removed")
+	p.expectOf("tag bank quiet --remove", 4, "no table has this tag")
 	if tags := taggedBalances(db, p.targets[0]); len(tags) != 1 {
 		t.Errorf("after a removal, the tags are %v", tags)
 	}

@@ -58,10 +58,7 @@ func (r *jobRunner) TagPipeline(ctx context.Context, name string, request api.Ta
 		if !request.Removes {
 			return j.tag(ctx, keep, within)
 		}
-		if err := j.storePlan(ctx, tagPlan{}); err != nil {
-			return err
-		}
-		return j.resumeTag(ctx)
+		return j.untag(ctx)
 	})
 }
 
@@ -209,6 +206,27 @@ func (j *job) askAboutTag(ctx context.Context, target string, m tags.Method, r t
 
 func (j *job) removalCommand() string {
 	return fmt.Sprintf("penstock pipeline tag %s %s --remove", j.Pipeline, j.Tag.Name)
+}
+
+// untag removes a tag, and refuses if no table had it. A resumed job does not, since it may have removed the tag itself.
+func (j *job) untag(ctx context.Context) error {
+	if err := j.storePlan(ctx, tagPlan{}); err != nil {
+		return err
+	}
+	if err := j.resumeTag(ctx); err != nil {
+		return err
+	}
+	return checkRemoval(j.Tag.Tables)
+}
+
+// checkRemoval returns a refusal unless some target had tables with the tag.
+func checkRemoval(tablesByTarget map[string]int) error {
+	for _, count := range tablesByTarget {
+		if count > 0 {
+			return nil
+		}
+	}
+	return refusef("no table has this tag. Check its name; it may also have expired or been removed")
 }
 
 func (j *job) resumeTag(ctx context.Context) (err error) {
