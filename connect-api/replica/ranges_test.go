@@ -29,6 +29,7 @@ type pipeline struct {
 	task   connectapi.SinkTask
 
 	column                 string // the name of the column
+	key                    []int
 	topics                 map[string][][]byte
 	position               uint64
 	nextCommit             *tablestream.Commit // nil unless the target keeps transactions whole
@@ -46,7 +47,7 @@ func must(t *testing.T, err error) {
 }
 
 func newPipeline(t *testing.T, target replica.Target) *pipeline {
-	p := &pipeline{t: t, config: testConfig, target: target, topics: map[string][][]byte{}, column: "id"}
+	p := &pipeline{t: t, config: testConfig, target: target, topics: map[string][][]byte{}, column: "id", key: []int{0}}
 	p.committed, p.seeks = connectapi.Offsets{}, connectapi.Offsets{}
 	p.restart()
 	t.Cleanup(func() { must(t, p.task.Close(context.Background())) })
@@ -93,7 +94,7 @@ func (p *pipeline) restart() {
 }
 
 func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
-	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: []int{0}}
+	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: p.key}
 	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 	must(p.t, d.Seal())
 

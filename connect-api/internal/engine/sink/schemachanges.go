@@ -116,6 +116,9 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 	if !slices.Equal(old.KeyIDs(old.Key()), e.Next.KeyIDs(e.Next.Key())) {
 		return sc.archiveForSchemaChange(ctx)
 	}
+	if next.Mode == contract.History && !slices.Equal(old.KeyIDs(old.SourceKey), e.Next.KeyIDs(d.Key)) {
+		e.Next.FormerKeyUntil = next.LastID
+	}
 
 	sc.postponeRenames(&next)
 	step := contract.Step{From: old.Table(), Table: e.Next.Table()}

@@ -218,6 +218,19 @@ func TestAStateWithPostponedRenamesIsRead(t *testing.T) {
 	}
 }
 
+func TestAStateWithAFormerKeyIsRead(t *testing.T) {
+	stored, err := os.ReadFile("testdata/state-v1-former-key.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := tablestate.Decode(stored)
+
+	if err != nil || got.Live.FormerKeyUntil != 7 {
+		t.Errorf("got %+v and %v", got, err)
+	}
+}
+
 func TestTheStateOfVersion3(t *testing.T) {
 	const path = "testdata/state-v3.json"
 	want := tablestate.State{

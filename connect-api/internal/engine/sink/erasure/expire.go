@@ -60,6 +60,9 @@ func (t *Table) chooseDeleted(ctx context.Context, before time.Time) (isExpired 
 // only the rows stay that give the table as it was at the end: the last truncation, and the latest values of each row
 // that existed. A replay then gives the same table as before, at each later row.
 //
+// The present key may not tell apart the rows from before a change of the key. Those stay until the truncation that
+// has followed the change is old.
+//
 // Scans have no order, so the events of a key are brought together in memory. A large table is scanned several times
 // for that, each time for another share of the keys.
 
@@ -156,7 +159,8 @@ func (t *Table) readEvents(
 		if number < old.truncation {
 			expired.add(number)
 		}
-		hasFormerKey := hasKey && slices.ContainsFunc(identity, func(i int) bool { return row.Text(i) == nil })
+		lacksKey := hasKey && slices.ContainsFunc(identity, func(i int) bool { return row.Text(i) == nil })
+		hasFormerKey := lacksKey || number <= t.Shape.FormerKeyUntil
 		if number <= old.truncation || number >= old.end || hasFormerKey {
 			return
 		}

@@ -60,7 +60,7 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 	}
 	e := evolution{Next: &Shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID, IsCompact: old.IsCompact}}
 	e.Next.SecretID, e.Next.IsFull, e.Next.Layout = d.SecretID, ds.WantsFullSchema(), old.Layout
-	e.Next.KnowsCounters = old.KnowsCounters
+	e.Next.KnowsCounters, e.Next.FormerKeyUntil = old.KnowsCounters, old.FormerKeyUntil
 	if old.IsFull != e.Next.IsFull {
 		e.needLoad("%s", CauseOfSwitch(e.Next.IsFull))
 	}

@@ -22,6 +22,9 @@ type Shape struct {
 	Layout    string   `json:"layout,omitempty"`      // see Table.Layout
 
 	KnowsCounters bool `json:"counters,omitempty"` // see Lineage.IsCounted
+
+	// FormerKeyUntil is the last _row_number that a history had when its source's key changed, or 0.
+	FormerKeyUntil int64 `json:"former_key_until,omitempty"`
 }
 
 // Column is the stored description of a column.
