@@ -338,7 +338,7 @@ func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.
 	return nil
 }
 
-// ReadColumns gives up some rows halfway, as a source does at an unusual value.
+// ReadColumns fills the vectors. It encodes some rows instead, as a source does at an unusual value.
 func (s scan) ReadColumns(
 	ctx context.Context, c cdc.Chunk, out *cdc.ColumnOutput, emit func(*cdc.Table, *cdc.Row) error,
 ) error {

@@ -147,7 +147,7 @@ func (db *database) change(random *rand.Rand, table string) {
 	db.present.tables[table] = rows
 }
 
-// share takes a snapshot, and keeps it until ctx ends.
+// share returns a new snapshot, which lasts until ctx ends.
 func (db *database) share(ctx context.Context) (name string, position int) {
 	db.mu.Lock()
 	defer db.mu.Unlock()

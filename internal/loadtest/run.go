@@ -172,7 +172,8 @@ func (w *world) settle() {
 		for _, s := range tables {
 			if s.NeedsLoad && w.barrier >= wanted {
 				w.t.Logf("%s needs a load: %s", s.Table, s.Cause)
-				w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{s.Topic}, Targets: []string{TargetName}})
+				topics, targets := []string{s.Topic}, []string{TargetName}
+				w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: topics, Targets: targets})
 				wanted = w.barrier + 1
 			}
 		}
@@ -231,7 +232,8 @@ func (w *world) checkWays() {
 	w.db.mu.Lock()
 	defer w.db.mu.Unlock()
 
-	for way, isExpected := range map[way]bool{inLargeRanges: true, inSharedSnapshot: !w.IsPolled, inVectors: w.TakesVectors} {
+	expected := map[way]bool{inLargeRanges: true, inSharedSnapshot: !w.IsPolled, inVectors: w.TakesVectors}
+	for way, isExpected := range expected {
 		if w.db.ways[way] != isExpected {
 			w.t.Errorf("rows were read %s: %t, want %t", way, !isExpected, isExpected)
 		}

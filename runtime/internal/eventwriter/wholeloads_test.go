@@ -21,7 +21,7 @@ import (
 var loadSeeds = flag.Uint64("loads", 1, "how many seeds the model of whole loads runs with")
 
 // A task waits for its broker while it holds a mutex, so this model can't have a fake clock. With many seeds, raise
-// -parallel.
+// -parallel, and put TMPDIR in memory, since polling syncs its hashes to disk.
 func TestWholeLoadsConverge(t *testing.T) {
 	tier.In(t, tier.Full)
 	loadtest.EachSeed(t, *loadSeeds, func(t *testing.T, o loadtest.Options) {
