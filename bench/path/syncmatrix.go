@@ -184,7 +184,9 @@ func (m *matrix) armsIntoPostgres(t shape, s source) (arm, []arm) {
 			if !t.isPrepared {
 				return t.load(s, target, "sync", "--once")
 			}
-			if err := execOn(target, fmt.Sprintf("create schema %s; create table %s (%s); %s", t.name, t.table(), t.columns, t.addKey())); err != nil {
+
+			create := fmt.Sprintf("create schema %s; create table %s (%s); %s", t.name, t.table(), t.columns, t.addKey())
+			if err := execOn(target, create); err != nil {
 				return cost{}, err
 			}
 			return t.load(s, target, "sync", "--once", "--adopt")

@@ -69,7 +69,10 @@ var shapes = []shape{
 		name: "documents", key: "id", size: 0.11, columns: serialColumns + ", body text",
 		values: serialValues + ", (select string_agg('the order ' || hashint4(n + i) % 5000 || ' has been shipped', ' ') from generate_series(1, 380) i)",
 	},
-	{name: "random", key: "id", size: smallSize, columns: "id uuid not null, " + smallColumns, values: "md5(n::text)::uuid, " + smallValues, hasAllRoutes: true},
+	{
+		name: "random", key: "id", size: smallSize, columns: "id uuid not null, " + smallColumns,
+		values: "md5(n::text)::uuid, " + smallValues, hasAllRoutes: true,
+	},
 	{name: "keyless", size: smallSize, columns: serialColumns, values: serialValues, hasAllRoutes: true},
 	{
 		name: "texts", key: "tenant, code", size: smallSize, columns: "tenant text, code text, " + smallColumns,
@@ -82,7 +85,10 @@ var shapes = []shape{
 		values: serialValues + ", ('{sad,ok,glad}'::mood[])[1 + n % 3], array['tag' || n % 20, 'all'], array[n % 7, n % 100, n]",
 	},
 	{name: "masked", key: "id", size: smallSize, columns: serialColumns, values: serialValues, rule: "mask: {email: hash}"},
-	{name: "filtered", key: "id", size: smallSize, columns: serialColumns, values: serialValues, rule: `where: "row.customer < 75000"`},
+	{
+		name: "filtered", key: "id", size: smallSize, columns: serialColumns,
+		values: serialValues, rule: `where: "row.customer < 75000"`,
+	},
 	{name: "prepared", key: "id", size: 3, columns: serialColumns, values: serialValues, isPrepared: true},
 }
 

@@ -44,8 +44,8 @@ func ResidentTogetherMB(pids []int) (total float64) {
 	return total
 }
 
-// ResidentDataMB returns the resident memory of processes without the pages of their programs. How many of those the kernel maps
-// depends on its page cache, and it can drop them at any time. Shared memory counts once.
+// ResidentDataMB returns the resident memory of processes without the pages of their programs. How many of those the
+// kernel maps depends on its page cache, and it can drop them at any time. Shared memory counts once.
 func ResidentDataMB(pids []int) (total float64) {
 	var shared float64
 	for _, pid := range pids { // one that has just ended counts as 0

@@ -24,9 +24,12 @@ const (
 	busyLowWaterMark = 1 << 20
 )
 
-// gatheringConn is the socket of a source. A server writes each change by itself, and a result in pieces of a few kilobytes. To
-// wake up for each would cost about as much as all other work. So after some small reads in quick succession, messages are left to
-// gather for a moment. This happens below TLS, whose reads return one message each however many have come.
+// gatheringConn is the socket of a source. A server writes each change by itself, and a result in pieces of a few
+// kilobytes. To wake up for each would cost about as much as all other work. So after some small reads in quick
+// succession, messages are left to gather for a moment. This happens below TLS, whose reads return one message each
+// however many have come.
+//
+// A pause ignores the read deadline. So a read with a short deadline may time out although messages have come.
 type gatheringConn struct {
 	net.Conn
 	buffer, unread []byte

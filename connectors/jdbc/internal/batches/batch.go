@@ -36,7 +36,7 @@ type Batch struct {
 	data    []byte
 	buffer  []byte // of the current statement for PostgreSQL
 
-	loaded   []byte         // rows for COPY, see loaded.go
+	loaded   []byte         // the tuples of a load, see loaded.go
 	loadedAs *catalog.Shape // nil if there are none
 
 	stream             *stream // writes its beginning; nil: none does

@@ -14,8 +14,9 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 )
 
-// The rows of a load come in any order, and fail together. So they need no Change, which would have their cells and the text of
-// their keys. They are encoded straight into tuples: the data of one COPY in PostgreSQL, and [sqldb.BulkRows] in SQLite.
+// The rows of a load come in any order, and fail together. So they need no Change, which would have their cells and the
+// text of their keys. They are encoded straight into tuples: the data of one COPY in PostgreSQL, and [sqldb.BulkRows]
+// in SQLite.
 
 // TakesLoaded reports whether [Batch.AddLoaded] takes the usual rows of the layout.
 func (l *Layout) TakesLoaded() bool {
@@ -23,7 +24,7 @@ func (l *Layout) TakesLoaded() bool {
 }
 
 // AddLoaded adds a row for [Batch.CopyLoaded], and reports whether it could. Otherwise the row needs [Batch.Encode]. All
-// such rows of a batch must have the same layout.
+// such rows of a batch must have the same layout. It does not look for placeholders, since replicas have none.
 func (b *Batch) AddLoaded(l *Layout, values []connectapi.Value) bool {
 	if !l.TakesLoaded() {
 		return false

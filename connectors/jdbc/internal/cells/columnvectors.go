@@ -40,7 +40,8 @@ func isWithin(v *columns.Vector, lowest, highest int64) bool {
 	return lowest <= low && high <= highest
 }
 
-// microsPerTick returns the microseconds in one unit of a vector. It returns 0 unless the vector has only usual dates or timestamps.
+// microsPerTick returns the microseconds in one unit of a vector. It returns 0 unless the vector has only usual dates
+// or timestamps.
 func (e *Encoder) microsPerTick(v *columns.Vector) (micros int64) {
 	if v.Form == columns.Instant {
 		micros = 1

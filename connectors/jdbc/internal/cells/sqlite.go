@@ -71,7 +71,8 @@ func (e *Encoder) appendUntyped(dst []byte, v connectapi.Value) ([]byte, error) 
 // bulkEncoder returns the encoder for [sqldb.BulkRows]. Its values are those of [Argument].
 func (e *Encoder) bulkEncoder() BinaryEncoder {
 	c := e.column
-	hasOnlyTexts := e.typed == nil && !slices.Contains([]table.Kind{table.Bytes, table.Float64, table.Int64, table.Bits}, c.Kind)
+	otherKinds := []table.Kind{table.Bytes, table.Float64, table.Int64, table.Bits}
+	hasOnlyTexts := e.typed == nil && !slices.Contains(otherKinds, c.Kind)
 
 	return func(dst []byte, v connectapi.Value) ([]byte, bool) {
 		asText, err := e.Append(append(dst, sqldb.BulkText), v)

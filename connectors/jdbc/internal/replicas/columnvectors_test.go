@@ -25,7 +25,8 @@ type randomColumn struct {
 func randomColumns() []randomColumn {
 	of := connectapi.NewSchema
 	decimal := func(precision, scale int) randomColumn {
-		return randomColumn{connectapi.NewDecimal(scale).Parameter("connect.decimal.precision", fmt.Sprint(precision)), func(n int64) any {
+		schema := connectapi.NewDecimal(scale).Parameter("connect.decimal.precision", fmt.Sprint(precision))
+		return randomColumn{schema, func(n int64) any {
 			return binary.BigEndian.AppendUint64(nil, uint64(n%int64(math.Pow10(precision))))
 		}}
 	}
@@ -69,7 +70,8 @@ func beginRandomLoad(t *testing.T, db *database, name string) *rangeLoad {
 
 // randomRows returns the same hundred rows in both formats.
 func randomRows(t *testing.T, random *rand.Rand, of *replica.Table, firstID int64) (*replica.Batch, *columns.Batch) {
-	rows, vectors, makers := &replica.Batch{Op: replica.Append, Columns: of.Columns, Schema: of.Schema}, &columns.Batch{}, randomColumns()
+	rows := &replica.Batch{Op: replica.Append, Columns: of.Columns, Schema: of.Schema}
+	vectors, makers := &columns.Batch{}, randomColumns()
 	for _, c := range of.Columns {
 		vectors.Vectors = append(vectors.Vectors, columns.NewVector(c.Type, false))
 	}
@@ -130,4 +132,20 @@ func TestARangeInSQLiteReplacesTheRowsOfAnEarlierAttempt(t *testing.T) {
 	must(t, endRange(t, w, 0))
 
 	l.Expect("SELECT count(*), sum(c10 IS 'earlier') FROM t", "100,0")
+}
+
+func TestARangeInSQLiteFiresAUsersTriggerForEachRow(t *testing.T) {
+	l := beginRandomLoad(t, newDatabase(t, sqldb.SQLite), "t")
+	l.MustExec(`CREATE TABLE totals (name TEXT PRIMARY KEY, n INT);
+		CREATE TRIGGER counts AFTER INSERT ON T BEGIN
+			INSERT OR IGNORE INTO totals VALUES ('t', 0);
+			UPDATE totals SET n = n + 1;
+		END`)
+	rows, _ := randomRows(t, rand.New(rand.NewPCG(1, 0)), l.table, 0)
+	w := l.beginRange(t, l.table, 0)
+
+	must(t, w.Add(t.Context(), 0, rows))
+	must(t, endRange(t, w, 0))
+
+	l.Expect("SELECT n FROM totals", "100")
 }

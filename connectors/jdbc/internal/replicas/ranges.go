@@ -91,7 +91,7 @@ func (r *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.Range
 	}
 
 	if r.needsSpelling(ctx, l.Table) {
-		return struct{ replica.RangeWriter }{w}, nil
+		return struct{ replica.RangeWriter }{w}, nil // this hides the methods that take other formats than rows
 	}
 	return w, nil
 }
@@ -108,7 +108,11 @@ func (r *Target) needsSpelling(ctx context.Context, t *replica.Table) bool {
 		case present == nil:
 			present, _ = r.DB.Describe(ctx, r.DB, r.NameOf(t)) // the first write reports an error
 		}
-		return present == nil || present.Column(c.Name) == nil || !cells.NewColumn(r.DB.Dialect, *present.Column(c.Name)).Kind.HasDate()
+
+		if present == nil || present.Column(c.Name) == nil {
+			return true
+		}
+		return !cells.NewColumn(r.DB.Dialect, *present.Column(c.Name)).Kind.HasDate()
 	})
 }
 
@@ -138,7 +142,8 @@ func (r *Target) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 
 // flushEarly has PostgreSQL hand the pages of a transaction to the disk in steps of a megabyte, unless the user has chosen a step.
 // Otherwise the kernel collects gigabytes of a load, and all commits on that server stall while it writes them at once.
-const flushEarly = "SELECT set_config('backend_flush_after', '1MB', true) WHERE current_setting('backend_flush_after', true) = '0'"
+const flushEarly = `SELECT set_config('backend_flush_after', '1MB', true)
+WHERE current_setting('backend_flush_after', true) = '0'`
 
 // commitToDisk makes the commit of a range wait for the disk, if the database does not.
 const commitToDisk = "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'"

@@ -18,6 +18,7 @@ import (
 )
 
 // spool is an open transaction. The database inserts one piece of its rows while the task reads and encodes the next.
+// So the error for a row may only come from a later Add, or from Commit.
 type spool struct {
 	target *Target
 	of     *replica.Table

@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"database/sql"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,11 +12,13 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// BulkRows are rows for SQLite. They are framed like the tuples of PostgreSQL's binary COPY: the number of values in two bytes, and
-// then each value after its length in four bytes, which is -1 for null. A value begins with a byte for its storage class.
+// BulkRows are rows for SQLite. They are framed like the tuples of PostgreSQL's binary COPY: the number of values in
+// two bytes, and then each value after its length in four bytes, which is -1 for null. A value begins with a byte for
+// its storage class.
 //
-// SQLite has one writer, so the time within its transactions decides how fast a load is. The driver spends as much of that time as
-// SQLite itself, since it allocates for each value. So these rows are bound with the driver's own package for the C interface.
+// SQLite has one writer, so the time within its transactions decides how fast a load is. The driver spends as much of
+// that time as SQLite itself, since it allocates for each value. So these rows are bound with the driver's own package
+// for the C interface.
 type BulkRows []byte
 
 // These are the storage classes.
@@ -72,14 +75,20 @@ func (r *BulkRows) Next() []any {
 // ErrRefusedInBulk means that [BulkRows.Exec] has failed within a transaction that goes on. The driver can find the cause.
 var ErrRefusedInBulk = errors.New("SQLite has refused a statement with several rows")
 
-// Exec runs a statement that takes several rows again and again, and removes those rows. It stops at rows that are too few or
-// too large for one execution. It may only be called within [sql.Conn.Raw], in a transaction.
+// Exec runs a statement that takes several rows again and again, and removes those rows. It stops at rows that are too
+// few or too large for one execution. It needs a transaction. SQLite has no mutex for the connection, so Exec may only
+// be called within [sql.Conn.Raw].
 func (r *BulkRows) Exec(driverConn any, query string) error {
 	s, err := prepareBulk(driverConn, query)
 	if err != nil {
 		return err
 	}
 	defer s.close()
+
+	// database/sql rolls a transaction back when its context ends. Each execution would then be committed by itself.
+	if !s.isInTransaction() {
+		return sql.ErrTxDone
+	}
 
 	for rest := *r; s.bind(&rest); *r = rest {
 		if err := s.exec(); err != nil {
@@ -128,7 +137,7 @@ func (s *bulkStatement) keep(value []byte) uintptr {
 	return s.memory + uintptr(from)
 }
 
-// bind takes rows for all parameters, and reports whether it could.
+// bind removes rows and binds their values. It reports whether all parameters have got a value.
 func (s *bulkStatement) bind(rows *BulkRows) bool {
 	s.used = 0
 	bound, all := int32(0), sqlite3.Xsqlite3_bind_parameter_count(s.tls, s.stmt)
@@ -163,10 +172,14 @@ func (s *bulkStatement) exec() error {
 	switch {
 	case sqlite3.Xsqlite3_step(s.tls, s.stmt) == sqlite3.SQLITE_DONE:
 		return nil
-	case sqlite3.Xsqlite3_get_autocommit(s.tls, s.db) == 0:
+	case s.isInTransaction():
 		return ErrRefusedInBulk
 	}
 	return fmt.Errorf("SQLite has rolled the transaction back: %s", libc.GoString(sqlite3.Xsqlite3_errmsg(s.tls, s.db)))
+}
+
+func (s *bulkStatement) isInTransaction() bool {
+	return sqlite3.Xsqlite3_get_autocommit(s.tls, s.db) == 0
 }
 
 func (s *bulkStatement) close() {

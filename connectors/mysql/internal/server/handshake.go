@@ -38,7 +38,11 @@ func openSocket(ctx context.Context, cfg *Config) (*limitedConn, error) {
 		return nil, err
 	}
 
-	c := &limitedConn{Conn: dial.GatherResults(conn), timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime), maxBytes: handshakeMaxBytes}
+	c := &limitedConn{
+		Conn:      dial.GatherResults(conn), // the binlog counts as one large response
+		timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime),
+		maxBytes:  handshakeMaxBytes,
+	}
 	c.timer = time.AfterFunc(c.timeLimit, func() {
 		c.isOverdue.Store(true)
 		conn.Close()

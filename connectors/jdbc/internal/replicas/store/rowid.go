@@ -10,8 +10,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// A one-off copy of a table without a key ends without its row numbers, and SQLite can only drop a key by writing the whole table
-// again. So the numbers get no column there. They become the rowid that each table has anyway.
+// A one-off copy of a table without a key ends without its row numbers, and SQLite can only drop a key by writing the
+// whole table again. So the numbers get no column there. They become the rowid that each table has anyway.
 
 const (
 	rowIDInSQLite = "_rowid_"
