@@ -474,7 +474,10 @@ func (t *translator) call(name string, args []term) term {
 	case is("coalesce", "ifnull") && len(args) > 1 && !slices.ContainsFunc(args, func(arg term) bool { return arg.class != first.class }):
 		return with("coalesce", first.class)
 	case is("json_valid") && len(args) == 1 && t.Dialect == sqldb.SQLite:
-		return with("json_valid", boolClass)
+		// Older versions of SQLite, such as 3.40, return false for null. Programs that use one would refuse such rows.
+		valid := with("json_valid", boolClass)
+		valid.sql = "(CASE WHEN " + sqls[0] + " IS NOT NULL THEN " + valid.sql + " END)"
+		return valid
 	}
 	return t.refuse(name + "()")
 }

@@ -54,6 +54,7 @@ func TestExpressionsAreTranslatedOrRefused(t *testing.T) {
 		{toPostgreSQL, "(`s` = 1)", "!a comparison"},
 		{toPostgreSQL, "(`s` = 'open)", "!not closed"},
 		{toPostgreSQL, strings.Repeat("(", 100_000), "!too deeply"},
+		{designerFor(tablestream.MySQL, sqldb.SQLite), "(json_valid(`s`))", "(CASE WHEN `s` IS NOT NULL THEN json_valid(`s`) END)"},
 	} {
 		got, err := c.translate(c.sql, nil)
 
