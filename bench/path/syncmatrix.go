@@ -40,7 +40,28 @@ type cell struct {
 	arms   func(source) (ours arm, peers []arm)
 }
 
+var matrixPlugins = []string{"postgres", "mysql", "jdbc", "iceberg"}
+
+// installPrograms replaces the built programs by copies. Linux may map a file that the linker has just written in huge pages. The
+// processes then seem to need over 100 MB more than those of an installation.
+func installPrograms() error {
+	bin, err := testenv.Build(matrixPlugins...)
+	if err != nil {
+		return err
+	}
+
+	linked := bin + ".linked"
+	if err := os.Rename(bin, linked); err != nil {
+		return err
+	}
+	return errors.Join(exec.Command("cp", "-r", linked, bin).Run(), os.RemoveAll(linked))
+}
+
 func matrixSection(rows, rounds int) error {
+	if err := installPrograms(); err != nil {
+		return err
+	}
+
 	from, to, stopServers, err := startTwoPostgres()
 	if err != nil {
 		return err
@@ -146,7 +167,7 @@ func (s shape) kept(from source) (_ source, err error) {
 
 // load runs a command of penstock with the shape's rule. Without a target, it loads an Iceberg table and counts its rows.
 func (s shape) load(from source, target string, command ...string) (c cost, _ error) {
-	run, err := newSyncRunWith("postgres", "mysql", "jdbc", "iceberg")
+	run, err := newSyncRunWith(matrixPlugins...)
 	if err != nil {
 		return c, err
 	}
