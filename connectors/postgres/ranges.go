@@ -112,7 +112,7 @@ func (s *stream) settleTail(now time.Time) error {
 	tail := &s.tail
 	switch isMeasured := !tail.flushedAt.IsZero(); {
 	case isMeasured && now.After(tail.flushedAt):
-		flushed, err := s.conn.LogEnd()
+		flushed, err := s.conn.ReachableEnd()
 		if err != nil {
 			return err
 		}

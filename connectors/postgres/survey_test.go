@@ -6,6 +6,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func TestASurveySeesTablesAndPublicationsAtOneMoment(t *testing.T) {
@@ -32,5 +33,30 @@ func TestASurveySeesTablesAndPublicationsAtOneMoment(t *testing.T) {
 	ev := survey.Tables[0]
 	if isPublished := survey.Publications["p"].Covers(ev); isPublished != ev.HasIdentity() {
 		t.Errorf("the table is published: %t; it has a replica identity: %t", isPublished, ev.HasIdentity())
+	}
+}
+
+func TestOnlyAHalfFlushedRecordCallsForAnEmptyCommit(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Settings: []string{"autovacuum=off"}}, nil)
+	db := c.Database
+	s, err := config.New(c.Config)
+	must(t, err)
+	conn, err := s.Connect(t.Context())
+	must(t, err)
+	defer conn.Close()
+
+	const nextID, pageBytes = "SELECT pg_snapshot_xmax(pg_current_snapshot())", 8192
+	for _, end := range []string{"ROLLBACK", "COMMIT"} { // only a commit has the last page flushed
+		db.FlushLog()
+		db.Exec("BEGIN; SELECT pg_logical_emit_message(false, 'x', repeat('x', 20000)); " + end)
+		db.Await("SELECT pg_current_wal_insert_lsn() - pg_current_wal_flush_lsn() < 8192")
+		before := db.Value(nextID)
+
+		position, err := conn.ReachableEnd()
+
+		if hasCommitted := db.Value(nextID) != before; err != nil || hasCommitted != (position%pageBytes == 0) {
+			t.Errorf("after %s, the WAL is flushed up to %s, and the session has committed: %t (%v)", end, position, hasCommitted, err)
+		}
+		t.Logf("after %s, the WAL is flushed up to %s", end, position)
 	}
 }

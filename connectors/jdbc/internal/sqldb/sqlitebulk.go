@@ -16,9 +16,8 @@ import (
 // two bytes, and then each value after its length in four bytes, which is -1 for null. A value begins with a byte for
 // its storage class.
 //
-// SQLite has one writer, so the time within its transactions decides how fast a load is. The driver spends as much of
-// that time as SQLite itself, since it allocates for each value. So these rows are bound with the driver's own package
-// for the C interface.
+// SQLite has one writer, so the time within its transactions decides how fast a load is. The driver allocates for each
+// value, so these rows are bound with its package for the C interface instead.
 type BulkRows []byte
 
 // These are the storage classes.

@@ -121,6 +121,23 @@ func IsRefusalOfWALFunction(err error) bool {
 	return Code(err) != "" && !IsTransient(err)
 }
 
+// ReachableEnd is like LogEnd for a position that the stream has to reach.
+//
+// The server flushes full pages of WAL by itself, so what is on disk may end within a record. No stream gets there
+// until the rest is flushed, which takes a quiet server up to 15 seconds. An empty commit has it flushed at once.
+func (c *Conn) ReachableEnd() (pgoutput.LSN, error) {
+	const pageBytes, idle = 8192, 'I'
+	end, err := c.LogEnd()
+	if err != nil || end%pageBytes != 0 || c.IsStandby || c.pg.TxStatus() != idle {
+		return end, err
+	}
+
+	if _, err = c.Value("SELECT pg_current_xact_id()"); Code(err) != "" && !IsTransient(err) {
+		return end, nil // the wait is only longer
+	}
+	return end, err
+}
+
 // UnflushedEnd returns where the log ends with what is not on disk yet, and within what time a commit in that part will be.
 func (c *Conn) UnflushedEnd() (pgoutput.LSN, time.Duration, error) {
 	row, err := firstRow(c.Query(`SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END,
