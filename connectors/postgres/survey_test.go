@@ -46,7 +46,7 @@ func TestOnlyAHalfFlushedRecordCallsForAnEmptyCommit(t *testing.T) {
 	defer conn.Close()
 
 	const nextID, pageBytes = "SELECT pg_snapshot_xmax(pg_current_snapshot())", 8192
-	for _, end := range []string{"ROLLBACK", "COMMIT"} { // only a commit has the last page flushed
+	for _, end := range []string{"ROLLBACK", "CREATE TABLE t (); COMMIT"} { // only a commit flushes the last page
 		db.FlushLog()
 		db.Exec("BEGIN; SELECT pg_logical_emit_message(false, 'x', repeat('x', 20000)); " + end)
 		db.Await("SELECT pg_current_wal_insert_lsn() - pg_current_wal_flush_lsn() < 8192")
