@@ -88,7 +88,7 @@ func (f *fence) MayLack() bool {
 func (f *fence) IsReached() (bool, error) {
 	isOverdue := !f.flushedAt.IsZero() && time.Now().After(f.flushedAt) // all commits before it are on disk by now
 	if f.offset.Position < f.position && isOverdue {
-		flushed, err := f.conn.ReachableEnd()
+		flushed, err := f.conn.LogEnd()
 		if err != nil {
 			return false, err
 		}

@@ -112,7 +112,7 @@ func (s *stream) settleTail(now time.Time) error {
 	tail := &s.tail
 	switch isMeasured := !tail.flushedAt.IsZero(); {
 	case isMeasured && now.After(tail.flushedAt):
-		flushed, err := s.conn.ReachableEnd()
+		flushed, err := s.awaitedEnd()
 		if err != nil {
 			return err
 		}
@@ -126,6 +126,14 @@ func (s *stream) settleTail(now time.Time) error {
 		tail.measured, tail.flushedAt = end, time.Now().Add(flushTime)
 	}
 	return nil
+}
+
+// awaitedEnd returns the end of the WAL on disk, for the stream to wait for. Only pipelines commit to shorten that wait.
+func (s *stream) awaitedEnd() (pgoutput.LSN, error) {
+	if s.replicas == nil {
+		return s.conn.LogEnd()
+	}
+	return s.conn.ReachableEnd(s.offset.Position)
 }
 
 // NoteRangeError implements [cdc.RangeStream]. A reader has found an array that has to be sent as JSON.

@@ -314,7 +314,7 @@ func (s *stream) finishLook(now time.Time) error {
 	}
 
 	if s.offset.Position < l.position && !l.flushedAt.IsZero() && now.After(l.flushedAt) {
-		flushed, err := s.conn.ReachableEnd()
+		flushed, err := s.awaitedEnd()
 		if err != nil {
 			return err
 		}

@@ -240,7 +240,7 @@ func (s *stream) IsSnapshotDue() (_ bool, err error) {
 
 	if w == nil || w.since.IsZero() {
 		w = &viewWait{open: open, since: time.Now()}
-		if w.logEnd, err = s.conn.LogEnd(); err != nil {
+		if w.logEnd, err = s.awaitedEnd(); err != nil {
 			return false, err
 		}
 		s.viewWait = w

@@ -52,11 +52,19 @@ func TestOnlyAHalfFlushedRecordCallsForAnEmptyCommit(t *testing.T) {
 		db.Await("SELECT pg_current_wal_insert_lsn() - pg_current_wal_flush_lsn() < 8192")
 		before := db.Value(nextID)
 
-		position, err := conn.ReachableEnd()
+		position, err := conn.ReachableEnd(0)
 
 		if hasCommitted := db.Value(nextID) != before; err != nil || hasCommitted != (position%pageBytes == 0) {
 			t.Errorf("after %s, the WAL is flushed up to %s, and the session has committed: %t (%v)", end, position, hasCommitted, err)
 		}
-		t.Logf("after %s, the WAL is flushed up to %s", end, position)
+	}
+
+	// A commit after each switch would make an idle server archive a segment in each archive_timeout.
+	db.Exec("SELECT pg_switch_wal()")
+	before := db.Value(nextID)
+	streamed, err := conn.LogEnd()
+	must(t, err)
+	if _, err := conn.ReachableEnd(streamed); err != nil || db.Value(nextID) != before {
+		t.Errorf("the session has committed for a stream at the end of a segment (%v)", err)
 	}
 }

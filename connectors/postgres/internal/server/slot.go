@@ -121,14 +121,15 @@ func IsRefusalOfWALFunction(err error) bool {
 	return Code(err) != "" && !IsTransient(err)
 }
 
-// ReachableEnd is like LogEnd for a position that the stream has to reach.
+// ReachableEnd is like LogEnd for a stream at a position, which is going to wait for the result.
 //
 // The server flushes full pages of WAL by itself, so what is on disk may end within a record. No stream gets there
-// until the rest is flushed, which takes a quiet server up to 15 seconds. An empty commit has it flushed at once.
-func (c *Conn) ReachableEnd() (pgoutput.LSN, error) {
+// until the rest is flushed, which takes a quiet server up to 15 seconds. An empty commit has it flushed soon.
+func (c *Conn) ReachableEnd(streamed pgoutput.LSN) (pgoutput.LSN, error) {
 	const pageBytes, idle = 8192, 'I'
 	end, err := c.LogEnd()
-	if err != nil || end%pageBytes != 0 || c.IsStandby || c.pg.TxStatus() != idle {
+	mayBeStuck := end%pageBytes == 0 && streamed < end // it can reach the end of a switched segment
+	if err != nil || !mayBeStuck || c.IsStandby || c.pg.TxStatus() != idle {
 		return end, err
 	}
 

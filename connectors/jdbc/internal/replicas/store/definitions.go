@@ -158,8 +158,8 @@ func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
 	return []string{"CREATE TABLE " + s.Quoted(t) + " (" + strings.Join(columns, ", ") + ")"}
 }
 
-// needsKeyAtOnce reports whether the key of a prepared table has to check each loaded row. The user's types may take different texts
-// or times for equal, and no later load would fix that. They can't do so with integers and UUIDs.
+// needsKeyAtOnce reports whether the key of a prepared table has to check each loaded row. The user's types may take
+// different texts or times for equal, and no later load would fix that. They can't do so with integers and UUIDs.
 func (s *Store) needsKeyAtOnce(t *replica.Table) bool {
 	mayCollide := func(c replica.Column) bool { return c.IsKey && !c.Type.Kind.IsInteger() && c.Type.Kind != table.UUID }
 	return t.IsPrepared && (s.DB.Dialect != sqldb.PostgreSQL || !t.IsStaged || slices.ContainsFunc(t.Columns, mayCollide))
