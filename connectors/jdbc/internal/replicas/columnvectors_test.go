@@ -98,7 +98,7 @@ func randomRows(t *testing.T, random *rand.Rand, of *replica.Table, firstID int6
 }
 
 func TestLoadedVectorsAndRowsAreStoredLikeChanges(t *testing.T) {
-	seed := uint64(testenv.Seed(t))
+	seed := testenv.Seed(t)
 	onEach(t, func(t *testing.T, db *database) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		changed, loaded := beginRandomLoad(t, db, "changed"), beginRandomLoad(t, db, "loaded")
