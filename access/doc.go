@@ -12,7 +12,7 @@
 // A store without any record is open: everybody may do everything. Servers accept that only on loopback addresses.
 //
 // The store keeps nothing on disk itself. It appends its changes as records to a [Log], which is a compacted topic, and
-// gets them back through [Store.Apply]. docs/formats/access.md describes the records.
+// gets them back through [Store.Apply]. docs/internals/formats/access.md describes the records.
 //
 // The packages below this one are these:
 //

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Record is a record of the topic in which a store is kept. docs/formats/access.md describes them.
+// Record is a record of the topic in which a store is kept. docs/internals/formats/access.md describes them.
 type Record struct {
 	Key   string
 	Value []byte // nil: the key is deleted

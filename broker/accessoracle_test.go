@@ -62,7 +62,7 @@ func logInAll(t *testing.T, addr string, isKafka bool) securedCluster {
 }
 
 // TestAgainstKafkaWithRules sends the same random changes of rules, passwords and quotas, and requests of all kinds, to this
-// broker and to Apache Kafka with its authorizer. docs/security.md lists the input for which they differ on purpose.
+// broker and to Apache Kafka with its authorizer. docs/operation/security.md lists the input for which they differ on purpose.
 func TestAgainstKafkaWithRules(t *testing.T) {
 	tier.In(t, tier.Clients)
 	kafka := logInAll(t, testenv.StartKafka(t,

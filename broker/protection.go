@@ -69,7 +69,7 @@ func checkProtections(given map[string]string) error {
 			return fmt.Errorf("broker.%s: no Java class can be loaded, and the broker only does the work of %s",
 				name, strings.Join(classes, ", "))
 		case !isKnown(name) && isProtection(key):
-			return fmt.Errorf("broker.%s: the broker has no such setting, so it would protect nothing. Remove it; docs/security.md "+
+			return fmt.Errorf("broker.%s: the broker has no such setting, so it would protect nothing. Remove it; docs/operation/security.md "+
 				"lists those that there are", name)
 		}
 	}
@@ -84,7 +84,7 @@ func CheckUnprefixed(values map[string]string) error {
 		value := strings.TrimSpace(values[name])
 		asksForNothing := value == "" || strings.EqualFold(value, "PLAINTEXT") || value == "none"
 		if name != superUsers && !asksForNothing && (isProtection(key) || key == protocolMap) {
-			return fmt.Errorf("%s would protect nothing: write broker.%[1]s for the broker, or see docs/security.md for the "+
+			return fmt.Errorf("%s would protect nothing: write broker.%[1]s for the broker, or see docs/operation/security.md for the "+
 				"REST interface", name)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // TestShareGroupsAgainstKafka runs the same random script on this broker and on Apache Kafka. It leaves out the
-// differences that docs/share-groups.md lists.
+// differences that docs/broker/share-groups.md lists.
 func TestShareGroupsAgainstKafka(t *testing.T) {
 	tier.In(t, tier.Clients)
 	addr := testenv.StartKafka(t, "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",

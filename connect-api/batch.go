@@ -133,7 +133,7 @@ func (b *Batch) AppendConsumed(r *Route, timestamp, offset int64, key, value []b
 	size := uvarintSize(uint64(routeID)) + uvarintSize(zigzag(timeDelta)) + uvarintSize(uint64(offset)) +
 		blobSize(key) + blobSize(value) + uvarintSize(uint64(headers.count)) + len(headers.encoded)
 
-	// docs/formats/plugin-protocol.md describes this format.
+	// docs/internals/formats/plugin-protocol.md describes this format.
 	rows := b.rows // a local variable is faster
 	rows = binary.AppendUvarint(rows, uint64(size))
 	rows = binary.AppendUvarint(rows, uint64(routeID))

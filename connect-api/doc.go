@@ -125,7 +125,7 @@
 // # Encoding
 //
 // Values stay encoded between the plugin and the topic, and only fields that somebody asks for are decoded. Nearly
-// everything follows Avro's binary encoding; docs/formats/plugin-protocol.md describes it byte by byte. A
+// everything follows Avro's binary encoding; docs/internals/formats/plugin-protocol.md describes it byte by byte. A
 // value can be encoded in two ways:
 //
 //   - As a whole, like the value of a record. Null has no encoding then, and strings and bytes are simply their

@@ -26,7 +26,7 @@
 //
 // # Limits for tenants
 //
-// A tenant is a user who is not a super user. docs/multi-tenancy.md has the main limits, and these are the others.
+// A tenant is a user who is not a super user. docs/operation/multi-tenancy.md has the main limits, and these are the others.
 //
 //   - A configuration has 3,000 settings with names of 2,000 bytes, 10,000 lines of secrets, and 1,000 references with 4
 //     MiB of values. With an owner, it has 128 KiB of regular expressions.

@@ -75,7 +75,7 @@ func ignoredBecause(key string) (reason string, ok bool) {
 	}
 
 	if kafka.IsIgnored(key) && !strings.HasPrefix(key, "admin.listeners") { // those are for the REST interface
-		return "the Kafka clients have no such setting; docs/keys.md lists theirs", true
+		return "the Kafka clients have no such setting; docs/reference/settings.md lists theirs", true
 	}
 	return "", false
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Keys returns the configuration keys of a worker. They are those of Kafka Connect, and the defaults for automatic
-// restarts of tasks. docs/configuration.md lists the keys whose defaults differ from Kafka Connect's.
+// restarts of tasks. docs/operation/configuration.md lists the keys whose defaults differ from Kafka Connect's.
 func Keys() []connectapi.ConfigKey {
 	definition, err := connectapi.ConfigOf[configValues]()
 	if err != nil {
@@ -55,7 +55,7 @@ func Keys() []connectapi.ConfigKey {
 
 // configValues declares the worker's own keys, and holds their values. The keys of providers, of the REST interface and of
 // security are only checked here; other packages read them. The comments of the fields are their descriptions in
-// docs/keys.md.
+// docs/reference/settings.md.
 type configValues struct {
 	// Brokers to connect to first, as host:port.
 	Bootstrap []string `connect:"bootstrap.servers,default=127.0.0.1:9092"`

@@ -1,5 +1,5 @@
 // Package audit writes the audit log: files of JSON lines about failed logins, denials and administrative changes.
-// docs/formats/access.md describes them.
+// docs/internals/formats/access.md describes them.
 //
 // Changes are written with [Log.Write], which returns when the line is on disk. Whatever a client can cause at will is
 // given to [Log.Note], which never waits: equal events are counted, and only so many lines a second are written.

@@ -1,5 +1,5 @@
 // Package commitlog is the log that all queues of a broker share. It appends frames, makes them durable,
-// finds the end of the log after a crash, and reads frames by their position. docs/formats/commit-log.md
+// finds the end of the log after a crash, and reads frames by their position. docs/internals/formats/commit-log.md
 // describes the bytes.
 //
 // The log is a series of segment files. A position counts the bytes since the log's beginning and never changes,

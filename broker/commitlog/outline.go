@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 )
 
-// Outline is a stretch of a segment without the records in it. docs/formats/tiered-storage.md describes the bytes.
+// Outline is a stretch of a segment without the records in it. docs/internals/formats/tiered-storage.md describes the bytes.
 type Outline struct {
 	From, To int64
 	Frames   []byte // compressed

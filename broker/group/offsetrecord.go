@@ -33,7 +33,7 @@ const (
 	transactionAborted   transactionOutcome = 2
 )
 
-// The fields of committed offsets, as docs/formats/metadata.md describes them.
+// The fields of committed offsets, as docs/internals/formats/metadata.md describes them.
 const (
 	fieldCommitGroupID    protowire.Number = 1
 	fieldCommitTime       protowire.Number = 2

@@ -17,7 +17,7 @@ const recordVersion = 1
 // classicGroupType is the type of all groups so far. Those of Kafka's newer protocol (KIP-848) would have another.
 const classicGroupType = "classic"
 
-// The fields of a group's record, as docs/formats/metadata.md describes them. Field 3 was never used.
+// The fields of a group's record, as docs/internals/formats/metadata.md describes them. Field 3 was never used.
 const (
 	fieldGroupID           protowire.Number = 1
 	fieldGroupType         protowire.Number = 2

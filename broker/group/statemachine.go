@@ -11,7 +11,7 @@ import (
 )
 
 // Both state machines write their metadata records to the index. While the store starts, they also fill the
-// coordinator's groups with them. docs/formats/index.md describes the keys and their values.
+// coordinator's groups with them. docs/internals/formats/index.md describes the keys and their values.
 
 // groupStateMachine applies the metadata records of groups.
 type groupStateMachine struct {

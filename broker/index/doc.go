@@ -5,7 +5,7 @@
 // needs no log of its own. The store writes it only from synced parts of the log.
 //
 // This package opens, flushes and closes the database, and encodes the keys and values of queues. Other
-// components encode theirs, each under a prefix of its own. docs/formats/index.md describes all of them.
+// components encode theirs, each under a prefix of its own. docs/internals/formats/index.md describes all of them.
 //
 // Invariants:
 //

@@ -3,7 +3,7 @@ package index
 // Prefix is the first byte of a key. Each prefix belongs to one component, which leaves all other keys alone.
 type Prefix byte
 
-// The prefixes. docs/formats/index.md describes the keys and values of each.
+// The prefixes. docs/internals/formats/index.md describes the keys and values of each.
 const (
 	PrefixCheckpoint Prefix = 'C' // up to where the log was applied
 	PrefixBatch      Prefix = 'q' // where a record batch is

@@ -67,7 +67,7 @@
 //
 // # Limits for each user
 //
-// docs/multi-tenancy.md has the limits that settings control. These are fixed, or follow from those.
+// docs/operation/multi-tenancy.md has the limits that settings control. These are fixed, or follow from those.
 //
 //   - Large responses share half of queued.max.request.bytes, and at least 16 MiB. One at a time may exceed half of that,
 //     up to twice that memory, or eight times for a super user. A request for more ends its connection.

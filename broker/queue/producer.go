@@ -149,7 +149,7 @@ func (p *Producer) Add(b batch.Batch, base, logAppendTime, now int64) {
 
 const producerVersion = 2
 
-// AppendTo appends the encoded state to b. docs/formats/index.md describes it.
+// AppendTo appends the encoded state to b. docs/internals/formats/index.md describes it.
 func (p *Producer) AppendTo(b []byte) []byte {
 	b = append(b, producerVersion)
 	b = binary.AppendVarint(b, int64(p.Epoch))

@@ -9,7 +9,7 @@ import (
 )
 
 // The kinds of keys in the index: this byte follows the prefix. Then comes the number of the group. All kinds but the
-// first go on with a queue. docs/formats/index.md describes the keys and their values.
+// first go on with a queue. docs/internals/formats/index.md describes the keys and their values.
 const (
 	keyKindGroup      = 'g'
 	keyKindProgress   = 'p'

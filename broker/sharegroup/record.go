@@ -101,7 +101,7 @@ func (r *record) version() byte {
 	return recordVersion
 }
 
-// The fields of a record, as docs/formats/metadata.md describes them.
+// The fields of a record, as docs/internals/formats/metadata.md describes them.
 const (
 	fieldNumber         protowire.Number = 1
 	fieldQueue          protowire.Number = 2

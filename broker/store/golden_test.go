@@ -311,7 +311,7 @@ type laterFrame struct {
 	extension   string // of the header
 }
 
-// encode returns an empty frame for a log position, as docs/formats/commit-log.md describes it.
+// encode returns an empty frame for a log position, as docs/internals/formats/commit-log.md describes it.
 func (f laterFrame) encode(position int64, epoch uint32) []byte {
 	castagnoli := crc32.MakeTable(crc32.Castagnoli)
 	b := make([]byte, commitlog.HeaderSize+len(f.extension))

@@ -6,7 +6,7 @@ import (
 	"github.com/penstockio/penstock/broker/statemachine"
 )
 
-// docs/formats/metadata.md describes the store's own metadata records.
+// docs/internals/formats/metadata.md describes the store's own metadata records.
 const recordVersion = 1
 
 // queueOperation is the kind of change that a queue record makes.

@@ -45,7 +45,7 @@ type PartitionRange struct {
 
 const recordVersion = 1
 
-// The fields of a topic's record, as docs/formats/metadata.md describes them.
+// The fields of a topic's record, as docs/internals/formats/metadata.md describes them.
 const (
 	fieldID                 protowire.Number = 1
 	fieldNamespace          protowire.Number = 2

@@ -26,7 +26,7 @@ func newStateMachine(r *Registry) stateMachine {
 	}
 }
 
-// The kinds of keys in the index: this byte follows the prefix. docs/formats/index.md describes the keys and their
+// The kinds of keys in the index: this byte follows the prefix. docs/internals/formats/index.md describes the keys and their
 // values.
 const (
 	keyKindTopic       = 'n'

@@ -61,7 +61,7 @@ type Record struct {
 	unknownFields []byte // fields that a later version has written, kept as they are
 }
 
-// The fields of a transactional id's record, as docs/formats/metadata.md describes them.
+// The fields of a transactional id's record, as docs/internals/formats/metadata.md describes them.
 const (
 	fieldTransactionalID    protowire.Number = 1
 	fieldProducerID         protowire.Number = 2

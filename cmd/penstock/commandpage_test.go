@@ -47,7 +47,7 @@ func TestPageListsTheCommands(t *testing.T) {
 		describeCommand(&page, command, shared)
 	}
 
-	page.Compare(t, "commands.md", "go test ./cmd/penstock -run PageLists -update")
+	page.Compare(t, "reference/commands.md", "go test ./cmd/penstock -run PageLists -update")
 }
 
 func flagHelpOf(command *cobra.Command) []string {

@@ -80,7 +80,7 @@ func (s *settings) keepFormerPaths() {
 	s.values["data-dir"], s.formerDataDir = s.formerDataDir, ""
 }
 
-// hasData reports whether a folder is the data directory of a broker. See docs/formats/commit-log.md.
+// hasData reports whether a folder is the data directory of a broker. See docs/internals/formats/commit-log.md.
 func hasData(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "meta"))
 	return err == nil

@@ -76,7 +76,7 @@ func copyDataDir(ctx context.Context, space spaceMeter, from, to string) error {
 	return nil
 }
 
-// uncopiedPaths are the parts of a data directory that a server does not need to start. See docs/formats/commit-log.md.
+// uncopiedPaths are the parts of a data directory that a server does not need to start. See docs/internals/formats/commit-log.md.
 var uncopiedPaths = []string{"audit", "reserve", "log/lost", "log/cold/lost", "vectors", "hashes"}
 
 // listDataFiles returns the files to copy below a folder of a data directory, relative to the data directory, and their size.

@@ -69,7 +69,7 @@ func (s *settings) checkProtections(p parts) error {
 			"rest.authentication=basic, %s, and create the others with penstock user create", classes, access.FirstUserAdvice)
 	case classes != "":
 		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded. Remove the setting. If the class is to authenticate "+
-			"callers, use rest.authentication; see docs/security.md", classes)
+			"callers, use rest.authentication; see docs/operation/security.md", classes)
 	}
 
 	if !p.broker {

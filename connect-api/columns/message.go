@@ -8,7 +8,7 @@ import (
 )
 
 // A message is a sequence of 64-bit words and of buffers that are padded to whole words, in the byte order of the machine. It never
-// leaves that machine. docs/formats/loads.md describes it.
+// leaves that machine. docs/internals/formats/loads.md describes it.
 
 const wordBytes = 8
 

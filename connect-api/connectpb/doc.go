@@ -1,6 +1,6 @@
 // Package connectpb contains the messages that a worker and a plugin exchange, and the gRPC codec for them.
 //
-// The messages are generated from connect.proto; docs/formats/plugin-protocol.md describes the protocol. The
+// The messages are generated from connect.proto; docs/internals/formats/plugin-protocol.md describes the protocol. The
 // generated code copies the rows of a batch whenever it encodes or decodes one. So the streams of tasks use
 // [Frame] in place of the generated messages, and [Codec] encodes frames. Rows stay in pooled buffers
 // ([Buffers]) on their whole way.

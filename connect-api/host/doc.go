@@ -1,7 +1,7 @@
 // Package host runs connector plugins for a worker. It starts a plugin's process, calls its connectors, and
 // exchanges batches of rows with its tasks.
 //
-// The package is the worker's side of the protocol in docs/formats/plugin-protocol.md; package serve is the
+// The package is the worker's side of the protocol in docs/internals/formats/plugin-protocol.md; package serve is the
 // plugin's side. It has no Kafka client, does not decode keys and values, and does not restart anything. All
 // that is done by the packages runtime, runtime/source and runtime/sink.
 //

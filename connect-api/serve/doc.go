@@ -1,7 +1,7 @@
 // Package serve runs connectors in a plugin process. The main function of a plugin calls [Main] with its
 // connectors, and has nothing else to do.
 //
-// The package is the plugin's side of the protocol in docs/formats/plugin-protocol.md; package host is the
+// The package is the plugin's side of the protocol in docs/internals/formats/plugin-protocol.md; package host is the
 // worker's side. The worker opens one gRPC stream for each task. For a source task, these goroutines run:
 //
 //   - The read loop calls Read and adds the rows to a queue (source.go, sendqueue.go). When there are enough rows for a

@@ -1,6 +1,6 @@
 // Package tablescan is how a worker reads the current rows of a replicated table at its source and in a target, and has rows
 // sent again. Package cdc serves its requests for sources, and package replica for sinks. The worker uses a [Client].
-// docs/formats/table-scan.md has the bytes.
+// docs/internals/formats/table-scan.md has the bytes.
 //
 // The operations for plans, previews and cutovers remain for programs that use them. Penstock makes those requests through package
 // internal/calls, with the same bytes.

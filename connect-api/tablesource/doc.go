@@ -1,4 +1,4 @@
-// Package tablesource makes a source for pipelines out of a few methods. docs/writing-sources.md is the guide, and
+// Package tablesource makes a source for pipelines out of a few methods. docs/sources/writing-sources.md is the guide, and
 // examples/table-source is a whole plugin.
 //
 // A [Source] lists, describes and reads tables. If it is also a [Splitter], large tables are loaded in parallel key ranges, and a

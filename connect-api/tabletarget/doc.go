@@ -1,4 +1,4 @@
-// Package tabletarget makes a target for pipelines out of a few methods. docs/writing-targets.md is the guide.
+// Package tabletarget makes a target for pipelines out of a few methods. docs/targets/writing-targets.md is the guide.
 //
 // A [Target] creates and drops tables, puts and deletes whole rows by key, and keeps a small state for each table. A [Connector] turns
 // it into a plugin, and the pipeline engine adds the modes, loads, resyncs, schema changes and retries. A [Swapper] hides resyncs from

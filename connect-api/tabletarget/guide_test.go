@@ -12,7 +12,7 @@ import (
 
 func TestTheTargetOfTheGuidePassesItsTest(t *testing.T) {
 	tier.In(t, tier.Full)
-	guide, err := os.ReadFile("../../docs/writing-targets.md")
+	guide, err := os.ReadFile("../../docs/targets/writing-targets.md")
 	if err != nil {
 		t.Fatal(err)
 	}

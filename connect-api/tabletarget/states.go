@@ -10,7 +10,7 @@ import (
 
 const stateVersion = 1
 
-// storedState is what a target keeps for a table. docs/formats/replica-state.md describes it.
+// storedState is what a target keeps for a table. docs/internals/formats/replica-state.md describes it.
 type storedState struct {
 	Version  int             `json:"version"`
 	Revision int64           `json:"revision,omitempty"`

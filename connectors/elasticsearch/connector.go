@@ -16,7 +16,7 @@ import (
 // Version is the version of the connector.
 const Version = config.Version
 
-// Config is the configuration of the connector. docs/connectors/elasticsearch.md lists its settings.
+// Config is the configuration of the connector. docs/connectors/elasticsearch-sink.md lists its settings.
 type Config config.Config
 
 // Sink is the connector elasticsearch.

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/filereader"
 )
 
-// progress is the offset of a file. docs/connectors/files.md describes it.
+// progress is the offset of a file. docs/connectors/files-source.md describes it.
 type progress struct {
 	version string
 	at      filereader.Position

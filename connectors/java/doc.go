@@ -8,7 +8,7 @@
 // deals with credit, retries and acknowledgements. The other one, in the folder host, implements Kafka Connect's
 // contexts, and converts between its records and rows. It is compiled into host.jar, which is committed and embedded,
 // so building Penstock needs no JDK. After a change of it, run make java-host. The halves exchange the messages of
-// docs/formats/java-host.md (machine.go).
+// docs/internals/formats/java-host.md (machine.go).
 //
 // A JVM starts when a call needs it, with the heap that the configuration asks for. The connector and its tasks on
 // this worker share it, and it ends with the last of them (pool.go).

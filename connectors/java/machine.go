@@ -34,7 +34,7 @@ type machine struct {
 	handlers map[int]func(event) // by unit
 }
 
-// request is a call of the Java half. docs/formats/java-host.md says which call has which arguments.
+// request is a call of the Java half. docs/internals/formats/java-host.md says which call has which arguments.
 type request struct {
 	ID   int    `json:"id"`
 	Unit int    `json:"unit,omitempty"`

@@ -1,5 +1,5 @@
 // Package lake is the sink connector that writes the records of topics into files, in a local folder or an S3-compatible
-// object store. It takes the configurations of Confluent's and Aiven's S3 sinks. docs/connectors/lake.md describes it for
+// object store. It takes the configurations of Confluent's and Aiven's S3 sinks. docs/connectors/lake-sink.md describes it for
 // users.
 //
 // # The task

@@ -79,7 +79,7 @@
 //
 // # Rare limits
 //
-// docs/systems/mysql.md and docs/connectors/mysql.md have the limits that most users can meet. These are the others.
+// docs/sources/mysql.md and docs/connectors/mysql-source.md have the limits that most users can meet. These are the others.
 //
 //   - A search for a schema change or an XA transaction fails at a damaged file.
 //   - A snapshot computes virtual columns in the server's time zone, but in UTC if it has a condition or an override, or if

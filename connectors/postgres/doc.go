@@ -57,7 +57,7 @@
 //
 // # Rare limits
 //
-// docs/systems/postgres.md and docs/connectors/postgres.md have the limits that most users can meet. These are the others.
+// docs/sources/postgres.md and docs/connectors/postgres-source.md have the limits that most users can meet. These are the others.
 //
 //   - A new table that is renamed, detached or dropped before the connector has seen it gets no warning, and may leave rows
 //     in a topic.

@@ -29,7 +29,7 @@ func TestPagesListTheKeys(t *testing.T) {
 		page.AddKeys("Settings of both", keysOf(source, sink, true))
 		page.AddKeys("Settings of the source", keysOf(source, sink, false))
 		page.AddKeys("Settings of the sink", keysOf(sink, source, false))
-		page.WriteString("\nThey also have [the settings of all connectors](../keys.md).\n")
+		page.WriteString("\nThey also have [the settings of all connectors](../reference/settings.md).\n")
 		addOtherKeys(&page, slices.Concat(source.OtherKeys, sink.OtherKeys))
 
 		document := "connectors/" + strings.TrimSuffix(source.Name, "-source") + ".md"

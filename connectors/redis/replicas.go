@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// ownPrefix begins the keys that the sink keeps for itself. docs/formats/replica-state.md describes them.
+// ownPrefix begins the keys that the sink keeps for itself. docs/internals/formats/replica-state.md describes them.
 const ownPrefix = "penstock:"
 
 // target is a [replica.Scanner] and a [replica.Loader] that keeps each row in a key of its own.

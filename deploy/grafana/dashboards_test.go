@@ -290,7 +290,7 @@ func TestFilesHaveTheDashboards(t *testing.T) {
 }
 
 func TestDashboardsNameOnlyDocumentedMetrics(t *testing.T) {
-	document, err := os.ReadFile("../../docs/metrics.md")
+	document, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +300,7 @@ func TestDashboardsNameOnlyDocumentedMetrics(t *testing.T) {
 		text, _ := json.Marshal(d.json())
 		for _, found := range names.FindAllStringSubmatch(string(text), -1) {
 			if name := found[1] + found[2]; !strings.Contains(string(document), "`"+name+"`") {
-				t.Errorf("%s names %s, which is not in docs/metrics.md", d.file, name)
+				t.Errorf("%s names %s, which is not in docs/reference/metrics.md", d.file, name)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-# The alerts of Penstock; see docs/alerts.md. This file is written by go test ./rest/alerts -update.
+# The alerts of Penstock; see docs/reference/alerts.md. This file is written by go test ./rest/alerts -update.
 groups:
   - name: penstock
     rules:

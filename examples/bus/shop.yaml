@@ -1,4 +1,4 @@
-# A changed row becomes a signed webhook call. docs/event-bus.md has the steps.
+# A changed row becomes a signed webhook call. docs/broker/event-bus.md has the steps.
 #
 #     penstock bus apply -f examples/bus/shop.yaml
 name: shop

@@ -1,4 +1,4 @@
-# Keeps a product catalog searchable by meaning. docs/embeddings.md has the steps.
+# Keeps a product catalog searchable by meaning. docs/pipelines/embeddings.md has the steps.
 #
 #     penstock sync -f examples/embeddings/catalog.yaml --data-dir ./state
 name: catalog

@@ -1,5 +1,5 @@
 # A pipeline that needs no other system: orders are made up, written into a topic, and read from it again.
-# docs/connectors/datagen.md says how to run it.
+# docs/connectors/datagen-source.md says how to run it.
 name: orders
 config:
   connector.class: datagen

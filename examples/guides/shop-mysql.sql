@@ -1,4 +1,4 @@
--- The sample database of the guides in docs/guides, for MySQL and MariaDB.
+-- The sample database of the guides in docs/pipelines, for MySQL and MariaDB.
 CREATE DATABASE shop;
 USE shop;
 

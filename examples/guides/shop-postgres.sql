@@ -1,4 +1,4 @@
--- The sample database of the guides in docs/guides, for PostgreSQL. Run it with psql. The role app owns the tables.
+-- The sample database of the guides in docs/pipelines, for PostgreSQL. Run it with psql. The role app owns the tables.
 CREATE ROLE app;
 CREATE DATABASE shop OWNER app;
 \connect shop

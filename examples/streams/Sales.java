@@ -29,7 +29,7 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** Kafka Streams: the number of orders and their quantity for each product. docs/stream-processing.md says how to run it. */
+/** Kafka Streams: the number of orders and their quantity for each product. docs/broker/stream-processing.md says how to run it. */
 public class Sales {
     static final Schema PRODUCT = SchemaBuilder.record("Product").fields().requiredInt("product_id").endRecord();
     static final Schema TOTAL =

@@ -1,5 +1,5 @@
 // Command table-source is a whole source for pipelines. It reads a journal: a file to which an application appends its changes as
-// lines of JSON, like shop.jsonl. docs/writing-sources.md explains it.
+// lines of JSON, like shop.jsonl. docs/sources/writing-sources.md explains it.
 //
 //	go build -o ../../bin/plugins/penstock-connector-journal .
 //	../../bin/penstock sync journal://$PWD/shop.jsonl sqlite:///tmp/shop.db --once

@@ -8,7 +8,7 @@
 //     continued from that archive
 //
 // The tests observe the built binaries from outside, so a refactoring does not change them. With the flag -record they
-// write a new baseline before they compare. docs/compatibility.md has the promises to users.
+// write a new baseline before they compare. docs/reference/compatibility.md has the promises to users.
 //
 // # What is checked
 //
@@ -21,7 +21,7 @@
 //   - settings.txt has the settings of workers, the broker, topics and Kafka clients, with their defaults.
 //   - connectors.txt and transforms-and-converters.txt have classes, aliases, settings, defaults, allowed values and
 //     metrics.
-//   - metrics.txt has names, types and labels, from docs/metrics.md.
+//   - metrics.txt has names, types and labels, from docs/reference/metrics.md.
 //   - protocol.txt has the calls, fields and enums of the plugin protocol.
 //   - server.tar.zst has topics, group offsets, transactions, a share group, schemas, users, ACLs, quotas, the audit log,
 //     and connectors with sealed secrets. The test compares what clients read, and what they may do.

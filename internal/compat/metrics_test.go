@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,11 +15,15 @@ var (
 	metricInPage     = regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`)
 )
 
-// A server shows only the metrics that have a series at the moment. So this test reads docs/metrics.md, which a test in
+// A server shows only the metrics that have a series at the moment. So this test reads docs/reference/metrics.md, which a test in
 // internal/e2e generates from the collectors and compares with a running server.
 func TestMetricsAreKept(t *testing.T) {
 	t.Parallel()
-	document := readFile(t, filepath.Join(testenv.Root(), "docs", "metrics.md"))
+	page := filepath.Join(testenv.Root(), "docs", "reference", "metrics.md")
+	if _, err := os.Stat(page); err != nil {
+		page = filepath.Join(testenv.Root(), "docs", "metrics.md") // its place in the source of releases up to 2d25ad07
+	}
+	document := readFile(t, page)
 
 	current := facts{}
 	for _, row := range metricInDocument.FindAllStringSubmatch(string(document), -1) {

@@ -11,5 +11,5 @@
 //
 // Before the pipeline ends, the target also compares itself with the source's [Definition] of each object.
 //
-// Each step can be repeated. See docs/decisions/043-whole-databases.md and docs/formats/database-objects.md.
+// Each step can be repeated. See docs/internals/decisions/043-whole-databases.md and docs/internals/formats/database-objects.md.
 package dbobjects

@@ -12,15 +12,15 @@ import (
 )
 
 func backupGuide(t *testing.T) string {
-	return readFile(t, filepath.Join(testenv.Root(), "docs", "backup.md"))
+	return readFile(t, filepath.Join(testenv.Root(), "docs", "operation", "backup.md"))
 }
 
-// runFromGuide runs the block of commands in docs/backup.md that begins with a text.
+// runFromGuide runs the block of commands in docs/operation/backup.md that begins with a text.
 func runFromGuide(sh shell, beginning string) {
 	sh.t.Helper()
 	_, rest, exists := strings.Cut(backupGuide(sh.t), "```sh\n"+beginning)
 	if !exists {
-		sh.t.Fatalf("docs/backup.md has no commands that begin with %q", beginning)
+		sh.t.Fatalf("docs/operation/backup.md has no commands that begin with %q", beginning)
 	}
 	rest, _, _ = strings.Cut(rest, "```")
 

@@ -85,24 +85,25 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
 	cases := map[string]configurationCase{
-		"blackhole.md":     {Input: "row", Awaited: `"kafka_offset":1`},
-		"datagen.md":       {Target: "orders", Awaited: "orderid"},
-		"delta.md":         {Input: "event", Target: "shop.inventory.customers", Contains: []string{"7|" + sampleName}},
-		"doris.md":         {Input: "event", Target: "customers"},
-		"elasticsearch.md": {Input: "event", Target: "shop.inventory.customers", Contains: []string{`"_id":"7"`}},
-		"file-sink.md":     {Input: "row"},
-		"file-source.md":   {Target: "lines"},
-		"hudi.md":          {Input: "row", Contains: []string{"7|" + sampleName}},
-		"iceberg.md":       {Input: "event", Target: "shop_inventory/customers", Contains: []string{"7|" + sampleName}},
-		"jdbc-sink.md":     {Input: "event", Contains: []string{"shop_inventory_customers"}},
-		"jdbc-source.md":   {Target: "shop.orders"},
-		"lake.md":          {Input: "event", Contains: []string{"__op:c"}},
-		"mysql.md":         {Table: "inventory.customers", Target: "shop.inventory.customers"},
-		"postgres.md":      {Table: "public.customers", Target: "shop.public.customers"},
-		"starrocks.md":     {Input: "event", Target: "customers"},
+		"blackhole-sink.md":     {Input: "row", Awaited: `"kafka_offset":1`},
+		"datagen-source.md":     {Target: "orders", Awaited: "orderid"},
+		"delta-sink.md":         {Input: "event", Target: "shop.inventory.customers", Contains: []string{"7|" + sampleName}},
+		"doris-sink.md":         {Input: "event", Target: "customers"},
+		"elasticsearch-sink.md": {Input: "event", Target: "shop.inventory.customers", Contains: []string{`"_id":"7"`}},
+		"file-sink.md":          {Input: "row"},
+		"file-source.md":        {Target: "lines"},
+		"hudi-sink.md":          {Input: "row", Contains: []string{"7|" + sampleName}},
+		"iceberg-sink.md":       {Input: "event", Target: "shop_inventory/customers", Contains: []string{"7|" + sampleName}},
+		"jdbc-sink.md":          {Input: "event", Contains: []string{"shop_inventory_customers"}},
+		"jdbc-source.md":        {Target: "shop.orders"},
+		"lake-sink.md":          {Input: "event", Contains: []string{"__op:c"}},
+		"mysql-source.md":       {Table: "inventory.customers", Target: "shop.inventory.customers"},
+		"postgres-source.md":    {Table: "public.customers", Target: "shop.public.customers"},
+		"starrocks-sink.md":     {Input: "event", Target: "customers"},
 	}
 
-	forEachFile(t, "../../docs/connectors/*.md", func(t *testing.T, path string) {
+	// The page of a single connector ends in -sink or -source.
+	forEachFile(t, "../../docs/connectors/*-s[io]*.md", func(t *testing.T, path string) {
 		if c, isKnown := cases[filepath.Base(path)]; isKnown {
 			c.runExampleOn(t, path)
 		} else if !slices.Contains(pagesWithOwnTests, filepath.Base(path)) {
@@ -113,11 +114,9 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 
 // pagesWithOwnTests have examples that other tests run, since their servers take long to install.
 var pagesWithOwnTests = []string{
-	"files.md", "sftp-sink.md",
-	"replicator.md", "http-sink.md", "http-source.md",
-	"clickhouse.md", "mongodb.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md",
-	"amqp.md", "mqtt.md", "nats.md", "rabbitmq.md", "rocketmq.md",
-	"meilisearch.md", // it is only for pipelines, so its page has no configuration
+	"files-source.md", "sftp-sink.md",
+	"replicator-source.md", "http-sink.md", "http-source.md",
+	"clickhouse-sink.md", "mongodb-source.md", "mongodb-sink.md", "redis-sink.md", "redis-stream-source.md",
 }
 
 func (c *configurationCase) runExampleOn(t *testing.T, path string) {

@@ -18,7 +18,7 @@ func TestFirstStepsRunAsTheyStand(t *testing.T) {
 	t.Parallel()
 	s := server(t, "datagen")
 	sh := newShell(t, s.REST, s.Broker)
-	script := commandsOf(t, "docs/connectors/datagen.md")[0]
+	script := commandsOf(t, "docs/connectors/datagen-source.md")[0]
 	script = strings.NewReplacer("bin/penstock ", "", "examples/", testenv.Root()+"/examples/").Replace(script)
 	commands := strings.Split(script, "\n")
 

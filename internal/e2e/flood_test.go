@@ -26,7 +26,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// The settings that docs/multi-tenancy.md gives for a server with 256 MB.
+// The settings that docs/operation/multi-tenancy.md gives for a server with 256 MB.
 const (
 	smallServerMemory   = 256_000_000
 	smallServerEnv      = "GOMEMLIMIT=190MiB"

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-// TestFormatDocumentsSufficeToReadTheLog runs a reader of the commit log that was written in Python from docs/formats alone. It must
+// TestFormatDocumentsSufficeToReadTheLog runs a reader of the commit log that was written in Python from docs/internals/formats alone. It must
 // find every batch, also behind a second start of the broker.
 func TestFormatDocumentsSufficeToReadTheLog(t *testing.T) {
 	tier.In(t, tier.Full)

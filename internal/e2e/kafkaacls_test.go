@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// documentedACL is a row of the table in docs/kafka-acls.md.
+// documentedACL is a row of the table in docs/operation/kafka-acls.md.
 type documentedACL struct {
 	purpose, resource string
 	names, operations []string
@@ -29,7 +29,7 @@ type documentedACL struct {
 var aclRow = regexp.MustCompile(`(?m)^\| (.+) \| (Topic|Group|TransactionalId|Cluster) \| (.+) \| (.+) \|$`)
 
 func readDocumentedACLs(t *testing.T) (acls []documentedACL) {
-	page := readFile(t, filepath.Join(testenv.Root(), "docs/kafka-acls.md"))
+	page := readFile(t, filepath.Join(testenv.Root(), "docs/operation/kafka-acls.md"))
 	for _, row := range aclRow.FindAllStringSubmatch(page, -1) {
 		acls = append(acls, documentedACL{
 			purpose:    row[1],

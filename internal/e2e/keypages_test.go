@@ -74,7 +74,7 @@ func TestPagesListTheKeysOfTheFramework(t *testing.T) {
 	}
 
 	page.AddKeys(keypage.SharedTitle, sharedKeys(t))
-	page.Compare(t, "keys.md", updatePages)
+	page.Compare(t, "reference/settings.md", updatePages)
 }
 
 // sharedKeys returns the settings that connectors take from the same packages.

@@ -164,7 +164,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 			page.AddRow("`"+m.Name+"`", map[bool]string{true: "counter", false: "gauge"}[m.Counter], m.Help)
 		}
 	}
-	page.Compare(t, "metrics.md", updatePages)
+	page.Compare(t, "reference/metrics.md", updatePages)
 }
 
 type families map[string]*dto.MetricFamily
@@ -276,7 +276,7 @@ func TestMetricsAreDocumentedAndEndWithTheirSubjects(t *testing.T) {
 }
 
 func checkAgainstTheDocument(t *testing.T, page string) {
-	document := readFile(t, filepath.Join(testenv.Root(), "docs", "metrics.md"))
+	document := readFile(t, filepath.Join(testenv.Root(), "docs", "reference", "metrics.md"))
 	for name, family := range parseMetrics(t, page) {
 		var labels []string
 		for _, pair := range family.GetMetric()[0].GetLabel() {
@@ -285,7 +285,7 @@ func checkAgainstTheDocument(t *testing.T, page string) {
 
 		row := strings.Join(metricCells(name, strings.ToLower(family.GetType().String()), labels), " | ") + " |"
 		if strings.HasPrefix(name, "penstock_") && !strings.Contains(document, row) {
-			t.Errorf("docs/metrics.md has no row %s; see allMetrics", row)
+			t.Errorf("docs/reference/metrics.md has no row %s; see allMetrics", row)
 		}
 	}
 
@@ -324,7 +324,7 @@ func checkAgainstDebezium(t *testing.T, s *testenv.Penstock) {
 	awaitMetrics(t, s, path, map[string]float64{"debezium_metrics_TotalNumberOfDeleteEventsSeen" + streaming: 1})
 
 	java := parseMetrics(t, readFile(t, "testdata/debezium-metrics.txt")).values()
-	// docs/metrics.md explains these.
+	// docs/reference/metrics.md explains these.
 	differs := regexp.MustCompile(`MilliSeconds|CommittedTransactions|TotalNumberOfEventsSeen.*streaming`)
 	for name, value := range parseMetrics(t, call(t, s, "GET", path, "").body).values() {
 		theirs, exists := java[name]

@@ -71,7 +71,7 @@ func withoutMake(t *testing.T, blocks []string, targets ...string) (others []str
 // another plugin folder and another file.
 func TestREADME(t *testing.T) {
 	t.Parallel()
-	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/README.md"), commandsOf(t, "docs/writing-connectors.md"))
+	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/README.md"), commandsOf(t, "docs/connectors/writing-connectors.md"))
 	blocks = withoutMake(t, blocks, "build", "demo", "test")
 	s := server(t, "file")
 	bin, err := testenv.Build()

@@ -40,5 +40,5 @@ func TestPagesListTheRoutes(t *testing.T) {
 		}
 	}
 
-	page.Compare(t, "routes.md", updatePages)
+	page.Compare(t, "reference/routes.md", updatePages)
 }

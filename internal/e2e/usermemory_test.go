@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-// docs/multi-tenancy.md states these sizes.
+// docs/operation/multi-tenancy.md states these sizes.
 const (
 	userMemory        = 512 << 20
 	serverWithOneUser = 1536 << 20 // resident, with all plugins

@@ -13,7 +13,7 @@ import (
 func TestConfigurationOnThePageOfClickHouse(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	c := configurationCase{Input: "event", Target: "default.customers"}
-	c.runExampleOn(t, "../../docs/connectors/clickhouse.md")
+	c.runExampleOn(t, "../../docs/connectors/clickhouse-sink.md")
 }
 
 func (c *configurationCase) prepareClickHouse(t *testing.T) (readTarget func() string) {

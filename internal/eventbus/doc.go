@@ -13,7 +13,7 @@
 //   - A replay is another router, for a range of the same topics or of the dead letters.
 //
 // A sink is an ordinary connector that reads its queue. Each job keeps its offsets in a consumer group without members
-// (cursor.go). docs/formats/event-bus.md has the records.
+// (cursor.go). docs/internals/formats/event-bus.md has the records.
 //
 // # Invariants
 //

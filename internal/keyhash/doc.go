@@ -14,5 +14,5 @@
 // A store that is missing, damaged, or older than that number is replaced by an empty one with another ID.
 //
 // Nothing in the package is safe for concurrent use, except [Store.Acknowledge] and [Store.Add], which takes the rows of
-// loads (loads.go). docs/formats/polling.md has the format.
+// loads (loads.go). docs/internals/formats/polling.md has the format.
 package keyhash

@@ -80,8 +80,8 @@ func CompareConnector(t *testing.T, connector connectapi.Connector, marker strin
 	var page Page
 	own, shared := splitShared(t, definition.Config.Keys())
 	page.AddKeys("Settings", own)
-	if page.WriteString("\nIt also has [the settings of all connectors](../keys.md)"); shared != nil {
-		page.WriteString(", and these [shared settings](../keys.md#shared-settings): `" + strings.Join(shared, "`, `") + "`")
+	if page.WriteString("\nIt also has [the settings of all connectors](../reference/settings.md)"); shared != nil {
+		page.WriteString(", and these [shared settings](../reference/settings.md#shared-settings): `" + strings.Join(shared, "`, `") + "`")
 	}
 	page.WriteString(".\n")
 
@@ -98,15 +98,19 @@ func CompareConnector(t *testing.T, connector connectapi.Connector, marker strin
 		page.AddRow("`"+other.Pattern+"`", effect)
 	}
 
-	page.Compare(t, "connectors/"+definition.Name+".md", marker)
+	suffix := "-sink"
+	if definition.OpenSource != nil {
+		suffix = "-source"
+	}
+	page.Compare(t, "connectors/"+strings.TrimSuffix(definition.Name, suffix)+suffix+".md", marker)
 }
 
-// SharedTitle is the title of the last section in keys.md, which has the settings that several connectors have in common.
+// SharedTitle is the title of the last section in settings.md, which has the settings that several connectors have in common.
 const SharedTitle = "Shared settings"
 
 // splitShared returns the names of the keys that have the very same row among the shared settings, and the other keys.
 func splitShared(t *testing.T, keys []connectapi.ConfigKey) (own []connectapi.ConfigKey, shared []string) {
-	text, err := os.ReadFile("../../docs/keys.md")
+	text, err := os.ReadFile("../../docs/reference/settings.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,31 +22,31 @@ type sectionDoc struct {
 const required = "required"
 
 const authDoc = "With `aws-iam`, the user logs in to Amazon RDS or Aurora with an " +
-	"[IAM token](private-databases.md#iam-authentication) in the place of a password."
+	"[IAM token](../sources/private-databases.md#iam-authentication) in the place of a password."
 
 var sectionDocs = map[reflect.Type]sectionDoc{
 	reflect.TypeFor[api.Pipeline](): {"Top level", "", map[string]keyDoc{
 		"name":    {required, "The name of the pipeline. It has up to 48 letters, digits, `_` and `-`, and begins with a letter or a digit."},
 		"source":  {"required without `sources`", "The [database that is read](#source)."},
-		"sources": {"", "Up to 64 [servers whose tables are merged](several-servers.md), each with the keys of `source`."},
+		"sources": {"", "Up to 64 [servers whose tables are merged](../pipelines/several-servers.md), each with the keys of `source`."},
 		"tables": {"all tables", "The [rules](#tables) that select and change tables. A table follows the first rule that " +
 			"matches it, and is not copied if no rule does."},
 		"documents": {"", "[Documents](#documents) that join several tables, each under the name that its table or index " +
 			"gets. A file with `documents` and without `tables` copies only the documents."},
 		"targets": {required, "From 1 to 32 [targets](#targets), each under a name that you choose. The name `source` is reserved."},
-		"schema_changes": {"`evolve`", "With `evolve`, the targets [follow schema changes](pipelines.md#what-happens-on-alter-table). " +
+		"schema_changes": {"`evolve`", "With `evolve`, the targets [follow schema changes](../pipelines/README.md#what-happens-on-alter-table). " +
 			"`keep_columns` does the same, but a dropped column stays in the targets, and keeps its values until the next resync. " +
 			"With `pause`, a changed table waits until you approve the change with `penstock pipeline resume`."},
-		"topics": {"", "Deprecated: use a [Kafka target](change-events.md). " +
+		"topics": {"", "Deprecated: use a [Kafka target](../pipelines/change-events.md). " +
 			"With `debezium`, each change is also written as a Debezium event in JSON, for other programs to read. " +
 			"The rules apply to these events too. Their topic is `NAME.ID.DATABASE.TABLE`, where Penstock chooses the id."},
 		"mask_secret": {"a random secret", "A reference such as `${env:MASK_SECRET}` to the secret with which `mask` hashes " +
-			"columns. With it, the hashes stay the same after you have [lost the data directory](recovery.md#hashed-columns)."},
+			"columns. With it, the hashes stay the same after you have [lost the data directory](../operation/recovery.md#hashed-columns)."},
 		"verify": {"", "A [schedule](#verify) on which the targets are compared with the source."},
 		"loads":  {"", "[Limits](#loads) for how hard loads work the source."},
 		"queries": {"", "[Queries](#queries) whose results are polled or copied like tables, each under the name of its table. " +
 			"A file with `queries` and without `tables` copies no other table."},
-		"way_back": {"`false`", "It marks [the way back](way-back.md), which only `penstock cutover --reverse` can start."},
+		"way_back": {"`false`", "It marks [the way back](../pipelines/way-back.md), which only `penstock cutover --reverse` can start."},
 		"models":   {"", "Up to 16 embedding [models](#models), each under a name that you choose."},
 	}},
 
@@ -66,24 +66,24 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 
 	reflect.TypeFor[api.VectorRule](): {"Vectors", "vectors.NAME.", map[string]keyDoc{
 		"model": {required, "The name of one of the pipeline's [models](#models)."},
-		"text": {required, "The [text that is embedded](embeddings.md#the-text), as an expression in CEL such as " +
+		"text": {required, "The [text that is embedded](../pipelines/embeddings.md#the-text), as an expression in CEL such as " +
 			"`row.title + \" \" + row.description`. It sees the values after they are masked."},
 	}},
 
 	reflect.TypeFor[api.PipelineSource](): {"Source", "source.", map[string]keyDoc{
-		"url":               {required, "The address of the source. [Sources and targets](sources-and-targets.md#sources) lists the forms."},
-		"connector":         {"", "The configuration of [any source connector](topics.md#any-source-connector), in the place of `url`."},
+		"url":               {required, "The address of the source. [Sources and targets](../sources/README.md) lists the forms."},
+		"connector":         {"", "The configuration of [any source connector](../sources/topics.md#any-source-connector), in the place of `url`."},
 		"schema_registry":   {"Penstock's own", "Only for `kafka://`: the URL of the schema registry."},
-		"dead_letter_topic": {"", "The topic for [unreadable messages](topics.md#unreadable-messages), which otherwise pause their table."},
+		"dead_letter_topic": {"", "The topic for [unreadable messages](../sources/topics.md#unreadable-messages), which otherwise pause their table."},
 		"replica_identity": {"`manual`", "Only for PostgreSQL, which can't report the updates and deletes of a table that has " +
 			"neither a primary key nor a replica identity. With `auto`, Penstock sets `REPLICA IDENTITY FULL` on such a table. " +
 			"With `manual`, the table is paused until you do that."},
-		"changes": {"`log`", "With `log`, changes come from the binlog or WAL. With `poll`, the tables are [polled](polling.md), " +
+		"changes": {"`log`", "With `log`, changes come from the binlog or WAL. With `poll`, the tables are [polled](../pipelines/polling.md), " +
 			"which needs only `SELECT`. It can't be changed later."},
 		"every":         {"`1m`", "The time from the start of one round of polling to that of the next, from `1s` on."},
-		"compare_every": {"`6h`", "How often all rows of a table with a cursor are [compared](polling.md#comparisons), which finds deletes."},
+		"compare_every": {"`6h`", "How often all rows of a table with a cursor are [compared](../pipelines/polling.md#comparisons), which finds deletes."},
 		"max_retained_wal": {"no limit", "Only for PostgreSQL: a size such as `50GB`. While the replication slot keeps more WAL, Penstock " +
-			"does not pause the source for a target. At the end of its [budget](outages.md#the-budget) it then gives up the oldest " +
+			"does not pause the source for a target. At the end of its [budget](../operation/outages.md#the-budget) it then gives up the oldest " +
 			"waiting changes, which leaves a gap in a history."},
 		"ssh":  {"", "The [SSH server](#ssh) through which MySQL, MariaDB, PostgreSQL or MongoDB is reached."},
 		"auth": {"`password`", authDoc},
@@ -92,7 +92,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.SSHTunnel](): {"SSH", "ssh.", map[string]keyDoc{
-		"host":        {required, "The SSH server of the [tunnel](private-databases.md#ssh-tunnels), as `HOST` or `HOST:PORT`."},
+		"host":        {required, "The SSH server of the [tunnel](../sources/private-databases.md#ssh-tunnels), as `HOST` or `HOST:PORT`."},
 		"user":        {required, "The user on the SSH server."},
 		"key_file":    {"", "The file with that user's private key. It is required unless `config` has the key itself in `ssh.key`."},
 		"known_hosts": {"`~/.ssh/known_hosts`", "The file with the host key of the SSH server. A server with another key is refused."},
@@ -101,15 +101,15 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	reflect.TypeFor[api.TableRule](): {"Tables", "tables[].", map[string]keyDoc{
 		"match": {required, "The name of a table, or a pattern such as `orders_*`."},
 		"to": {"the table's name", "The name of the table in the targets. If the rule matches several tables of one database or " +
-			"schema, they are [merged](pipelines.md#merged-tables). To merge tables across databases or schemas, name one, as in `all.orders`."},
+			"schema, they are [merged](../pipelines/README.md#merged-tables). To merge tables across databases or schemas, name one, as in `all.orders`."},
 		"where": {"all rows", "A condition in the Common Expression Language (CEL), such as `row.status != \"draft\"`. A row that " +
 			"stops meeting it is deleted from the targets. If the condition fails on a row, as when it compares null with a " +
 			"number, the row is left out and the status warns."},
-		"partition_by": {"", "How Iceberg, Delta Lake and ClickHouse [partition](layouts.md) the table, as in `[\"month(created_at)\"]`."},
-		"cursor":       {"", "For polling: a column that grows whenever a row is written, such as `updated_at`. See [Cursors](polling.md#cursors)."},
+		"partition_by": {"", "How Iceberg, Delta Lake and ClickHouse [partition](../pipelines/layouts.md) the table, as in `[\"month(created_at)\"]`."},
+		"cursor":       {"", "For polling: a column that grows whenever a row is written, such as `updated_at`. See [Cursors](../pipelines/polling.md#cursors)."},
 		"overlap":      {"`5m`, or 300", "How far before the cursor's last value each round begins to read: a time, or a number for a numeric cursor."},
-		"sort_by":      {"", "The columns by which those targets [sort](layouts.md) the table."},
-		"exclude":      {"", "Columns that are [left out](pipelines.md#hidden-columns)."},
+		"sort_by":      {"", "The columns by which those targets [sort](../pipelines/layouts.md) the table."},
+		"exclude":      {"", "Columns that are [left out](../pipelines/README.md#hidden-columns)."},
 		"mask": {"", "Columns whose values are replaced, as in `{email: hash, phone: \"null\"}`. `hash` is a keyed hash with a " +
 			"secret that the pipeline stores, or with `mask_secret`, so equal values get equal hashes. A column of the key can " +
 			"only be hashed."},
@@ -118,14 +118,14 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"key": {"", "The columns that identify a row, for a table that has neither a primary key nor a unique index without " +
 			"nulls. Each load checks that they are unique, and pauses the table otherwise. If a duplicate is inserted later, it " +
 			"replaces the earlier row in the targets, and `penstock verify` reports that."},
-		"mapping": {"", "Elasticsearch's [mapping parameters](systems/elasticsearch.md#mappings-and-index-settings) for each " +
+		"mapping": {"", "Elasticsearch's [mapping parameters](../targets/elasticsearch.md#mappings-and-index-settings) for each " +
 			"column, as in `{title: {analyzer: english}}`. An edit rebuilds the table only in search targets."},
 		"index_settings": {"", "Settings of the table's Elasticsearch index, as in `{number_of_shards: 3}`."},
 		"vectors":        {"", "Up to 8 [embeddings](#vectors), each under the name of its new column."},
 	}},
 
 	reflect.TypeFor[api.Document](): {"Documents", "documents.NAME.", map[string]keyDoc{
-		"root":    {required, "The table that has one row for each [document](documents.md), as `TABLE` or `SCHEMA.TABLE`."},
+		"root":    {required, "The table that has one row for each [document](../pipelines/documents.md), as `TABLE` or `SCHEMA.TABLE`."},
 		"columns": {"all columns", "The columns of the root table that the document has. It always has the key."},
 		"embed": {"", "[Fields](#embedded-fields) that hold the rows of other tables, each under its name. A field replaces a " +
 			"column with the same name."},
@@ -153,35 +153,35 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.PipelineTarget](): {"Targets", "targets.NAME.", map[string]keyDoc{
-		"types":           {"", "Entries that [choose the types of columns](column-types.md) in a SQL target. The first entry that matches a column counts."},
-		"connector":       {"", "The configuration of [any sink connector](change-events.md#any-sink-connector), in the place of `url`."},
-		"topic":           {"`{pipeline}.{namespace}.{table}`; for a connector `{table}`", "The topic of a table's [change events](change-events.md)."},
+		"types":           {"", "Entries that [choose the types of columns](../pipelines/column-types.md) in a SQL target. The first entry that matches a column counts."},
+		"connector":       {"", "The configuration of [any sink connector](../pipelines/change-events.md#any-sink-connector), in the place of `url`."},
+		"topic":           {"`{pipeline}.{namespace}.{table}`; for a connector `{table}`", "The topic of a table's [change events](../pipelines/change-events.md)."},
 		"format":          {"`debezium`", "With `row`, an event has only the new row, and a delete is only a tombstone."},
 		"encoding":        {"`json`", "How events are written to Kafka: `json` with schemas, `plain_json`, `avro` or `protobuf`."},
 		"schema_registry": {"Penstock's own", "The URL of the schema registry for `avro` and `protobuf`."},
 		"old_values":      {"`false`", "Whether the field `before` of an event has the whole old row."},
 		"initial_load":    {"`true`", "With `false`, the rows that the tables have at the start are not sent as events."},
-		"synced_at":       {"`false`", "Whether tables get the column [`_synced_at`](guides/dbt.md#which-rows-are-new)."},
-		"keep":            {"for ever", "How long [past rows stay](erasure.md#keep), such as `90d`."},
-		"secret":          {"", "The secret that signs the requests to a [webhook](change-events.md#webhooks). Make one with `echo whsec_$(openssl rand -base64 32)`."},
-		"freshness":       {"`10s`", "How often Iceberg, Delta Lake or Parquet [commits](layouts.md#freshness), from `1s` to `4m`."},
-		"url":             {"required without `connector`", "The address of the target. [Sources and targets](sources-and-targets.md#targets) lists the forms."},
-		"mode": {"`mirror`; for Parquet `history`", "`mirror`, `soft_delete` or `history`. The [mode](pipelines.md#modes) says " +
+		"synced_at":       {"`false`", "Whether tables get the column [`_synced_at`](../pipelines/dbt.md#which-rows-are-new)."},
+		"keep":            {"for ever", "How long [past rows stay](../pipelines/erasure.md#keep), such as `90d`."},
+		"secret":          {"", "The secret that signs the requests to a [webhook](../pipelines/change-events.md#webhooks). Make one with `echo whsec_$(openssl rand -base64 32)`."},
+		"freshness":       {"`10s`", "How often Iceberg, Delta Lake or Parquet [commits](../pipelines/layouts.md#freshness), from `1s` to `4m`."},
+		"url":             {"required without `connector`", "The address of the target. [Sources and targets](../targets/README.md) lists the forms."},
+		"mode": {"`mirror`; for Parquet `history`", "`mirror`, `soft_delete` or `history`. The [mode](../pipelines/README.md#modes) says " +
 			"whether the target keeps deleted rows and old versions. You can't change it later."},
 		"tables": {"all tables", "Patterns of the tables and documents that this target gets."},
 		"adopt": {"", "`true`, or patterns of tables. It lets the pipeline take over existing tables that it has not created, " +
 			"and **replace their rows.** A table that another pipeline has written in the mode `soft_delete` or `history` keeps " +
-			"[its past rows](recovery.md). " +
+			"[its past rows](../operation/recovery.md). " +
 			"A table that you have prepared keeps its types and constraints, and is paused if the source's rows do " +
 			"not fit them. The page of each target has the details, such as that of " +
-			"[SQL databases](systems/jdbc-sink.md#tables-that-you-have-prepared)."},
+			"[SQL databases](../targets/sql-databases.md#tables-that-you-have-prepared)."},
 		"schema": {"`rows`", "With `full`, tables get native types, defaults, indexes and constraints, so that an " +
-			"[application can run on them](full-schema.md). " +
-			"With `database`, the target also gets [views, routines, triggers and the rest](whole-databases.md). " +
+			"[application can run on them](../pipelines/full-schema.md). " +
+			"With `database`, the target also gets [views, routines, triggers and the rest](../pipelines/whole-databases.md). " +
 			"A search index gets " +
-			"[native types](systems/elasticsearch.md#native-types)."},
+			"[native types](../targets/elasticsearch.md#native-types)."},
 		"consistency": {"`table`", "With `transactional`, every query on a SQL target sees a state that the source really " +
-			"had, [across all tables](database-copies.md#whole-transactions). With `table`, each table is written on its own."},
+			"had, [across all tables](../pipelines/database-copies.md#whole-transactions). With `table`, each table is written on its own."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +
 			"the number to use several workers."},
 		"ssh":  {"", "The [SSH server](#ssh) through which MySQL, MariaDB, OceanBase, PostgreSQL or MongoDB is reached."},
@@ -198,7 +198,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.LoadLimits](): {"Loads", "loads.", map[string]keyDoc{
-		"readers": {"2 to 4 for each worker, by its cores", "How many key ranges the whole pipeline [loads](loads.md) at " +
+		"readers": {"2 to 4 for each worker, by its cores", "How many key ranges the whole pipeline [loads](../pipelines/loads.md) at " +
 			"once, up to 256. Each reader has a connection to the source and one to each target. Without this key, an explicit " +
 			"`snapshot.max.threads` in the source's `config` sets the number."},
 		"rows_per_second": {"no limit", "How many rows a second all loads of the pipeline read from the source at most. A change " +
@@ -208,12 +208,12 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.Query](): {"Queries", "queries.NAME.", map[string]keyDoc{
-		"sql": {required, "One `SELECT` in the source's dialect. It [runs in a read-only transaction](polling.md#views-and-queries)."},
+		"sql": {required, "One `SELECT` in the source's dialect. It [runs in a read-only transaction](../pipelines/polling.md#views-and-queries)."},
 		"key": {"", "The columns that identify a row of the result. Without them, the table is replaced when its rows differ."},
 	}},
 
 	reflect.TypeFor[api.VerifySchedule](): {"Verify", "verify.", map[string]keyDoc{
-		"every":           {required, "How often each table is [verified](verify.md#schedule), such as `30m`, `12h` or `7d`."},
+		"every":           {required, "How often each table is [verified](../pipelines/verify.md#schedule), such as `30m`, `12h` or `7d`."},
 		"rows_per_second": {"no limit", "How many rows a second a verification reads from the source at most."},
 		"repair": {"`false`", "Whether the rows that differ are repaired. A repair that would delete more than 1,000 rows and " +
 			"also more than half of a table is not made."},
@@ -225,7 +225,7 @@ func TestPageListsEveryKeyOfTheFile(t *testing.T) {
 
 	addSection(t, &page, reflect.TypeFor[api.Pipeline](), map[reflect.Type]bool{})
 
-	page.Compare(t, "pipeline-file.md", "go test ./internal/pipelinefile -run Page -update")
+	page.Compare(t, "reference/pipeline-file.md", "go test ./internal/pipelinefile -run Page -update")
 }
 
 // addSection adds a table with the keys of a struct, and then those of the structs within it.

@@ -1,7 +1,7 @@
 // Package requests stores the changes that users ask for, and the decisions about them. Package rest checks the
 // permissions, and carries approvals out.
 //
-// Requests are in a compacted topic with one partition, which is created at the first use; see docs/formats/requests.md.
+// Requests are in a compacted topic with one partition, which is created at the first use; see docs/internals/formats/requests.md.
 // Any worker may write to it. No record is ever replaced, so a request can't be edited.
 //
 // Each decision has a key of its own, and the first one in the topic counts. A worker writes its decision, reads the

@@ -71,7 +71,7 @@ func ParseConfig(values map[string]string) (Config, error) {
 
 	for _, name := range strings.Fields(strings.ReplaceAll(values[disabledKey], ",", " ")) {
 		if !slices.ContainsFunc(rules, func(r *rule) bool { return r.name == name }) {
-			return cfg, fmt.Errorf("%s: there is no rule %s; docs/alerts.md lists them", disabledKey, name)
+			return cfg, fmt.Errorf("%s: there is no rule %s; docs/reference/alerts.md lists them", disabledKey, name)
 		}
 		cfg.Disabled = append(cfg.Disabled, name)
 	}

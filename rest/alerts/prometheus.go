@@ -8,7 +8,7 @@ import (
 // PrometheusRules returns the rules as a file for Prometheus.
 func PrometheusRules(speed Speed) string {
 	var file strings.Builder
-	file.WriteString("# The alerts of Penstock; see docs/alerts.md. This file is written by go test ./rest/alerts -update.\n")
+	file.WriteString("# The alerts of Penstock; see docs/reference/alerts.md. This file is written by go test ./rest/alerts -update.\n")
 	file.WriteString("groups:\n  - name: penstock\n    rules:\n")
 
 	for _, r := range rules {

@@ -292,7 +292,7 @@ func TestFilesHaveTheRules(t *testing.T) {
 		page.AddRow("`"+r.name+"`", string(r.severity), r.summary, lasting, r.advice)
 	}
 	page.AddKeys("Settings", Keys())
-	page.Compare(t, "alerts.md", "go test ./rest/alerts -update")
+	page.Compare(t, "reference/alerts.md", "go test ./rest/alerts -update")
 }
 
 func TestAMonitorRemembersLittleAndForgetsWhatHasEnded(t *testing.T) {

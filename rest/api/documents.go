@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Document describes a table whose rows join those of several source tables. See docs/documents.md.
+// Document describes a table whose rows join those of several source tables. See docs/pipelines/documents.md.
 type Document struct {
 	Root    string                       `json:"root"`
 	Columns []string                     `json:"columns,omitempty"` // none: all

@@ -91,7 +91,7 @@ func (s *scrape) add(name string, labels series.Labels, value float64) {
 		kind = prometheus.CounterValue
 	}
 
-	desc := prometheus.NewDesc(name, "See docs/metrics.md of Penstock.", nil, prometheus.Labels(labels))
+	desc := prometheus.NewDesc(name, "See docs/reference/metrics.md of Penstock.", nil, prometheus.Labels(labels))
 	if metric, err := prometheus.NewConstMetric(desc, kind, value); err == nil {
 		s.out <- metric
 	}

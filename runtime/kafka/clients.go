@@ -184,7 +184,7 @@ func (c *Clients) newProducer(role string, settings map[string]string, opts ...k
 		kgo.RecordPartitioner(newPartitioner()),
 		kgo.ProducerBatchMaxBytes(defaultMaxBatchBytes),
 		kgo.ProducerLinger(5 * time.Millisecond),
-		kgo.ProducerBatchCompression(kgo.SnappyCompression()), // it costs least, see docs/benchmarks-components.md
+		kgo.ProducerBatchCompression(kgo.SnappyCompression()), // it costs least, see docs/reference/benchmarks-components.md
 		kgo.MaxBufferedBytes(64 << 20),
 		kgo.MaxBufferedRecords(1 << 18), // each takes some 300 bytes besides its content
 	}

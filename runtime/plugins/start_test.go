@@ -22,7 +22,7 @@ func TestPluginsInheritOnlyTheListedVariables(t *testing.T) {
 }
 
 func TestTheManualsListPassesOnTheVariablesOfAzuresManagedIdentities(t *testing.T) {
-	page, err := os.ReadFile("../../docs/object-stores.md")
+	page, err := os.ReadFile("../../docs/targets/object-stores.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -154,7 +154,7 @@ func TestConnectorsReadLessThanTheWorker(t *testing.T) {
 	wantError(t, err, "but the connector's configuration does not")
 }
 
-// A change of the expected text changes the format in docs/formats/secrets.md, and makes stored secrets unreadable.
+// A change of the expected text changes the format in docs/internals/formats/secrets.md, and makes stored secrets unreadable.
 func TestTheFormatOfSealedSecretsStays(t *testing.T) {
 	ring, err := ReadKeyring(writeFile(t, filepath.Join(t.TempDir(), "key"), strings.Repeat("A", 43)+"="))
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package tracing reports the work of tasks as spans of OpenTelemetry. docs/tracing.md describes them for users.
+// Package tracing reports the work of tasks as spans of OpenTelemetry. docs/operation/tracing.md describes them for users.
 //
 // A span stands for a batch, never for a record: a source's records of one topic until the broker has them, or a sink's
 // records of one partition until they are durable. Meanwhile a task keeps only a few numbers and the sampled contexts

@@ -5,7 +5,7 @@
 // they are written with. They work on encoded values: for each schema a transform makes a plan once, which copies the
 // bytes of the fields that do not change. Values without a schema are JSON.
 //
-// The results are those of the Java classes, which testdata records. docs/transforms.md lists the differences.
+// The results are those of the Java classes, which testdata records. docs/connectors/transforms.md lists the differences.
 //
 // # Invariants
 //

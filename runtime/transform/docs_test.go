@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	document       = "../../docs/transforms.md"
+	document       = "../../docs/connectors/transforms.md"
 	generatedBelow = "<!-- The rest is written by: go test ./runtime/transform -update -->\n"
 )
 

@@ -26,7 +26,7 @@ import (
 
 // A reload builds the target of a sink anew while the old one serves. A copy of the sink, the loader, writes the new
 // target. Its configuration is all that is stored of a reload, so any leader can go on with it. This file has the calls
-// of users, and reloadsteps.go what the leader does afterwards. See docs/decisions/017-reload.md.
+// of users, and reloadsteps.go what the leader does afterwards. See docs/internals/decisions/017-reload.md.
 
 // reload is a reload that is under way.
 type reload struct {

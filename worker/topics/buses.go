@@ -10,7 +10,7 @@ import (
 )
 
 // Event buses are records of the config topic, as pipelines are. The key of a bus is "penstock-bus-<name>", and those of
-// its parts go on with a slash. The view has only the names. See docs/formats/event-bus.md.
+// its parts go on with a slash. The view has only the names. See docs/internals/formats/event-bus.md.
 const busPrefix = "penstock-bus-"
 
 // BusNames returns the names of all event buses.

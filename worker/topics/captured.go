@@ -9,7 +9,7 @@ import (
 )
 
 // The [Capture] of a pipeline's source is a record of the status topic. The key is "status-captured-connector-<source>". Java's
-// workers ignore it. See docs/formats/pipelines.md.
+// workers ignore it. See docs/internals/formats/pipelines.md.
 const (
 	capturedPrefix  = "status-captured-connector-"
 	capturedVersion = 1

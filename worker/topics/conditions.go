@@ -18,7 +18,7 @@ import (
 
 // A restart does not fix missing or wrong data, so a condition of data loss has a record of its own in the status topic,
 // until a user acknowledges it or it is resolved. The key is "status-warning-<id>:connector-<connector>". Java's workers
-// ignore it. See docs/formats/conditions.md.
+// ignore it. See docs/internals/formats/conditions.md.
 const conditionPrefix = "status-warning-"
 
 // conditionVersion is that of the records that this worker writes. Those of version 1 have only a text.

@@ -10,7 +10,7 @@ import (
 )
 
 // The last jobs of a pipeline are one record of the status topic. The key is "status-jobs-connector-<source>". Java's
-// workers ignore it. See docs/formats/pipelines.md.
+// workers ignore it. See docs/internals/formats/pipelines.md.
 const (
 	jobsPrefix  = "status-jobs-connector-"
 	jobsVersion = 1

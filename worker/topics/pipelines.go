@@ -14,7 +14,7 @@ import (
 )
 
 // A pipeline is a record of the config topic, so it needs no further topic or ACL, and is written in one transaction with its
-// connectors. The key is "penstock-pipeline-<name>". Java's workers ignore it. See docs/formats/pipelines.md.
+// connectors. The key is "penstock-pipeline-<name>". Java's workers ignore it. See docs/internals/formats/pipelines.md.
 const (
 	pipelinePrefix  = "penstock-pipeline-"
 	pipelineVersion = 1

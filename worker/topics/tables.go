@@ -19,7 +19,7 @@ import (
 )
 
 // The tables that a task replicates are one record of the status topic, so a reader never sees a part of a list. The key is
-// "status-tables-<task>:connector-<connector>". Java's workers ignore it. See docs/formats/pipelines.md.
+// "status-tables-<task>:connector-<connector>". Java's workers ignore it. See docs/internals/formats/pipelines.md.
 const (
 	tablesPrefix  = "status-tables-"
 	tablesVersion = 1

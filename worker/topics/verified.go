@@ -11,7 +11,7 @@ import (
 )
 
 // The last verification of a table in a target is a record of the status topic. The key is
-// "status-verified-<topic>:connector-<sink>". Java's workers ignore it. See docs/formats/pipelines.md.
+// "status-verified-<topic>:connector-<sink>". Java's workers ignore it. See docs/internals/formats/pipelines.md.
 const (
 	verifiedPrefix  = "status-verified-"
 	verifiedVersion = 1

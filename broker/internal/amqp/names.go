@@ -42,7 +42,7 @@ func (a address) notFound() error { return wire.NotFound.Errorf("no %s", a) }
 func (a address) sibling(k kind, name string) address { return address{k, a.vhost, name} }
 
 // resource returns the name of a queue's topic and group, or the topic name by which ACLs refer to an exchange.
-// Different addresses have different names, even if '.' and '_' count as equal; see docs/formats/amqp.md.
+// Different addresses have different names, even if '.' and '_' count as equal; see docs/internals/formats/amqp.md.
 func (a address) resource() string {
 	const maxVhostLength = 100
 	vhost := abbreviate(strings.ReplaceAll(escape(a.vhost), ".", "-2e"), maxVhostLength)

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
-// docs/formats/index.md describes the keys and values.
+// docs/internals/formats/index.md describes the keys and values.
 const formatVersion = 1
 
 // chunkTerms is how many terms a chunk has. It takes more to keep equal hashes together.

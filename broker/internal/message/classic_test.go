@@ -26,7 +26,7 @@ func viewOf(t *testing.T, r batch.Record) (v ClassicView) {
 	return v
 }
 
-// The headers are a stored format, which docs/formats/rocketmq-messages.md describes.
+// The headers are a stored format, which docs/internals/formats/rocketmq-messages.md describes.
 func TestClassicMessagesKeepTheirFormat(t *testing.T) {
 	m := Classic{
 		Body:          []byte("body"),

@@ -2,7 +2,7 @@
 //
 // A topic holds only records, so Kafka clients, RocketMQ clients and connectors read what the others have written. A
 // message's body is the record's value, and its message group is the key. Everything else is in headers, whose names
-// are those of RocketMQ's own properties. docs/formats/rocketmq-messages.md has the table. classic.go maps the
+// are those of RocketMQ's own properties. docs/internals/formats/rocketmq-messages.md has the table. classic.go maps the
 // messages of the remoting protocol to the same headers.
 //
 // # Invariants

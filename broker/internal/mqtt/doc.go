@@ -22,7 +22,7 @@
 // something to send (send.go, turn.go, take.go, deliver.go). Its session is in memory until it has ended (session.go). expiry.go
 // publishes wills and ends sessions when their time has come.
 //
-// All state is keys in the index, and every metadata record sets and deletes keys (state.go). docs/formats/mqtt.md has them.
+// All state is keys in the index, and every metadata record sets and deletes keys (state.go). docs/internals/formats/mqtt.md has them.
 //
 // # Invariants
 //

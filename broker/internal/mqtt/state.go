@@ -15,7 +15,7 @@ import (
 // stateVersion is the version of the records, and of the keys and values.
 const stateVersion = 1
 
-// The kinds of keys: this byte follows the prefix. docs/formats/mqtt.md describes them and their values.
+// The kinds of keys: this byte follows the prefix. docs/internals/formats/mqtt.md describes them and their values.
 const (
 	keyClient     = 'c' // client id, 0, user: the record of a session
 	keySession    = 's' // number of a session, and one of the three below

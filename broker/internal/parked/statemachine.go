@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 )
 
-// docs/formats/metadata.md describes the records, and docs/formats/index.md the keys.
+// docs/internals/formats/metadata.md describes the records, and docs/internals/formats/index.md the keys.
 const recordVersion = 1
 
 const (

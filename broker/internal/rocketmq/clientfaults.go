@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// This file has the workarounds for faults of particular clients. docs/rocketmq.md lists those faults.
+// This file has the workarounds for faults of particular clients. docs/broker/rocketmq-clients.md lists those faults.
 
 // unconfirmedResponses finds the responses that a Go push consumer has missed. It is safe for concurrent use.
 //

@@ -1,5 +1,5 @@
 // Package tiered keeps a copy of both logs in an object store, and reads record batches from there when their segments
-// have left the disk. docs/formats/tiered-storage.md describes the bytes, and decision 031 gives the reasons.
+// have left the disk. docs/internals/formats/tiered-storage.md describes the bytes, and decision 031 gives the reasons.
 //
 // The object store is a second place for the bytes of the logs, and no third log: a batch keeps its position, so the
 // index, retention, compaction and relocation don't know where it is.

@@ -61,7 +61,7 @@ type Event struct {
 	Attempt               int
 }
 
-// The first byte of a record's key. docs/formats/rocketmq-trace.md describes the records.
+// The first byte of a record's key. docs/internals/formats/rocketmq-trace.md describes the records.
 const (
 	keyOfID      = 'i'
 	keyOfHandle  = 'h'

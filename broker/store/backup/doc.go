@@ -1,5 +1,5 @@
 // Package backup copies the logs of a running broker into a folder, and makes a data directory from such a copy.
-// docs/formats/backup.md describes the files.
+// docs/internals/formats/backup.md describes the files.
 //
 // A backup holds what a power cut at one moment would have left of both logs. Durable bytes never change, so they are
 // copied while writers go on. The index is left out, since it follows from the logs. Segments that were evicted to tiered

@@ -5,7 +5,7 @@
 // and compaction replaces batches by ones with fewer records, or by nothing. Offsets never change.
 //
 // In the cold log a relocation is one append group: a begin record with the ranges, the batches, and a commit record.
-// It counts only when its commit record is there. docs/formats/cold-log.md describes the bytes.
+// It counts only when its commit record is there. docs/internals/formats/cold-log.md describes the bytes.
 //
 // This package writes and reads these records. When to relocate what is decided in broker/store/maintenance, and the
 // store changes the index.

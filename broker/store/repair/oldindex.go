@@ -70,7 +70,7 @@ func (r *Result) addLostBatches(db *index.DB) error {
 // findTopics notes the metadata records of topics that the index has, and then those of the mended log from the position
 // on which the index has not seen.
 func (r *Result) findTopics(ctx context.Context, log *commitlog.Log, db *index.DB, unseen int64) error {
-	const recordKind = 'n' // see docs/formats/index.md
+	const recordKind = 'n' // see docs/internals/formats/index.md
 	it, err := db.Iter([]byte{byte(index.PrefixTopic), recordKind}, []byte{byte(index.PrefixTopic), recordKind + 1})
 	if err != nil {
 		return err

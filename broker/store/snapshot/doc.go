@@ -6,6 +6,6 @@
 // index's checkpoint when writing began. It is written after that position, and other frames may stand between its own.
 //
 // A snapshot is a begin frame, any number of parts, and an end frame with a checksum. Without its end frame it does not
-// count. Each state machine has a section: the bytes that it wrote, cut into parts. docs/formats/snapshots.md describes
+// count. Each state machine has a section: the bytes that it wrote, cut into parts. docs/internals/formats/snapshots.md describes
 // the bytes.
 package snapshot

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// failureKind tells a scheduler why a copy has failed. docs/copy.md lists the kinds.
+// failureKind tells a scheduler why a copy has failed. docs/pipelines/copy.md lists the kinds.
 type failureKind string
 
 const (

@@ -1,5 +1,5 @@
 // Package cli has the commands that talk to a running server: to a worker of Penstock or Kafka Connect over REST, and to
-// brokers over Kafka's protocol. docs/command-line.md describes them for users.
+// brokers over Kafka's protocol. docs/operation/command-line.md describes them for users.
 //
 // All commands share one session, which knows where the servers are (target.go), prints results (output.go) and turns
 // errors into exit codes (exit.go). plugin.go is a short example of a command. login.go says how a command logs in,

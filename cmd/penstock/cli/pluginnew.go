@@ -45,9 +45,9 @@ func (s *session) newPluginCommand() *cobra.Command {
 			return err
 		}
 		if plugin.SDK == "" {
-			s.notef("Next: cd %s && go mod tidy && go test\nThe guide is docs/writing-connectors.md in Penstock's repository", plugin.Name)
+			s.notef("Next: cd %s && go mod tidy && go test\nThe guide is docs/connectors/writing-connectors.md in Penstock's repository", plugin.Name)
 		} else {
-			s.notef("Next: cd %s && go test\nThe guide is %s/docs/writing-connectors.md", plugin.Name, plugin.SDK)
+			s.notef("Next: cd %s && go test\nThe guide is %s/docs/connectors/writing-connectors.md", plugin.Name, plugin.SDK)
 		}
 		return nil
 	})

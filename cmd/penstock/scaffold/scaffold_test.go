@@ -73,7 +73,7 @@ func TestWrongDescriptionsAreRefused(t *testing.T) {
 
 func TestGuideShowsTheCodeOfNewPlugins(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
-	guide, err := os.ReadFile("../../../docs/writing-connectors.md")
+	guide, err := os.ReadFile("../../../docs/connectors/writing-connectors.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 // Command penstock-acceptance runs the acceptance suite for people who do not use Go. Shell commands in a YAML file take
-// the place of a test's functions; docs/writing-connectors.md describes the file.
+// the place of a test's functions; docs/connectors/writing-connectors.md describes the file.
 //
 // It is not a command of penstock, because package testing takes over the flags and the exit of its process.
 //
@@ -28,7 +28,7 @@ func main() {
 	_ = flag.Set("test.v", "true") // Init has defined it
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "Usage: penstock-acceptance [-test.run CONNECTOR] PLUGIN SUITES.yaml\n"+
-			"Tests a plugin by using it as a worker does. See docs/writing-connectors.md.")
+			"Tests a plugin by using it as a worker does. See docs/connectors/writing-connectors.md.")
 	}
 	flag.Parse()
 	if flag.NArg() != 2 {

@@ -77,7 +77,7 @@ func (t *sourceTask) sendRows(count uint32, rows []byte) {
 }
 
 // A row is encoded as its length, the id of its route, its time, its offset, the key, the value and the
-// number of headers. docs/formats/plugin-protocol.md describes that.
+// number of headers. docs/internals/formats/plugin-protocol.md describes that.
 
 // validRow has route 1 and the value "hi".
 var validRow = []byte{8, 1, 0, 0, 0, 3, 'h', 'i', 0}

@@ -10,5 +10,5 @@
 //   - A [Stream] has the tables that the rules give one name, and their definition.
 //
 // An error is about one message, unless it is an [Obstacle]. Exported fields with JSON tags are stored: see
-// docs/formats/topics.md.
+// docs/internals/formats/topics.md.
 package messages

@@ -44,7 +44,7 @@ type keyReader struct {
 
 var errNoKey = errors.New("the record has no key, which pk.mode=record_key needs. If its table has none, name columns in " +
 	"message.key.columns of the source, or leave the topic to a connector with pk.mode=none, which only inserts. " +
-	"A pipeline (docs/pipelines.md) copies tables without a key")
+	"A pipeline (docs/pipelines/README.md) copies tables without a key")
 
 // readKey sets the key of an event.
 func (r *keyReader) readKey(e *event) (err error) {

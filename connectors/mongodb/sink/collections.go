@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
-// storedState is a document of the collection of states. docs/formats/replica-state.md describes it.
+// storedState is a document of the collection of states. docs/internals/formats/replica-state.md describes it.
 type storedState struct {
 	Name       string `bson:"_id"`
 	Revision   int64  `bson:"revision"`

@@ -13,7 +13,7 @@ serviceAccountName: ""
 # Whether pods get the account's token for Kubernetes' API. Vault's Kubernetes authentication needs it.
 automountServiceAccountToken: false
 
-# Keys for the server and the workers. Give numbers in quotes. See docs/configuration.md.
+# Keys for the server and the workers. Give numbers in quotes. See docs/operation/configuration.md.
 config: {}
 # Further variables, volumes and mounts of all pods, as for tracing, certificates or plugins.
 env: []

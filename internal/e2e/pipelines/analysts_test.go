@@ -103,7 +103,7 @@ func TestAnIncrementalModelOfDbtEqualsItsSource(t *testing.T) {
 	g.replace("cdc@db", "postgres@"+server.Addr(), "loader@warehouse", "postgres@"+server.Addr())
 	g.exports += "export DO_NOT_TRACK=1 PATH=$PATH:" + filepath.Join(testenv.Cache(), "dbt/bin") + "\n"
 	g.exports += "export PGPASSWORD=" + testenv.PostgresPassword + "\n"
-	blocks := g.blocks("dbt.md", "Incremental models with dbt and a scheduler")
+	blocks := g.blocks("pipelines/dbt.md", "Incremental models with dbt and a scheduler")
 	must(t, os.Mkdir(filepath.Join(g.folder, "models"), 0o700))
 	for name, text := range map[string]string{
 		"shop.yaml":              blocks[0],

@@ -47,7 +47,7 @@ func TestADjangoApplicationIsMigratedWhileItMoves(t *testing.T) {
 				must(t, db.QueryRow("SELECT pg_get_indexdef('unique_in_progress_workflow'::regclass)").Scan(&definition))
 				db.exec("DROP INDEX unique_in_progress_workflow", definition)
 				expectSameDump(db, copied)
-			} else { // as docs/guides/migration.md advises, since the migration below drops it as a constraint
+			} else { // as docs/pipelines/migration.md advises, since the migration below drops it as a constraint
 				copied.exec("ALTER TABLE " + db.namespace + ".wagtailredirects_redirect ADD UNIQUE USING INDEX " +
 					"wagtailredirects_redirect_old_path_site_id_783622d7_uniq")
 			}

@@ -25,7 +25,7 @@ func TestGuideFromMySQLToIceberg(t *testing.T) {
 	g.replace("http://127.0.0.1:9000", store.URL, "my-access-key", store.AccessKey, "my-secret-key", store.SecretKey)
 	g.replace("python -", filepath.Join(testenv.Cache(), "venv/bin/python")+" -")
 
-	g.follow("mysql-to-iceberg.md")
+	g.follow("pipelines/mysql-to-iceberg.md")
 }
 
 func TestGuideFromMySQLToElasticsearch(t *testing.T) {
@@ -34,7 +34,7 @@ func TestGuideFromMySQLToElasticsearch(t *testing.T) {
 	g.startMySQL()
 	g.replace("http://127.0.0.1:9200", newTarget(t, elasticsearch).server.URL)
 
-	g.follow("mysql-to-elasticsearch.md")
+	g.follow("pipelines/mysql-to-elasticsearch.md")
 }
 
 func TestGuideFromPostgreSQLToClickHouse(t *testing.T) {
@@ -44,7 +44,7 @@ func TestGuideFromPostgreSQLToClickHouse(t *testing.T) {
 	g.replace(":8123", fmt.Sprint(":", testenv.SharedClickHouse(t).Port))
 	g.replace("loader-secret", testenv.ClickHousePassword, "loader", testenv.ClickHouseUser)
 
-	g.follow("postgres-to-clickhouse.md")
+	g.follow("pipelines/postgres-to-clickhouse.md")
 }
 
 func TestGuideToMigration(t *testing.T) {
@@ -53,7 +53,7 @@ func TestGuideToMigration(t *testing.T) {
 	g.startMySQL()
 	g.replace(":5432", fmt.Sprint(":", testenv.StartPostgres(t)))
 
-	g.follow("migration.md")
+	g.follow("pipelines/migration.md")
 }
 
 func TestGuideToProduction(t *testing.T) {
@@ -62,10 +62,10 @@ func TestGuideToProduction(t *testing.T) {
 	g.startMySQL()
 	g.replace("/tmp/lake", t.TempDir())
 
-	g.follow("production.md")
+	g.follow("operation/production.md")
 }
 
-// guide follows a page of docs/guides as a reader would, with the addresses of the test's own servers.
+// guide follows a page of the manual as a reader would, with the addresses of the test's own servers.
 type guide struct {
 	t            *testing.T
 	folder       string // the working directory, and the reader's home
@@ -112,7 +112,7 @@ var (
 // what the commands before it must print.
 func (g *guide) follow(page string) {
 	defer g.interrupt()
-	text := strings.NewReplacer(g.replacements...).Replace(readFile(g.t, "docs/guides/"+page))
+	text := strings.NewReplacer(g.replacements...).Replace(readFile(g.t, "docs/"+page))
 	blocks := fencedBlock.FindAllStringSubmatch(text, -1)
 
 	for i, block := range blocks {

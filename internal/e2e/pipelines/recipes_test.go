@@ -21,7 +21,7 @@ const shopTable = "CREATE TABLE orders (id INT PRIMARY KEY, total INT); INSERT I
 // blocks returns the code of the fenced blocks between a heading of a page and the next heading.
 func (g *guide) blocks(page, heading string) (codes []string) {
 	g.t.Helper()
-	_, section, _ := strings.Cut(readFile(g.t, "docs/guides/"+page), "# "+heading+"\n")
+	_, section, _ := strings.Cut(readFile(g.t, "docs/"+page), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
 
 	for _, block := range fencedBlock.FindAllStringSubmatch(section+"\n", -1) {
@@ -49,7 +49,7 @@ func newShopInPostgres(t *testing.T, server *testenv.Postgres) *database {
 
 // setUpUser runs the statements with which the manual creates the user cdc.
 func setUpUser(db *database) {
-	page := readFile(db.t, "docs/systems/"+db.either(mySQL, postgres)+".md")
+	page := readFile(db.t, "docs/sources/"+db.either(mySQL, postgres)+".md")
 	for _, statement := range regexp.MustCompile(`(?m)^(CREATE|GRANT) .*? cdc.*?;`).FindAllString(page, -1) {
 		db.exec(strings.Replace(statement, "...", "cdc-secret", 1))
 	}
@@ -65,7 +65,7 @@ func newShopInMySQL(t *testing.T) (_ *database, address string) {
 	return db, fmt.Sprint("127.0.0.1:", server.Port)
 }
 
-const hostedPage = "hosted-databases.md"
+const hostedPage = "sources/hosted-databases.md"
 
 // runHostedPipeline follows the last section of the page with a pipeline file, and returns the folder of its lake.
 func (g *guide) runHostedPipeline(file string) (lake string) {
@@ -131,7 +131,7 @@ func TestRecipesForHostedMySQL(t *testing.T) {
 
 func TestRecipesForWarehousesWriteTheirTables(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	const page = "warehouses.md"
+	const page = "targets/warehouses.md"
 	db, address := newShopInMySQL(t)
 	setUpUser(db)
 	s3, gcs := testenv.StartMinIO(t, "lake"), testenv.StartFakeGCS(t)
@@ -160,7 +160,7 @@ func (g *guide) awaitEqualOrders(script string) {
 
 func TestRecipeForAFailoverKeepsTheSlot(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	const page = "postgres-failover.md"
+	const page = "sources/postgres-failover.md"
 	g, lake := newGuide(t, postgres, iceberg), t.TempDir()
 	defer g.interrupt()
 	db1 := testenv.StartPostgresWith(t, testenv.PostgresOptions{Version: 17})
@@ -199,7 +199,7 @@ func TestRecipeForAFailoverKeepsTheSlot(t *testing.T) {
 	}
 }
 
-const availabilityPage = "high-availability.md"
+const availabilityPage = "operation/high-availability.md"
 
 // startKafkaOfRecipe starts the three brokers with the page's settings, and returns what kills each. The tests have only Kafka's
 // jars, so they call the classes that its scripts would.

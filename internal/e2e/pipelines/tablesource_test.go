@@ -27,7 +27,7 @@ func runGoInExample(t *testing.T, args ...string) {
 
 func TestTheSourceOfTheGuideRunsInAPipeline(t *testing.T) {
 	tier.In(t, tier.Full)
-	guide, err := os.ReadFile(filepath.Join(testenv.Root(), "docs", "writing-sources.md"))
+	guide, err := os.ReadFile(filepath.Join(testenv.Root(), "docs", "sources", "writing-sources.md"))
 	must(t, err)
 	program := filepath.Join(t.TempDir(), "main.go")
 	must(t, os.WriteFile(program, []byte(strings.TrimPrefix(strings.Split(string(guide), "```")[1], "go")), 0o600))

@@ -178,7 +178,7 @@ func TestClassicClientsBesideRocketMQ(t *testing.T) {
 	checkSpring(t, peer.Addr())
 	checkGo(t, peer.Addr())
 
-	manual, err := os.ReadFile(filepath.Join(testenv.Root(), "docs", "rocketmq-classic.md"))
+	manual, err := os.ReadFile(filepath.Join(testenv.Root(), "docs", "broker", "rocketmq-classic.md"))
 	must(t, err)
 	for _, what := range slices.Sorted(maps.Keys(theirs)) {
 		row := fmt.Sprintf("| %s | %s | %s |", what, theirs[what], ours[what])

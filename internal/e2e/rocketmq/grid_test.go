@@ -55,7 +55,7 @@ func TestOfficialClientsOnRocketMQ(t *testing.T) {
 	}
 
 	g := startGrid(t, startRocketMQ(t, "go-fifo", "java-fifo", "python-fifo", "node-fifo"))
-	g.unchecked = []string{"go-fifo", "node-fifo"} // see the faults of clients in docs/rocketmq.md
+	g.unchecked = []string{"go-fifo", "node-fifo"} // see the faults of clients in docs/broker/rocketmq-clients.md
 	g.check()
 }
 

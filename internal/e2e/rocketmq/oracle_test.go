@@ -22,7 +22,7 @@ import (
 )
 
 // TestSameRequestsGetSameResultsAsOnRocketMQ runs one script on both brokers. They must differ exactly where the table
-// of docs/rocketmq.md says so.
+// of docs/broker/rocketmq-clients.md says so.
 func TestSameRequestsGetSameResultsAsOnRocketMQ(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	if !testenv.InLoopbackNamespace(t, "rocketmq") {
@@ -47,7 +47,7 @@ func TestSameRequestsGetSameResultsAsOnRocketMQ(t *testing.T) {
 
 // documentedDifferences returns the results of RocketMQ and of Penstock, by the name of the case.
 func documentedDifferences(t *testing.T) map[string][2]string {
-	page, err := os.ReadFile(filepath.Join(testenv.Root(), "docs", "rocketmq.md"))
+	page, err := os.ReadFile(filepath.Join(testenv.Root(), "docs", "broker", "rocketmq-clients.md"))
 	must(t, err)
 	_, table, _ := strings.Cut(string(page), "| request | RocketMQ 5.4 | Penstock |\n|---|---|---|\n")
 	table, _, _ = strings.Cut(table, "\n\n")

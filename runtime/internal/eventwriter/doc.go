@@ -8,7 +8,7 @@
 // For a webhook or a sink connector, the events go into queues, which that connector follows. The task commits its offsets and
 // reports barriers only when the follower has caught up with them (delivery.go). So the lag, the backlog and --once cover both.
 //
-// docs/formats/change-events.md describes the events and what is stored.
+// docs/internals/formats/change-events.md describes the events and what is stored.
 //
 // # Invariants
 //

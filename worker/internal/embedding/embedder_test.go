@@ -409,7 +409,7 @@ func TestCleanupRemovesOnlyOldUnusedVectors(t *testing.T) {
 	}
 }
 
-// The record is that of docs/formats/vectors.md.
+// The record is that of docs/internals/formats/vectors.md.
 func TestVersion1OfTheStoreOpens(t *testing.T) {
 	f := newFixture(t)
 	vector := []byte{0, 0, 0x80, 0x3f, 0, 0, 0, 0x40, 0, 0, 0x40, 0x40}

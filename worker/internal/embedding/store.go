@@ -21,7 +21,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// The format of the records and of the local copy is described in docs/formats/vectors.md.
+// The format of the records and of the local copy is described in docs/internals/formats/vectors.md.
 const (
 	formatVersion = 1
 	headerBytes   = 10

@@ -29,7 +29,7 @@ const (
 	maxExtraRecords = 1000
 )
 
-// tableStore keeps the source tables of an engine in a compacted topic. docs/formats/table-stream.md describes it.
+// tableStore keeps the source tables of an engine in a compacted topic. docs/internals/formats/table-stream.md describes it.
 //
 // Its records form chains. The key of each has its own id and that of the one before it, and the offset has the id of the
 // last one. So a task finds the tables exactly as they were at its offset. It deletes the records of all other chains.

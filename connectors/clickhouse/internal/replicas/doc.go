@@ -2,7 +2,7 @@
 //
 //	orders               the replica, with the columns _version and _deleted
 //	_penstock_new_HASH   its staging table, during a load
-//	_penstock_tables     a row for each table with its state, see docs/formats/replica-state.md
+//	_penstock_tables     a row for each table with its state, see docs/internals/formats/replica-state.md
 //
 // ClickHouse has no transactions. A step checks the stored revision, changes the table, and then stores the state.
 //

@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
-// meta is the _meta of an index's mapping (I6), see docs/formats/replica-state.md.
+// meta is the _meta of an index's mapping (I6), see docs/internals/formats/replica-state.md.
 type meta struct {
 	Columns  []metaColumn `json:"penstock_columns"`
 	Settings []string     `json:"penstock_settings,omitempty"` // the names of those that index_settings has set

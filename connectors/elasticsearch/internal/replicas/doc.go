@@ -6,7 +6,7 @@
 //	orders_replica.0123456789ab   its index. The digits are random, and the name stays when the table is renamed
 //	orders_replica.staging        a hidden alias, while a hidden index is filled that will take the place of that one
 //	orders_replica.retired        a hidden alias of the index that has been replaced, until that is deleted
-//	penstock_replica.states       a hidden index with a document for each table, see docs/formats/replica-state.md
+//	penstock_replica.states       a hidden index with a document for each table, see docs/internals/formats/replica-state.md
 //
 // With the full schema, or with a mapping of the user's, some columns get a type whose values have a form of their own (customize.go,
 // forms.go).

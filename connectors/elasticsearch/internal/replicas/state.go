@@ -17,7 +17,7 @@ import (
 // StateIndex has the state of each table, in a document whose id is its name.
 const StateIndex = "penstock" + infix + "states"
 
-// recordVersion is that of the format in docs/formats/replica-state.md.
+// recordVersion is that of the format in docs/internals/formats/replica-state.md.
 const recordVersion = 1
 
 // record is a document of the StateIndex.

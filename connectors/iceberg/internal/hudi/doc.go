@@ -3,7 +3,7 @@
 //
 // Hudi's timeline has no way to commit on top of a known version: its writers need a lock service. So the sink commits in a log
 // of its own, and then publishes the commit. That moves its files into the table, and adds an instant to the timeline. Whoever
-// loads a commit that is not published does so, and doing it twice does no harm. See docs/formats/delta-hudi.md.
+// loads a commit that is not published does so, and doing it twice does no harm. See docs/internals/formats/delta-hudi.md.
 //
 // # Invariants
 //

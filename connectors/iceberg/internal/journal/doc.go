@@ -5,5 +5,5 @@
 // trace. So each commit writes a file with its keys, which names the file of the commit before. [Read] follows these links
 // only as far as other partitions have later records, which is usually not at all, or for one commit of each task.
 //
-// The files are no part of a snapshot, so they are removed as orphans when they are old. docs/formats/iceberg.md has their format.
+// The files are no part of a snapshot, so they are removed as orphans when they are old. docs/internals/formats/iceberg-state.md has their format.
 package journal

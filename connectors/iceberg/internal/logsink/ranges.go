@@ -21,7 +21,7 @@ const (
 	maxStatsBytes = 128 << 10
 )
 
-// receipt names the files of a writer. docs/formats/delta-hudi.md describes it.
+// receipt names the files of a writer. docs/internals/formats/delta-hudi.md describes it.
 type receipt struct {
 	Format int                        `json:"format"`
 	Files  map[string]*logtables.File `json:"files"`

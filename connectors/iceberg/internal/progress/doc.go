@@ -1,3 +1,3 @@
 // Package progress says which records a table has. Each commit stores that in a property of the table, which
-// docs/formats/iceberg.md describes. Reading it also tells whether the table was rolled back (property.go).
+// docs/internals/formats/iceberg-state.md describes. Reading it also tells whether the table was rolled back (property.go).
 package progress

@@ -29,7 +29,7 @@ type Mark struct {
 }
 
 // Progress says which records a table has. It is a property of the table, and is also in the summary of each snapshot.
-// docs/formats/iceberg.md describes it.
+// docs/internals/formats/iceberg-state.md describes it.
 type Progress struct {
 	Version  int                       `json:"version"`
 	Snapshot int64                     `json:"snapshot"`           // that has stored it

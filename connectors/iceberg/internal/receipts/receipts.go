@@ -22,7 +22,7 @@ import (
 )
 
 // A table that is restored from a backup, or dropped, while it has no writer has forgotten what it has lost. So a task notes each
-// commit outside the table too, and the next writer compares. docs/formats/iceberg.md describes the files.
+// commit outside the table too, and the next writer compares. docs/internals/formats/iceberg-state.md describes the files.
 
 // receipt says which records a table had after its last commit from this machine.
 type receipt struct {

@@ -30,7 +30,7 @@ const (
 	rowBytesPerFileByte = 3
 )
 
-// receipt names the files of a writer. docs/formats/iceberg.md describes it.
+// receipt names the files of a writer. docs/internals/formats/iceberg-state.md describes it.
 type receipt struct {
 	Format int    `json:"format"`
 	Path   string `json:"path,omitempty"` // of a file with the whole receipt

@@ -195,7 +195,7 @@ func (w *Writer) add(s *shape, e *rowops.Event) (err error) {
 var errNoKey = errors.New("the record changes or deletes a row, but has no key. " +
 	"Set iceberg.tables.default-id-columns, or message.key.columns in the source. A key must be a struct, " +
 	"so leave out the transform ExtractField$Key. To only add rows, set iceberg.tables.write-mode=append. " +
-	"A pipeline (docs/pipelines.md) copies tables without a key")
+	"A pipeline (docs/pipelines/README.md) copies tables without a key")
 
 // addToBuffer adds the row or the key that add has converted.
 func (w *Writer) addToBuffer(s *shape, e *rowops.Event, lacks *buffers.LeftOut) {

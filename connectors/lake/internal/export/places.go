@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/objstore"
 )
 
-// label marks an exported file (I2). docs/formats/polling.md describes it.
+// label marks an exported file (I2). docs/internals/formats/polling.md describes it.
 const label = "penstock-copy-v1"
 
 // Place is a [Folder] or a [Bucket].

@@ -27,7 +27,7 @@ const (
 	fileBytes = 128 << 20 // the size at which a file of a load ends
 )
 
-// receipt names the files of a writer. docs/formats/replica-state.md describes it.
+// receipt names the files of a writer. docs/internals/formats/replica-state.md describes it.
 type receipt struct {
 	Format int      `json:"format"`
 	Files  []string `json:"files"` // in loadFolder

@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// Offset is everything that a task needs to resume. docs/formats/mysql.md describes how it is stored.
+// Offset is everything that a task needs to resume. docs/internals/formats/mysql-offset.md describes how it is stored.
 type Offset struct {
 	Position binlog.Position // after the last transaction that was sent completely; zero: there is no offset yet
 	GTIDs    mysql.GTIDSet   // up to there; nil if they are not known

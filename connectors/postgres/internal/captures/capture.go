@@ -245,7 +245,7 @@ func DescribeWeakKey(sh shapes.Shape, c *Capture) string {
 
 	if d.IsKeyDeferrable && slices.Equal(c.Key, d.Names(d.Key)) {
 		return fmt.Sprintf("the key of table %s is DEFERRABLE. If two rows have the same key for a moment, as in UPDATE SET id = id + 1, "+
-			"consumers lose one of them. Choose other columns with message.key.columns, or use a pipeline (docs/pipelines.md)",
+			"consumers lose one of them. Choose other columns with message.key.columns, or use a pipeline (docs/pipelines/README.md)",
 			c.Events.ID)
 	}
 	return ""

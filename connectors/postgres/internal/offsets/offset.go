@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
 )
 
-// Offset is everything that a task needs to resume. docs/formats/postgres.md describes how it is stored.
+// Offset is everything that a task needs to resume. docs/internals/formats/postgres-offset.md describes how it is stored.
 type Offset struct {
 	Position pgoutput.LSN // all transactions that commit before it were sent; zero: there is no offset yet
 	Micros   int64        // of the last commit

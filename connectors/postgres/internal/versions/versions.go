@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
-// Note is what is stored with a version, as JSON. docs/formats/table-stream.md describes it.
+// Note is what is stored with a version, as JSON. docs/internals/formats/table-stream.md describes it.
 type Note struct {
 	File       uint32           `json:"file,omitempty"`
 	Membership [2]uint32        `json:"membership"` // the OIDs of its publication, and of its place in that

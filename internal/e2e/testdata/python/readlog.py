@@ -1,4 +1,4 @@
-"""Reads a broker's commit log with nothing but docs/formats: prints a line for each record batch.
+"""Reads a broker's commit log with nothing but docs/internals/formats: prints a line for each record batch.
 
     python3 readlog.py DATA-DIRECTORY
 

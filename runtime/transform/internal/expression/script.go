@@ -47,7 +47,7 @@ type translator struct {
 func (t *translator) refuse(what string) string {
 	if t.err == nil {
 		t.err = fmt.Errorf("scripts are not run but translated, and %s can't be; set language=cel and write it in CEL, "+
-			"such as has(value.after) && value.after.status in ['new', 'paid'] (see docs/transforms.md)", what)
+			"such as has(value.after) && value.after.status in ['new', 'paid'] (see docs/connectors/transforms.md)", what)
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ import (
 // rowsPerPart is how many values of the column with [contract.RoleID] each part has for itself.
 const rowsPerPart = 1 << 44
 
-// state is what is stored with a shared table (docs/formats/replica-state.md). It is not changed once others can see it.
+// state is what is stored with a shared table (docs/internals/formats/replica-state.md). It is not changed once others can see it.
 type state struct {
 	tablestate.State // the owner and the shapes of the table itself. LastID is the RowBase of the next new part
 

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// These are the versions of the format in docs/formats/replica-state.md. A state is stored with the lowest version that can
+// These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
 const FirstVersion, loadsVersion, gapsVersion, latestVersion = 1, 2, 3, 4
 

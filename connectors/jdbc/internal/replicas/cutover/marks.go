@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// cutoverMarks returns the table that has the cutover marks of a namespace. docs/formats/replica-state.md describes it.
+// cutoverMarks returns the table that has the cutover marks of a namespace. docs/internals/formats/replica-state.md describes it.
 func (f *Finisher) cutoverMarks(namespace string) sqldb.TableName {
 	return f.SQLName(replica.Name{Namespace: namespace, Table: tablestream.CutoverTable})
 }

@@ -37,7 +37,7 @@ func NewManager(s *store.Store) *Manager { return &Manager{Store: s, violations:
 // WantsFullSchema implements [replica.Furnisher].
 func (m *Manager) WantsFullSchema() bool { return m.HasFullSchema }
 
-// Record is what the sink stores of a table with the full schema. docs/formats/replica-state.md describes it.
+// Record is what the sink stores of a table with the full schema. docs/internals/formats/replica-state.md describes it.
 type Record struct {
 	Version   int                    `json:"version"`
 	Structure *tablestream.Structure `json:"structure,omitempty"` // the last one that the table or its staging table has got

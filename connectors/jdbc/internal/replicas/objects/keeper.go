@@ -124,7 +124,7 @@ func (k *Keeper) checkMarks(ctx context.Context, d *dbobjects.Database) error {
 	return nil
 }
 
-// record is what a target stores between the steps. docs/formats/database-objects.md describes it.
+// record is what a target stores between the steps. docs/internals/formats/database-objects.md describes it.
 type record struct {
 	Version   int                 `json:"version"`
 	Source    string              `json:"source,omitempty"` // the ID of its database

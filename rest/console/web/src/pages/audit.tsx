@@ -5,7 +5,7 @@ import { route, setParameters } from '../lib/route';
 import { Action, Badge, Card, Code, Dialog, Filter, Loaded, open, pageSize, Time, Title } from '../parts/basics';
 import { Table } from '../parts/table';
 
-/** Line is a line of the audit log; see docs/formats/access.md. */
+/** Line is a line of the audit log; see docs/internals/formats/access.md. */
 interface Line {
   n: number;
   t: string;

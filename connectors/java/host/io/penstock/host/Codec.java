@@ -18,7 +18,7 @@ import org.apache.kafka.connect.data.Time;
 import org.apache.kafka.connect.data.Timestamp;
 import org.apache.kafka.connect.errors.DataException;
 
-/** Codec writes and reads the values of one schema, as docs/formats/plugin-protocol.md describes them. */
+/** Codec writes and reads the values of one schema, as docs/internals/formats/plugin-protocol.md describes them. */
 final class Codec {
     private enum Kind {
         INT8, INT16, INT32, INT64, FLOAT32, FLOAT64, BOOLEAN, STRING, BYTES, ARRAY, MAP, STRUCT,
