@@ -39,6 +39,8 @@
 //   - polling.tar.zst has polled tables with their hashes, a target for change events, a running way back, and a load in
 //     columns that is half done.
 //   - amqp.tar.zst has an AMQP exchange with queues and a dead letter, and an open request.
+//   - sources.tar.zst has pipelines from topics and from files, one from two servers whose load is half done, a tag, an
+//     unfinished forget, and a history with keep and synced_at.
 //
 // The keys are integers, decimals, texts with emoji, UUIDs, bytes, dates, timestamps and composites. They go to topics with
 // five partitions, through the default converter and those for Avro, Protobuf, JSON Schema, JSON with and without schemas,

@@ -213,9 +213,15 @@ func (s *replicaServer) observe(t *testing.T) facts {
 	return current
 }
 
-func (s *replicaServer) addSQLite(t *testing.T, current facts, file, table, query string) {
+// openSQLite opens the database of a target, which the caller closes.
+func (s *replicaServer) openSQLite(t *testing.T, file string) *sql.DB {
 	db, err := sql.Open("sqlite", s.workspace.path(file+".db")+"?_pragma=busy_timeout(10000)")
 	check(t, err)
+	return db
+}
+
+func (s *replicaServer) addSQLite(t *testing.T, current facts, file, table, query string) {
+	db := s.openSQLite(t, file)
 	defer db.Close()
 	rows, err := db.Query(query)
 	check(t, err)
