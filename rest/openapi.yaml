@@ -2884,6 +2884,7 @@ components:
             tables: {type: object, additionalProperties: {type: integer}, description: By target}
             untagged_targets: {type: array, items: {type: string}}
             inconsistent: {type: array, items: {type: string}}
+            warnings: {type: array, items: {type: string}}
         erasure:
           type: object
           properties:
@@ -2898,7 +2899,10 @@ components:
                   rows: {type: integer}
                   files: {type: integer}
                   problem: {type: string}
+                  versions: {type: string, description: The versions of a lake's table that are deleted with the rows}
             tags: {type: array, items: {type: string}}
+            missing_keys: {type: array, maxItems: 1000, items: {type: integer}, description: "The positions in the request, from 1, of keys that were found nowhere"}
+            missing_key_count: {type: integer}
             out_of_reach: {type: array, items: {type: string}}
             own_stores: {type: array, items: {type: string}}
 

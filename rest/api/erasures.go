@@ -8,6 +8,9 @@ import (
 // MaxForgottenKeys is how many keys a [ForgetRequest] may have.
 const MaxForgottenKeys = 10_000
 
+// MaxMissingKeys is how many missing keys an [ErasureReport] lists.
+const MaxMissingKeys = 1000
+
 // ForgetRequest is the body of POST /pipelines/{name}/forget.
 type ForgetRequest struct {
 	Table  string              `json:"table"`
@@ -23,6 +26,10 @@ type ErasureReport struct {
 	Tables []ErasedTable `json:"tables,omitempty"`
 	Tags   []string      `json:"tags,omitempty"` // that have, or had, the rows
 
+	// MissingKeys has the positions in the request, from 1, of the first keys that no row or file of any target had.
+	MissingKeys     []int `json:"missing_keys,omitempty"`
+	MissingKeyCount int   `json:"missing_key_count,omitempty"`
+
 	OutOfReach []string `json:"out_of_reach,omitempty"` // what may have the values, and is never changed
 	OwnStores  []string `json:"own_stores,omitempty"`   // until when Penstock itself may have them
 }
@@ -34,6 +41,8 @@ type ErasedTable struct {
 	Rows    int64  `json:"rows"`              // past rows that it had
 	Files   int64  `json:"files,omitempty"`   // of a lake that had the rows, in any version
 	Problem string `json:"problem,omitempty"` // why it may still have some
+
+	Versions string `json:"versions,omitempty"` // of a lake, that are deleted with the rows
 }
 
 // ForgetKeys starts a job that removes the past of some keys from all targets.

@@ -32,13 +32,24 @@ Give a key as the source had it, with all its columns. Without --yes it only sho
 	path := command.Flags().String("keys", "", "CSV `file` with the key's columns in its header, or - for stdin")
 	command.Flags().BoolVarP(&request.IsConfirmed, "yes", "y", false, "remove the rows, which can't be undone")
 	command.Flags().BoolVar(&request.RemovesTags, "remove-tags", false, "also remove the tags whose snapshots have the rows")
+	mustFind := command.Flags().Bool("must-find", false, "remove nothing, and exit with 3, if a key is found in no target")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) (err error) {
 		request.Table = args[1]
 		if request.Keys, err = s.readKeys(ctx, *path, args[2:]); err != nil {
 			return usageErrorf("%w", err)
 		}
-		return s.forget(ctx, args[0], request, time.Now().Add(*within))
+		if *mustFind {
+			if err := s.checkKeysAreFound(ctx, args[0], request, time.Now().Add(*within)); err != nil {
+				return err
+			}
+		}
+
+		job, err := s.runForget(ctx, args[0], request, time.Now().Add(*within))
+		if err != nil {
+			return err
+		}
+		return s.printErasure(job, request)
 	})
 }
 
@@ -89,18 +100,35 @@ func keysOf(columns []string, lines [][]string) (keys []map[string]string, _ err
 	return keys, nil
 }
 
-func (s *session) forget(ctx context.Context, name string, request api.ForgetRequest, deadline time.Time) error {
-	if err := s.learnTablesUntil(ctx, name, deadline); err != nil {
-		return err
-	}
-	job, err := s.runJob(ctx, deadline, func() (api.PipelineJob, error) {
-		request.Within = timeUntil(deadline)
-		return s.worker.ForgetKeys(ctx, name, request)
-	})
-	if err != nil {
+// checkKeysAreFound previews a request, and returns an error if a key is found nowhere or a target can't be searched.
+func (s *session) checkKeysAreFound(ctx context.Context, name string, request api.ForgetRequest, deadline time.Time) error {
+	request.IsConfirmed = false
+	job, err := s.runForget(ctx, name, request, deadline)
+	if err != nil || job.State == api.JobDone && job.Erasure.MissingKeyCount == 0 {
 		return err
 	}
 
+	if err := s.printErasure(job, request); err != nil {
+		return err
+	}
+	return exitErrorf(exitNotFound, "%d of the %d keys were found nowhere. Correct them, or leave out --must-find",
+		job.Erasure.MissingKeyCount, len(request.Keys))
+}
+
+func (s *session) runForget(
+	ctx context.Context, name string, request api.ForgetRequest, deadline time.Time,
+) (api.PipelineJob, error) {
+	if err := s.learnTablesUntil(ctx, name, deadline); err != nil {
+		return api.PipelineJob{}, err
+	}
+	return s.runJob(ctx, deadline, func() (api.PipelineJob, error) {
+		request.Within = timeUntil(deadline)
+		return s.worker.ForgetKeys(ctx, name, request)
+	})
+}
+
+// printErasure prints the report of a job, and returns its error.
+func (s *session) printErasure(job api.PipelineJob, request api.ForgetRequest) error {
 	if hasReport := len(job.Erasure.OutOfReach) > 0; hasReport {
 		if err := s.print(job, erasureTable(job.Erasure, request)); err != nil {
 			return err
@@ -109,20 +137,48 @@ func (s *session) forget(ctx context.Context, name string, request api.ForgetReq
 	return errorOfJob(job, "forgetting keys of "+request.Table)
 }
 
+// missingKeysOf returns the keys that were found nowhere, as the user has given them.
+func missingKeysOf(report api.ErasureReport, keys []map[string]string) (lines []string) {
+	for i, key := range keys {
+		if !slices.Contains(report.MissingKeys, i+1) {
+			continue
+		}
+		var pairs []string
+		for _, column := range slices.Sorted(maps.Keys(key)) {
+			pairs = append(pairs, column+"="+key[column])
+		}
+		lines = append(lines, strings.Join(pairs, " "))
+	}
+
+	if more := report.MissingKeyCount - len(lines); more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", more))
+	}
+	return lines
+}
+
 func erasureTable(report api.ErasureReport, request api.ForgetRequest) *table {
 	result, aboutTags := "would be removed", "These tags have the rows, and need --remove-tags"
+	aboutVersions := "These versions would be deleted, which ends time travel and incremental reads from them"
 	if request.IsConfirmed {
+		aboutVersions = "These versions were deleted"
 		result, aboutTags = "removed, and checked", "These tags had the rows, and were removed"
 	}
 
 	t := newTable("TARGET", "TABLE", "PAST ROWS", "FILES", "RESULT")
-	var problems []string
+	var problems, versions []string
 	for _, found := range report.Tables {
 		cell := result
 		if found.Problem != "" {
 			cell, problems = "INCOMPLETE", append(problems, fmt.Sprintf("%s in %s: %s", found.Table, found.Target, found.Problem))
-		} else if found.Rows+found.Files == 0 {
+		} else if found.Rows+found.Files == 0 && found.Versions == "" {
 			cell = "nothing found"
+		}
+		if found.Versions != "" {
+			line := fmt.Sprintf("%s in %s: %s", found.Table, found.Target, found.Versions)
+			if found.Files == 0 {
+				line += ", since the statistics of deleted files may have values of the rows"
+			}
+			versions = append(versions, line)
 		}
 		t.add(found.Target, found.Table, fmt.Sprint(found.Rows), fmt.Sprint(found.Files), cell)
 	}
@@ -133,6 +189,8 @@ func erasureTable(report api.ErasureReport, request api.ForgetRequest) *table {
 		}
 	}
 	addList("Incomplete", problems)
+	addList("These keys were found nowhere, so they are mistyped or have left no past rows", missingKeysOf(report, request.Keys))
+	addList(aboutVersions, versions)
 	addList(aboutTags, report.Tags)
 	addList("Out of reach", report.OutOfReach)
 	addList("Penstock's own stores", report.OwnStores)

@@ -50,6 +50,9 @@ type Place struct {
 	SecretID string  `json:"hash_key_id,omitempty"` // if the keys have hashes
 	Matches  []Match `json:"matches,omitempty"`
 
+	// KeyCount is how many keys the user has given. Without it, a survey does not report [Finding.Unseen].
+	KeyCount int `json:"key_count,omitempty"`
+
 	// IsAbandoned is true if the target no longer takes the table, so that all its rows are past ones.
 	IsAbandoned bool `json:"abandoned,omitempty"`
 
@@ -88,6 +91,9 @@ type Finding struct {
 	Files   int64             `json:"files,omitempty"`   // of a lake, in any version
 	Tags    map[string]string `json:"tags,omitempty"`    // that keep such files, with their moments
 	Problem string            `json:"problem,omitempty"` // why the table can't lose all of the rows
+
+	Versions string `json:"versions,omitempty"` // of a lake, that go with the rows
+	Unseen   []int  `json:"unseen,omitempty"`   // the ascending numbers, from 1, of the keys that no row or file has
 
 	IsLoading bool `json:"loading,omitempty"` // that is the problem, so a later expiry will succeed
 }

@@ -93,7 +93,8 @@ func TestAfterForgetNoFileOfALakeHasTheRow(t *testing.T) {
 	p.expectOf("forget shop customers name=Ada --yes", 4, "these columns: id")
 	p.expectOf("forget shop visits page=a --yes", 4, "has no key")
 	db.exec("DELETE FROM customers WHERE id = 42")
-	p.expectOf("forget shop customers id=42", 0, "would be removed", "january", "add --yes")
+	p.expectOf("forget shop customers id=4222 --yes --must-find", 3, "found nowhere", "id=4222", "Nothing was removed")
+	p.expectOf("forget shop customers id=42", 0, "would be removed", "snapshots, from", "january", "add --yes")
 	p.expectOf("forget shop customers id=42 --yes", 4, "january", "--remove-tags")
 	if files := fmt.Sprint(filesWithForgotten(t, p.targets[0].folder())); !strings.Contains(files, ".avro") {
 		t.Errorf("before the erasure, the reader finds the row in no manifest: %s", files)

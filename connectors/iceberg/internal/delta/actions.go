@@ -69,6 +69,7 @@ type remove struct {
 	HasMetadata     bool              `json:"extendedFileMetadata"`
 	PartitionValues map[string]string `json:"partitionValues"`
 	Size            int64             `json:"size"`
+	Stats           string            `json:"stats,omitempty"` // only other writers set it
 	Vector          *vector           `json:"deletionVector,omitempty"`
 }
 

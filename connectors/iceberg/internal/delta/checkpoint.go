@@ -77,7 +77,7 @@ func newestCheckpoint(entries []filestore.Entry) (number int64, names []string) 
 	return number, names
 }
 
-func (l *tableLog) readCheckpoint(ctx context.Context, name string) error {
+func (l *tableLog) readCheckpoint(ctx context.Context, name string, visit func(*action)) error {
 	contents, err := l.log.Read(ctx, name)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (l *tableLog) readCheckpoint(ctx context.Context, name string) error {
 		if err := json.Unmarshal([]byte(textOf(fromValue(rowType, row))), &a); err != nil {
 			return err
 		}
-		l.apply(&a)
+		visit(&a)
 		return nil
 	})
 }

@@ -137,15 +137,22 @@ func (l *tableLog) readCommits(ctx context.Context, listed int64) error {
 			return err
 		}
 
-		for lines := json.NewDecoder(bytes.NewReader(text)); lines.More(); {
-			var a action
-			if err := lines.Decode(&a); err != nil {
-				return fmt.Errorf("version %d is damaged: %w. Restore that file, or remove the table's folder", l.commits, err)
-			}
-			l.apply(&a)
+		if err := parseCommit(text, l.apply); err != nil {
+			return fmt.Errorf("version %d is damaged: %w. Restore that file, or remove the table's folder", l.commits, err)
 		}
 		l.commits, l.lastHash = l.commits+1, sha256.Sum256(text)
 	}
+}
+
+func parseCommit(text []byte, visit func(*action)) error {
+	for lines := json.NewDecoder(bytes.NewReader(text)); lines.More(); {
+		var a action
+		if err := lines.Decode(&a); err != nil {
+			return err
+		}
+		visit(&a)
+	}
+	return nil
 }
 
 // hasLastCommit reports whether the log still has the commit that was read last. If not, it was cleaned or dropped, or another
@@ -180,7 +187,7 @@ func (l *tableLog) startOver(ctx context.Context) (commits int64, err error) {
 
 	number, parts := newestCheckpoint(entries)
 	for _, part := range parts {
-		if err := l.readCheckpoint(ctx, part); err != nil {
+		if err := l.readCheckpoint(ctx, part, l.apply); err != nil {
 			return 0, fmt.Errorf("reading %s: %w", part, err)
 		}
 	}

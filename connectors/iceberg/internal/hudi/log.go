@@ -289,3 +289,13 @@ func (l *tableLog) DropHistory(ctx context.Context) error {
 		return isInstant && instant < cleaned // I3
 	})
 }
+
+// DescribeVersions names the last instant.
+func (l *tableLog) DescribeVersions(context.Context) (string, error) {
+	return "all commits up to " + cmp.Or(l.last, &entry{}).Instant, nil
+}
+
+// MayHaveBounds reports false, since neither the log nor the timeline has values of rows.
+func (*tableLog) MayHaveBounds(context.Context, logtables.Selection, func(string) bool) (bool, error) {
+	return false, nil
+}

@@ -15,7 +15,7 @@ var _ replica.Rewriter = (*Replicas)(nil)
 func (r *Replicas) selectionOf(s *replica.Selection) logtables.Selection {
 	texts := replicarows.NewTexts(s.Columns)
 	selects := func(row rows.Row, isDead bool) bool { return s.Selects(texts.Of(row), isDead) }
-	return logtables.Selection{Columns: r.columnsOf(s.Columns), Selects: selects}
+	return logtables.Selection{Columns: r.columnsOf(s.Columns), Selects: selects, IsOutside: s.IsOutside}
 }
 
 // RewriteWithout implements [replica.Rewriter].
@@ -30,8 +30,8 @@ func (r *Replicas) Purge(ctx context.Context, s *replica.Selection) error {
 
 // FindTraces implements [replica.Rewriter].
 func (r *Replicas) FindTraces(ctx context.Context, s *replica.Selection) (replica.Traces, error) {
-	files, err := r.table(s.Table.Name).CountTraces(ctx, r.selectionOf(s))
-	return replica.Traces{Files: files}, err
+	files, versions, err := r.table(s.Table.Name).FindTraces(ctx, r.selectionOf(s))
+	return replica.Traces{Files: files, Versions: versions}, err
 }
 
 // ExpireVersions implements [replica.Rewriter].

@@ -52,8 +52,9 @@ func (e *Edit) missesPurgedFile(ctx context.Context, err error) bool {
 
 // Selection selects rows in data files. A row is dead if the newest version does not have it.
 type Selection struct {
-	Columns Columns
-	Selects func(row rows.Row, isDead bool) bool
+	Columns   Columns
+	Selects   func(row rows.Row, isDead bool) bool
+	IsOutside func(column int, low, high any) bool // see replica.Selection
 }
 
 // search returns the positions of the selected rows in a file of the newest version.
@@ -153,59 +154,100 @@ func (t *Table) listData(ctx context.Context) (finished, unfinished []string, _ 
 	return finished, unfinished, nil
 }
 
-// searchDead returns those of some files that have a selected row, and that a version does not have.
-func (t *Table) searchDead(ctx context.Context, paths []string, v *Version, s Selection) (found []string, _ error) {
-	for _, path := range paths {
-		if v.Files[path] != nil {
-			continue
-		}
-		contents, err := t.folder.Read(ctx, path)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-
-		hasRows := false
-		err = rows.ReadByName(ctx, bytes.NewReader(contents), s.Columns.Layout(), func(_ uint32, row rows.Row) error {
-			hasRows = hasRows || s.Selects(row, true)
-			return nil
-		})
-		if hasRows || err != nil { // its columns may have had other types
-			found = append(found, path)
-		}
+// hasDeadRows reports whether a file that the newest version does not have may have a selected row.
+func (t *Table) hasDeadRows(ctx context.Context, path string, s Selection) (hasRows bool, _ error) {
+	contents, err := t.folder.Read(ctx, path)
+	if err != nil {
+		return false, err
 	}
-	return found, ctx.Err()
+
+	err = rows.ReadByName(ctx, bytes.NewReader(contents), s.Columns.Layout(), func(_ uint32, row rows.Row) error {
+		hasRows = s.Selects(row, true) || hasRows // the selection notes each key that it sees
+		return nil
+	})
+	return hasRows || err != nil, ctx.Err() // its columns may have had other types
 }
 
-// CountTraces returns how many files in the table's folder have a selected row.
-func (t *Table) CountTraces(ctx context.Context, s Selection) (count int64, _ error) {
-	listed, _, err := t.listData(ctx)
-	if err != nil {
-		return 0, err
+// remains is what may be left of the selected rows outside of the newest version.
+type remains struct {
+	newest     *Version
+	files      []string // of earlier versions and of failed commits
+	unfinished []string // uploads, which can't be read
+
+	needsHistoryDropped bool
+}
+
+func (t *Table) findRemains(ctx context.Context, s Selection) (r remains, err error) {
+	var listed []string
+	if listed, r.unfinished, err = t.listData(ctx); err != nil {
+		return r, err
 	}
-	v, err := t.Load(ctx)
-	if err != nil {
-		return 0, err
+	if r.newest, err = t.Load(ctx); err != nil {
+		return r, err
 	}
 
-	for _, f := range v.Files {
+	isClean := map[string]bool{}
+	for _, path := range listed {
+		if r.newest.Files[path] != nil {
+			continue
+		}
+		switch hasRows, err := t.hasDeadRows(ctx, path, s); {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return r, err
+		case hasRows:
+			r.files = append(r.files, path)
+		default:
+			isClean[path] = true
+		}
+	}
+	if len(r.files) > 0 {
+		r.needsHistoryDropped = true
+		return r, nil
+	}
+
+	var readErr error
+	r.needsHistoryDropped, err = t.MayHaveBounds(ctx, s, func(path string) bool {
+		if r.newest.Files[path] != nil || isClean[path] {
+			return true
+		}
+		hasRows, err := t.hasDeadRows(ctx, path, s) // it is gone, or newer than the listing
+		if !errors.Is(err, fs.ErrNotExist) {
+			readErr = errors.Join(readErr, err)
+		}
+		return err == nil && !hasRows
+	})
+	return r, errors.Join(err, readErr)
+}
+
+// FindTraces returns how many files in the table's folder have a selected row, and the versions that would go with them.
+func (t *Table) FindTraces(ctx context.Context, s Selection) (count int64, versions string, _ error) {
+	r, err := t.findRemains(ctx, s)
+	if err != nil {
+		return 0, "", err
+	}
+
+	count = int64(len(r.files))
+	for _, f := range r.newest.Files {
 		if found, err := t.search(ctx, f, s); err != nil {
-			return 0, err
+			return 0, "", err
 		} else if !found.IsEmpty() {
 			count++
 		}
 	}
-	dead, err := t.searchDead(ctx, listed, v, s)
-	return count + int64(len(dead)), err
+
+	if count > 0 || r.needsHistoryDropped {
+		versions, err = t.DescribeVersions(ctx)
+	}
+	return count, versions, err
 }
 
-// Purge removes all earlier versions, since a log can only lose its beginning, and has the bounds of files that are
-// long gone. It also removes what failed commits have left of the selected rows. Its own commit makes all others fail
-// that were under way when it listed those files (I1, I2).
+// Purge removes what is left of the selected rows. If a file or a statistic may have one, all earlier versions go, since
+// a log can only lose its beginning. Its own commit makes all others fail that were under way when it listed the files
+// (I1, I2).
 func (t *Table) Purge(ctx context.Context, s Selection) error {
-	listed, unfinished, err := t.listData(ctx)
-	if err != nil {
+	r, err := t.findRemains(ctx, s)
+	if err != nil || !r.needsHistoryDropped && len(r.unfinished) == 0 {
 		return err
 	}
 	v, err := t.commit(ctx, func(e *Edit) error {
@@ -218,17 +260,18 @@ func (t *Table) Purge(ctx context.Context, s Selection) error {
 		return err
 	}
 
-	if !wait.Sleep(ctx, PurgeDelay) {
-		return ctx.Err()
+	if r.needsHistoryDropped {
+		if !wait.Sleep(ctx, PurgeDelay) {
+			return ctx.Err()
+		}
+		if err := t.DropHistory(ctx); err != nil {
+			return err
+		}
 	}
-	if err := t.DropHistory(ctx); err != nil {
-		return err
-	}
-	dead, err := t.searchDead(ctx, listed, v, s)
-	if err != nil {
-		return err
-	}
-	for _, path := range append(dead, unfinished...) {
+	for _, path := range append(r.files, r.unfinished...) {
+		if v.Files[path] != nil { // it was committed after the listing
+			continue
+		}
 		if err := t.folder.Remove(ctx, path); err != nil {
 			return err
 		}

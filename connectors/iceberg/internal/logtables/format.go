@@ -48,6 +48,13 @@ type Log interface {
 	// must have changed no file, and be [PurgeDelay] old.
 	DropHistory(ctx context.Context) error
 
+	// DescribeVersions names all versions up to the one that was loaded last, as in "versions 0 to 3".
+	DescribeVersions(ctx context.Context) (string, error)
+
+	// MayHaveBounds reports whether any version has statistics that may come from a selected row. It leaves out the
+	// statistics of the files for which isClean reports true.
+	MayHaveBounds(ctx context.Context, s Selection, isClean func(path string) bool) (bool, error)
+
 	// DataFolders returns the folders that may have data files.
 	DataFolders() []string
 

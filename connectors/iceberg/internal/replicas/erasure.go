@@ -22,7 +22,7 @@ func (t *Target) loadSelected(ctx context.Context, s *replica.Selection) (*table
 	}
 
 	selects := func(row rows.Row, isDead bool) bool { return s.Selects(texts.Of(row), isDead) }
-	return loaded, tables.Selection{Layout: texts.layout, Selects: selects}, nil
+	return loaded, tables.Selection{Layout: texts.layout, Selects: selects, IsOutside: s.IsOutside}, nil
 }
 
 // RewriteWithout implements [replica.Rewriter].

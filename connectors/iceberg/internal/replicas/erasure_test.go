@@ -72,3 +72,31 @@ func TestAPurgeRemovesOrphansAndOnlyTheSnapshotsWithTheRow(t *testing.T) {
 		t.Errorf("the orphan gives %v, the tags are %v, and the rows %v", err, p.load().Tags(), read(t, p.load()))
 	}
 }
+
+func TestAPurgeLeavesATableAloneThatCannotHaveTheRow(t *testing.T) {
+	ctx, p := t.Context(), newPartitioned(t, inFolder(t), "", tableWith())
+	selectionOf := func(id string) *replica.Selection {
+		s := &replica.Selection{Table: p.table, Columns: p.table.Columns, Values: map[int][]string{0: {id}}}
+		s.Selects = func(row *tablescan.Row, _ bool) bool { return string(row.Text(0)) == id }
+		return s
+	}
+	must(t, p.write(p.table, 2, 42))
+	must(t, p.target.RewriteWithout(ctx, selectionOf("42")))
+	must(t, p.load().Alter(ctx, nil, map[string]string{icebergtable.MaxSnapshotAgeMsKey: "1"}))
+	testenv.Eventually(t, time.Minute, "only the bounds of the rewritten file are left", func() bool {
+		must(t, p.target.ExpireVersions(ctx, p.table))
+		return len(p.load().Metadata().Snapshots()) == 1
+	})
+
+	for _, c := range []struct{ id, want string }{{"4222", ""}, {"42", "1 of its 1 snapshots"}, {"42", ""}} {
+		before := p.load().MetadataLocation()
+		traces, err := p.target.FindTraces(ctx, selectionOf(c.id))
+		must(t, err)
+		must(t, p.target.Purge(ctx, selectionOf(c.id)))
+
+		versions, _, _ := strings.Cut(traces.Versions, ",")
+		if isUntouched := p.load().MetadataLocation() == before; versions != c.want || isUntouched != (c.want == "") {
+			t.Errorf("key %s has the traces %+v, want versions %q; the table is untouched: %v", c.id, traces, c.want, isUntouched)
+		}
+	}
+}

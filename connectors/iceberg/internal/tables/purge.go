@@ -16,14 +16,26 @@ import (
 // files are gone.
 const PurgeProperty = "penstock.purge"
 
+// CollectsGarbage reports whether files of the table may be removed. Otherwise other tables may share them, or the
+// storage removes them.
+func (t *Table) CollectsGarbage() bool {
+	return t.Properties().GetBool("gc.enabled", true) && !t.IsManaged()
+}
+
 // Purge expires the snapshots that have selected rows, and removes their files. The branch must no longer have such a file.
+// It leaves the table alone if nothing in it can have those rows.
 //
 // It also removes the orphans, which a crash of any writer may have left with those rows. It can't wait until they are
 // old. So it lists the files first, and then commits a snapshot. That makes all commits fail that were under way, and
 // their writers begin again with new files (I1, I3). The same snapshot drops the entries of removed files, whose
 // bounds are values of their rows.
 func (t *Table) Purge(ctx context.Context, s Selection) error {
-	if t.IsManaged() || !t.Properties().GetBool("gc.enabled", true) {
+	tr := newTracer(s)
+	if _, isClean, err := tr.survey(ctx, t); isClean || err != nil {
+		return err
+	}
+
+	if !t.CollectsGarbage() {
 		return errors.New("only its catalog may remove its files, or it has gc.enabled=false. Expire its snapshots there")
 	}
 	listed, err := t.listOwnFiles()
@@ -34,7 +46,7 @@ func (t *Table) Purge(ctx context.Context, s Selection) error {
 		return err
 	}
 
-	tr, unused := newTracer(s), map[string]bool{}
+	unused := map[string]bool{}
 	if err := t.retry(ctx, func(t *Table) error { return tr.expire(ctx, t, unused) }); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,8 +21,9 @@ import (
 
 // Selection selects rows in data files, see [replica.Selection].
 type Selection struct {
-	Layout  *rows.Layout
-	Selects func(row rows.Row, isDead bool) bool
+	Layout    *rows.Layout
+	Selects   func(row rows.Row, isDead bool) bool
+	IsOutside func(column int, low, high any) bool
 }
 
 // tracer finds the files and the snapshots that have selected rows. It reads each file once.
@@ -32,10 +34,17 @@ type tracer struct {
 	hasRows   map[string]bool     // by the paths of data files that exist
 	manifests map[string][]string // the paths of their files, including the removed ones
 	isDeletes map[string]bool     // the paths of position deletes, which have no values
+	isOutside map[string]bool     // the paths of the files whose bounds rule the rows out
 }
 
 func newTracer(s Selection) *tracer {
-	return &tracer{Selection: s, hasRows: map[string]bool{}, manifests: map[string][]string{}, isDeletes: map[string]bool{}}
+	return &tracer{
+		Selection: s,
+		hasRows:   map[string]bool{},
+		manifests: map[string][]string{},
+		isDeletes: map[string]bool{},
+		isOutside: map[string]bool{},
+	}
 }
 
 // follow makes the tracer look at another version of the table.
@@ -61,12 +70,40 @@ func (tr *tracer) filesOf(s table.Snapshot) (metadata, files []string, _ error) 
 				}
 				f := entry.DataFile()
 				named, tr.isDeletes[f.FilePath()] = append(named, f.FilePath()), f.ContentType() == iceberg.EntryContentPosDeletes
+				tr.isOutside[f.FilePath()] = tr.hasOtherBounds(f)
 			}
 			tr.manifests[m.FilePath()] = named
 		}
 		metadata, files = append(metadata, m.FilePath()), append(files, named...)
 	}
 	return append(metadata, s.ManifestList), files, nil
+}
+
+// hasOtherBounds reports whether the statistics of a file show that it has no selected row.
+func (tr *tracer) hasOtherBounds(f iceberg.DataFile) bool {
+	lows, highs, nulls := f.LowerBoundValues(), f.UpperBoundValues(), f.NullValueCounts()
+	for i, id := range tr.Layout.IDs() {
+		columnType, _ := tr.table.Schema().FindTypeByID(id)
+		count, isCounted := nulls[id]
+		if isCounted && count == 0 && tr.IsOutside(i, decodeBound(columnType, lows[id]), decodeBound(columnType, highs[id])) {
+			return true
+		}
+	}
+	return false
+}
+
+// decodeBound returns the bound of an integer or a string, and otherwise nil.
+func decodeBound(columnType iceberg.Type, bound []byte) any {
+	isInteger := columnType == iceberg.PrimitiveTypes.Int32 || columnType == iceberg.PrimitiveTypes.Int64
+	switch {
+	case isInteger && len(bound) == 4:
+		return int64(int32(binary.LittleEndian.Uint32(bound)))
+	case isInteger && len(bound) == 8:
+		return int64(binary.LittleEndian.Uint64(bound))
+	case columnType == iceberg.PrimitiveTypes.String && bound != nil:
+		return string(bound)
+	}
+	return nil
 }
 
 // namesInUse returns the base names of all files that some snapshot has. A listing may spell their folders in another way.
@@ -100,7 +137,7 @@ func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ 
 		isDead = tr.head.Deleted(current).Contains
 	}
 	err = rows.Read(ctx, file, tr.Layout, func(position uint32, row rows.Row) error {
-		isFound = isFound || tr.Selects(row, isDead(position))
+		isFound = tr.Selects(row, isDead(position)) || isFound // the selection notes each key that it sees
 		return nil
 	})
 	if err != nil {
@@ -125,7 +162,8 @@ func (tr *tracer) findSnapshots(ctx context.Context) (found []table.Snapshot, _ 
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return nil, err
 			}
-			mayHaveRows = mayHaveRows || hasRows || err != nil
+			mayHaveBounds := err != nil && !tr.isOutside[location]
+			mayHaveRows = mayHaveRows || hasRows || mayHaveBounds
 		}
 		if mayHaveRows {
 			found = append(found, s)
@@ -188,31 +226,48 @@ func (t *Table) listOwnFiles() (files []ownFile, _ error) {
 
 // FindTraces reads the data files of all snapshots, and the orphans.
 func (t *Table) FindTraces(ctx context.Context, s Selection) (replica.Traces, error) {
-	tr, traces := newTracer(s), replica.Traces{Tags: map[string]string{}}
+	traces, _, err := newTracer(s).survey(ctx, t)
+	return traces, err
+}
+
+// survey returns the traces in a table. It also reports whether no file, orphan or statistic can have a selected row.
+func (tr *tracer) survey(ctx context.Context, t *Table) (traces replica.Traces, isClean bool, _ error) {
 	if err := tr.follow(ctx, t); err != nil {
-		return traces, err
+		return traces, false, err
 	}
 	snapshots, err := tr.findSnapshots(ctx)
 	if err != nil {
-		return traces, err
+		return traces, false, err
 	}
+
+	traces.Tags = map[string]string{}
 	for _, name := range t.refsOf(snapshots) {
 		if moment, isTag := t.Tags()[name]; isTag {
 			traces.Tags[name] = moment
 		}
 	}
+	if len(snapshots) > 0 && t.CollectsGarbage() {
+		traces.Versions = t.describeSnapshots(snapshots)
+	}
 
 	listed, listErr := t.listOwnFiles()
 	isInUse, err := tr.namesInUse()
 	if err = errors.Join(listErr, err); err != nil {
-		return traces, err
+		return traces, false, err
 	}
+
+	hasUnreadOrphans := t.IsManaged() // its files can't be listed
 	for _, f := range listed {
-		if isInUse[path.Base(f.location)] || path.Ext(f.location) != ".parquet" {
+		if isInUse[path.Base(f.location)] {
 			continue
 		}
-		if _, err := tr.search(ctx, f.location); err != nil && f.mayBeSpooled { // Purge removes any other orphan unread
-			traces.Unfinished++
+		if path.Ext(f.location) != ".parquet" {
+			hasUnreadOrphans = true
+		} else if _, err := tr.search(ctx, f.location); err != nil {
+			hasUnreadOrphans = true
+			if f.mayBeSpooled { // Purge removes any other orphan unread
+				traces.Unfinished++
+			}
 		}
 	}
 
@@ -221,5 +276,14 @@ func (t *Table) FindTraces(ctx context.Context, s Selection) (replica.Traces, er
 			traces.Files++
 		}
 	}
-	return traces, ctx.Err()
+	return traces, len(snapshots) == 0 && traces.Files == 0 && !hasUnreadOrphans, ctx.Err()
+}
+
+func (t *Table) describeSnapshots(some []table.Snapshot) string {
+	var times []string
+	for _, s := range some {
+		times = append(times, time.UnixMilli(s.TimestampMs).UTC().Format(time.RFC3339))
+	}
+	return fmt.Sprintf("%d of its %d snapshots, from %s to %s",
+		len(some), len(t.Metadata().Snapshots()), slices.Min(times), slices.Max(times))
 }

@@ -34,7 +34,7 @@ func expire(ctx context.Context, t *tables.Table) (int, error) {
 	maxAge := int64(t.Properties().GetInt(table.MaxSnapshotAgeMsKey, -1))
 	before := t.Metadata().Snapshots()
 	isOverdue := func(s table.Snapshot) bool { return time.Now().UnixMilli()-s.TimestampMs-maxAge/10 > maxAge }
-	if maxAge < 0 || !isCollectingGarbage(t) || len(before) < 2 || !slices.ContainsFunc(before, isOverdue) {
+	if maxAge < 0 || !t.CollectsGarbage() || len(before) < 2 || !slices.ContainsFunc(before, isOverdue) {
 		return 0, nil
 	}
 
@@ -49,17 +49,11 @@ func expire(ctx context.Context, t *tables.Table) (int, error) {
 	return len(before) - len(after.Metadata().Snapshots()), nil
 }
 
-// isCollectingGarbage reports whether files of the table may be removed. Otherwise other tables may share them,
-// or the storage removes them.
-func isCollectingGarbage(t *tables.Table) bool {
-	return t.Properties().GetBool("gc.enabled", true) && !t.IsManaged()
-}
-
 // RemoveOrphans removes the files that were written for a commit which never took place, and returns their number. minAge
 // must be longer than any commit or compaction takes.
 func RemoveOrphans(ctx context.Context, t *tables.Table, minAge time.Duration) (int, error) {
 	t, err := t.Reload(ctx)
-	if err != nil || !isCollectingGarbage(t) {
+	if err != nil || !t.CollectsGarbage() {
 		return 0, err
 	}
 

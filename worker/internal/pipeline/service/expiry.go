@@ -97,11 +97,12 @@ func hasProblem(t api.ErasedTable) bool { return t.Problem != "" }
 
 func erasedTable(target string, f erasures.Finding) api.ErasedTable {
 	return api.ErasedTable{
-		Target:  target,
-		Table:   f.Table,
-		Rows:    f.Rows,
-		Files:   f.Files,
-		Problem: shorten.End(f.Problem, maxTableProblem),
+		Target:   target,
+		Table:    f.Table,
+		Rows:     f.Rows,
+		Files:    f.Files,
+		Versions: f.Versions,
+		Problem:  shorten.End(f.Problem, maxTableProblem),
 	}
 }
 

@@ -26,6 +26,9 @@ type forgetPlan struct {
 	Places       []erasures.Place `json:"places"`
 	WithinMillis int64            `json:"within_ms"`
 	RemovesTags  bool             `json:"remove_tags,omitempty"`
+
+	// keyCount is not stored, since a resumed job would miss the keys that it has removed itself.
+	keyCount int
 }
 
 // ForgetKeys starts a job that removes the past of some keys from all targets, or that only reports what it would remove.
@@ -60,13 +63,14 @@ func (j *job) forget(ctx context.Context, request api.ForgetRequest, within time
 	}
 
 	plan := forgetPlan{Places: located.Places, WithinMillis: within.Milliseconds(), RemovesTags: request.RemovesTags}
+	plan.keyCount = len(request.Keys)
 	if !request.IsConfirmed {
 		return j.report(ctx, plan, j.survey(ctx, plan))
 	}
 	if err := j.storePlan(ctx, plan); err != nil {
 		return err
 	}
-	return j.resumeForget(ctx)
+	return j.removeKeys(ctx, plan)
 }
 
 // placeInTarget is what a job forgets at a time.
@@ -77,13 +81,17 @@ type placeInTarget struct {
 	err      error // why the job has given it up
 }
 
-// resumeForget carries out the plan from its start. A target that fails does not keep the others from forgetting.
+// resumeForget carries out the stored plan from its start.
 func (j *job) resumeForget(ctx context.Context) error {
 	var plan forgetPlan
 	if err := json.Unmarshal(j.Plan, &plan); err != nil {
 		return fmt.Errorf("reading the plan of the job: %w", err)
 	}
+	return j.removeKeys(ctx, plan)
+}
 
+// removeKeys carries out a plan. A target that fails does not keep the others from forgetting.
+func (j *job) removeKeys(ctx context.Context, plan forgetPlan) error {
 	places := j.survey(ctx, plan)
 	if names := tagsIn(places); len(names) > 0 && !plan.RemovesTags {
 		return refusef("these tags have the rows: %s. To remove them from all tables, add --remove-tags", listOf(names))
@@ -128,6 +136,7 @@ func (j *job) survey(ctx context.Context, plan forgetPlan) (places []*placeInTar
 
 		// A target that no longer takes a table may still have it.
 		for _, place := range plan.Places {
+			place.KeyCount = plan.keyCount
 			p := &placeInTarget{Place: place, target: target, err: err}
 			if p.IsAbandoned = !keepsTable(flow, target, place.Topic, place.Name); err == nil {
 				var found erasures.Findings
@@ -214,10 +223,29 @@ func (j *job) report(ctx context.Context, plan forgetPlan, places []*placeInTarg
 		}
 	}
 
+	missing := keysFoundNowhere(places)
+	j.Erasure.MissingKeyCount, j.Erasure.MissingKeys = len(missing), missing[:min(len(missing), api.MaxMissingKeys)]
+
 	if result == nil && slices.ContainsFunc(j.Erasure.Tables, hasProblem) {
 		result = errors.New("some tables may keep values of the keys; the report says why")
 	}
 	return result
+}
+
+// keysFoundNowhere returns the numbers of the keys that no table has. It returns none unless all tables could be searched.
+func keysFoundNowhere(places []*placeInTarget) []int {
+	tables, lacking := 0, map[int]int{} // how many tables lack each key
+	for _, p := range places {
+		for _, f := range p.findings {
+			tables++
+			for _, number := range f.Unseen {
+				lacking[number]++
+			}
+		}
+	}
+
+	maps.DeleteFunc(lacking, func(_, count int) bool { return count < tables })
+	return slices.Sorted(maps.Keys(lacking))
 }
 
 func (j *job) outOfReach() (places []string) {

@@ -2,6 +2,9 @@ package contract
 
 import (
 	"context"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
@@ -61,6 +64,29 @@ type Selection struct {
 	// Selects gets the canonical texts of the columns. A row is dead if the newest version of the table does not have it. The
 	// function is not safe for concurrent use.
 	Selects func(row *tablescan.Row, isDead bool) bool
+
+	// Values has, by the positions of some columns, all canonical texts that a selected row can have there, besides null.
+	Values map[int][]string
+}
+
+// IsOutside reports whether no selected row can be in a file that has some bounds and no null in a column. It is for
+// files of which only the statistics are left. Bounds other than two int64 or two strings rule nothing out.
+func (s *Selection) IsOutside(column int, low, high any) bool {
+	values, isKnown := s.Values[column]
+	return isKnown && !slices.ContainsFunc(values, func(text string) bool { return mayLieBetween(text, low, high) })
+}
+
+func mayLieBetween(text string, low, high any) bool {
+	switch low := low.(type) {
+	case int64:
+		high, isInteger := high.(int64)
+		n, err := strconv.ParseInt(text, 10, 64)
+		return !isInteger || err != nil || low <= n && n <= high
+	case string:
+		high, isString := high.(string)
+		return !isString || low <= text && text <= high || strings.HasPrefix(text, high) // a bound may be cut short
+	}
+	return true
 }
 
 // Traces is what a [Rewriter] still has of some rows.
@@ -68,4 +94,5 @@ type Traces struct {
 	Files      int64
 	Unfinished int64             // files that can neither be read nor removed yet
 	Tags       map[string]string // that keep some of the rows, with their moments
+	Versions   string            // that a purge would delete, as in "versions 0 to 3"; empty: none
 }

@@ -220,3 +220,17 @@ func TestForgettingReportsRowsFromBeforeTheirKeyWasHashed(t *testing.T) {
 		t.Errorf("the rows %s are left, want 124; the survey has %+v, %v", h.numbers(), left, err)
 	}
 }
+
+func TestASurveyNamesTheKeysThatItHasNotSeen(t *testing.T) {
+	h := newHistory(true, "r id=1", "r id=42", "d id=42")
+	match := erasures.Match{Fields: []erasures.Field{{Name: "id"}}}
+	for _, id := range []string{"42", "4222", "42", "7"} {
+		match.Keys = append(match.Keys, tablescan.TupleOf([]byte(id)))
+	}
+
+	found, err := h.table().Survey(t.Context(), erasures.Place{Matches: []erasures.Match{match}, KeyCount: 4})
+
+	if err != nil || !slices.Equal(found.Unseen, []int{2, 4}) {
+		t.Errorf("the survey gives %+v and %v, want the unseen keys 2 and 4", found, err)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/calls/erasures"
 )
@@ -33,9 +34,20 @@ func (t *Table) Survey(ctx context.Context, place erasures.Place) (erasures.Find
 
 	var traces contract.Traces
 	if lake, isLake := t.Target.(contract.Rewriter); isLake {
-		traces, err = lake.FindTraces(ctx, t.selection(s.isRelated, s.isTrace))
+		traces, err = lake.FindTraces(ctx, s.traceSelection())
 	}
-	return erasures.Finding{Rows: s.past, Files: traces.Files, Tags: traces.Tags, Problem: s.problem(traces)}, err
+
+	finding := erasures.Finding{
+		Rows:    s.past,
+		Files:   traces.Files,
+		Tags:    traces.Tags,
+		Problem: s.problem(traces),
+		Unseen:  s.unseenKeys(),
+	}
+	if s.current == 0 { // otherwise Forget purges nothing
+		finding.Versions = traces.Versions
+	}
+	return finding, err
 }
 
 // Forget removes the past of some keys, as far as it can. [Table.Survey] says what is left.
@@ -51,7 +63,7 @@ func (t *Table) Forget(ctx context.Context, place erasures.Place) error {
 		}
 	}
 	if purger, isPurger := t.Target.(contract.Purger); isPurger && s.current == 0 {
-		return purger.Purge(ctx, t.selection(s.isRelated, s.isTrace))
+		return purger.Purge(ctx, s.traceSelection())
 	}
 	return nil
 }
@@ -117,6 +129,54 @@ func (s *keySearch) lookup() (*tablescan.Filter, error) {
 		match.Columns = append(match.Columns, s.scanned[m.positions[f.Name][0]].Name)
 	}
 	return new(tablescan.Request).Filter(s.definition(), match)
+}
+
+// unseenKeys returns the numbers of the keys that no scan has come across, or nil if that is not known.
+func (s *keySearch) unseenKeys() (numbers []int) {
+	isSeen := make([]bool, s.place.KeyCount)
+	for _, m := range s.matchers {
+		if !slices.Contains(m.isSeen, true) {
+			continue
+		}
+		if len(m.Keys) != len(isSeen) { // it has only the keys of one shard, without their numbers
+			return nil
+		}
+		for i := range isSeen {
+			isSeen[i] = isSeen[i] || m.isSeen[i]
+		}
+	}
+
+	for i := range isSeen {
+		if !isSeen[i] {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
+}
+
+// traceSelection selects all rows of a lake that may have values of the keys.
+func (s *keySearch) traceSelection() *contract.Selection {
+	selection := s.selection(s.isRelated, s.isTrace)
+	if len(s.matchers) != 1 || len(s.matchers[0].Path) > 0 || len(s.place.Keyless) > 0 || s.place.SecretID != "" {
+		return selection // rows with other keys can be traces too
+	}
+
+	m := s.matchers[0]
+	selection.Values = map[int][]string{}
+	for i, f := range m.Fields {
+		if at := m.positions[f.Name]; len(at) == 1 && isStoredAsGiven(s.scanned[at[0]]) {
+			for key := range m.keys {
+				selection.Values[at[0]] = append(selection.Values[at[0]], string(key.Texts()[i]))
+			}
+		}
+	}
+	return selection
+}
+
+// isStoredAsGiven reports whether the canonical texts of a column can be compared with the bounds of its files.
+func isStoredAsGiven(c contract.Column) bool {
+	kinds := []table.Kind{table.Int8, table.Int16, table.Int32, table.Int64, table.String}
+	return c.NormalForm == "" && slices.Contains(kinds, c.Type.Kind)
 }
 
 // findEnds finds out which related rows of a history are past ones. The source may have got a key again since it was

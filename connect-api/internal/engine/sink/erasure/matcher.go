@@ -25,7 +25,8 @@ const (
 // matcher applies an [erasures.Match] to the rows of a table.
 type matcher struct {
 	erasures.Match
-	keys map[tablescan.Tuple]bool
+	keys   map[tablescan.Tuple][]int // with their positions in the Match
+	isSeen []bool                    // by those positions
 
 	// positions has the scanned columns for each name in the source. After a change of its type, a column's old values are
 	// in another.
@@ -35,7 +36,8 @@ type matcher struct {
 }
 
 func (t *Table) newMatcher(match erasures.Match) *matcher {
-	m := &matcher{Match: match, keys: map[tablescan.Tuple]bool{}, positions: map[string][]int{}}
+	m := &matcher{Match: match, keys: map[tablescan.Tuple][]int{}, positions: map[string][]int{}}
+	m.isSeen = make([]bool, len(match.Keys))
 	use := func(name string) {
 		m.positions[name] = t.useAll(t.columnsWhere(func(c shapes.Column) bool { return c.Source == name }))
 	}
@@ -53,14 +55,17 @@ func (t *Table) newMatcher(match erasures.Match) *matcher {
 		}
 	}
 
-	for _, key := range m.Keys {
+	for at, key := range m.Keys {
 		texts := key.Texts()
 		for i := range min(len(texts), len(normalizers)) {
 			if normalizers[i] != nil { // the target has given the column another type
 				texts[i] = normalizers[i]([]byte{}, texts[i])
 			}
 		}
-		m.keys[key], m.keys[tablescan.TupleOf(texts...)] = true, true
+		m.keys[key] = append(m.keys[key], at)
+		if normalized := tablescan.TupleOf(texts...); normalized != key {
+			m.keys[normalized] = append(m.keys[normalized], at)
+		}
 	}
 	return m
 }
@@ -144,10 +149,14 @@ func (m *matcher) compare(parent, own object) relation {
 		}
 	}
 
-	if m.keys[tablescan.TupleOf(texts...)] {
-		return hasKey
+	found := m.keys[tablescan.TupleOf(texts...)]
+	if len(found) == 0 {
+		return unrelated
 	}
-	return unrelated
+	for _, at := range found {
+		m.isSeen[at] = true
+	}
+	return hasKey
 }
 
 // partsOf returns the elements in a text of [tablescan.AppendList], or the names and values in one of
