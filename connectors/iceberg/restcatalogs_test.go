@@ -1,16 +1,21 @@
 package iceberg
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // The tests in this file have a stand-in respond as Polaris and Lakekeeper do.
@@ -187,4 +192,38 @@ func TestTheErrorForAnInvalidScopeNamesTheScopeOfPolaris(t *testing.T) {
 
 	o.Properties["scope"] = "PRINCIPAL_ROLE:ALL"
 	must(t, must1(tables.Open(t.Context(), o)).Close())
+}
+
+// Iceberg's Java library before 1.9 takes only one id in an update.
+func TestSnapshotsAreRemovedWithOneUpdateEach(t *testing.T) {
+	l, server := newRESTLake(t)
+	severalIDs := regexp.MustCompile(`"snapshot-ids":\[\d+,`)
+	server.onRequests(http.MethodPost, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		body := must1(io.ReadAll(r.Body))
+		if severalIDs.Match(body) {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		next.ServeHTTP(w, r)
+	})
+	fill(l.start(), 12)
+	s := tables.Selection{
+		Layout:    must1(rows.NewLayout(l.table(tableName).Schema().Fields())),
+		Selects:   func(row rows.Row, _ bool) bool { return rows.Int(row.Field(0)) == 7 },
+		IsOutside: func(int, any, any) bool { return false },
+	}
+
+	must(t, upkeep.RewriteWithout(t.Context(), l.table(tableName), s))
+	must(t, l.table(tableName).Purge(t.Context(), s))
+	if count := len(l.table(tableName).Metadata().Snapshots()); count != 3 {
+		t.Errorf("the purge has left %d snapshots, want its own and the two before the row", count)
+	}
+
+	must(t, l.table(tableName).Alter(t.Context(), nil, config{"history.expire.max-snapshot-age-ms": "0"}))
+	testenv.Eventually(t, time.Minute, "all snapshots but the last expire", func() bool {
+		_, err := upkeep.ExpireSnapshots(t.Context(), l.table(tableName))
+		must(t, err)
+		return len(l.table(tableName).Metadata().Snapshots()) == 1
+	})
 }

@@ -127,7 +127,7 @@ func (t *Table) update(ctx context.Context, updates []table.Update, requirements
 	defer cancel()
 
 	requirements = append(requirements, table.AssertTableUUID(t.Metadata().TableUUID()))
-	updated, _, err := t.catalog.catalog.CommitTable(ctx, t.Identifier(), requirements, updates)
+	updated, _, err := t.catalog.committer().CommitTable(ctx, t.Identifier(), requirements, updates)
 	if err != nil {
 		return err
 	}
