@@ -6,6 +6,9 @@ type (
 	// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names.
 	Tagger = contract.Tagger
 
+	// TagWarner is a [Tagger] whose tags can have side effects.
+	TagWarner = contract.TagWarner
+
 	// Tag is the name of a version.
 	Tag = contract.Tag
 )

@@ -258,6 +258,30 @@ func TestFilesInS3TablesAreNeitherListedNorDeleted(t *testing.T) {
 	}
 }
 
+func TestTagsInS3TablesGetAWarningAndAreRemovedWhenOverdue(t *testing.T) {
+	const bucket = "63a8e430-6e0b-46f5--table-s3"
+	s3Tables := newAWSCatalog(t, bucket, "arn:aws:s3tables:eu-west-1:123456789012:bucket/lake")
+	s3Tables.chosenLocation = "s3://" + bucket
+	ctx, l := t.Context(), newLake(t, s3Tables.config)
+	fill(l.start(), 3)
+	must(t, l.table(tableName).Begin().Commit(ctx, func(*tables.Table) (*tables.Change, error) {
+		return &tables.Change{SnapshotID: tables.NewSnapshotID(), Properties: config{tables.MomentProperty: "now"}}, nil
+	}))
+
+	for name, keep := range map[string]time.Duration{"long": time.Hour, "short": time.Millisecond} {
+		must(t, l.table(tableName).SetTag(ctx, replica.Tag{Name: name, Moment: "now", Keep: keep}))
+	}
+
+	testenv.Eventually(t, 30*time.Second, "only the long tag is left", func() bool {
+		must1(upkeep.Run(ctx, l.table(tableName), upkeep.Options{}))
+		return maps.Equal(l.table(tableName).Tags(), config{"long": "now"})
+	})
+	warning, err := replicas.New(l.catalog, replicas.Options{}).TagWarning(ctx, replica.Name{Namespace: "shop", Table: "fruit"})
+	if err != nil || !strings.Contains(warning, "expires no snapshots") {
+		t.Errorf("the warning is %q, with the error %v", warning, err)
+	}
+}
+
 func TestCommitsShareCredentialsAndConnections(t *testing.T) {
 	withoutAWSCredentials(t)
 	var credentialRequests atomic.Int32

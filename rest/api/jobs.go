@@ -56,6 +56,7 @@ type TagReport struct {
 
 	Untagged     []string `json:"untagged_targets,omitempty"` // whose kind has no tags
 	Inconsistent []string `json:"inconsistent,omitempty"`     // tables that may not show the source's state, with the reason
+	Warnings     []string `json:"warnings,omitempty"`         // about side effects of the tag
 }
 
 // TagPipeline starts a job that tags one moment of the source in all Iceberg tables, or that removes a tag.

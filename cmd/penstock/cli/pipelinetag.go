@@ -75,5 +75,8 @@ func tagTable(report api.TagReport, request api.TagRequest) *table {
 	for _, tables := range report.Inconsistent {
 		t.footer += "Not consistent with the other tables: " + tables + ".\n"
 	}
+	for _, warning := range report.Warnings {
+		t.footer += "Warning for " + warning + ".\n"
+	}
 	return t
 }

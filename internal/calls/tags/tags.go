@@ -55,5 +55,6 @@ type Request struct {
 
 // Tables has the names of some tables in a target.
 type Tables struct {
-	Names []string `json:"names,omitempty"`
+	Names   []string `json:"names,omitempty"`
+	Warning string   `json:"warning,omitempty"` // of Set, about a side effect of the tag
 }

@@ -74,12 +74,17 @@ func (s tagSession) set(ctx context.Context, r tags.Request) (tags.Tables, error
 	}
 
 	tag := contract.Tag{Name: r.Tag, Moment: r.Moment, Keep: time.Duration(r.KeepMillis) * time.Millisecond}
-	return s.filter(names, func(name contract.Name) (lacksVersion bool, err error) {
+	result, err := s.filter(names, func(name contract.Name) (lacksVersion bool, err error) {
 		if err = s.tagger.SetTag(ctx, name, tag); errors.Is(err, contract.ErrNoVersion) {
 			return true, nil
 		}
 		return false, err
 	})
+
+	if warner, canWarn := s.tagger.(contract.TagWarner); canWarn && err == nil && len(names) > 0 {
+		result.Warning, err = warner.TagWarning(ctx, names[0])
+	}
+	return result, err
 }
 
 func (s tagSession) remove(ctx context.Context, r tags.Request) (tags.Tables, error) {

@@ -162,7 +162,8 @@ func (h *Housekeeper) keep(ctx context.Context, table, branch string, interval t
 
 	result, err := RunUpkeep(ctx, t, h.settings, options)
 	h.CompactedBytes.Add(result.WrittenBytes)
-	if result.IsUnfinished && err == nil {
+	hasBlockingTags := t.IsManaged() && len(t.TagDeadlines()) > 0 // they must go even if the table gets no further commit
+	if hasBlockingTags || result.IsUnfinished && err == nil {
 		h.Notice(table, branch)
 	}
 	if result != (upkeep.Result{}) {

@@ -3,6 +3,7 @@ package tables
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/apache/iceberg-go/table"
@@ -56,6 +57,38 @@ func (t *Table) RemoveTag(ctx context.Context, name string) error {
 			return nil
 		}
 		return t.update(ctx, []table.Update{table.NewRemoveSnapshotRefUpdate(name)})
+	})
+}
+
+// TagDeadlines returns when the tags of [Table.SetTag] are to be removed, by their names.
+func (t *Table) TagDeadlines() map[string]time.Time {
+	deadlines := map[string]time.Time{}
+	for name, ref := range t.Metadata().Refs() {
+		snapshot := t.SnapshotByID(ref.SnapshotID)
+		if ref.SnapshotRefType == table.TagRef && ref.MaxRefAgeMs != nil && momentOf(snapshot) != "" {
+			deadlines[name] = time.UnixMilli(snapshot.TimestampMs + min(*ref.MaxRefAgeMs, math.MaxInt64-snapshot.TimestampMs))
+		}
+	}
+	return deadlines
+}
+
+// RemoveOverdueTags removes the tags whose time has passed. The expiry of snapshots would do that too, but it is off for
+// some tables. And Amazon S3 Tables expires no snapshot while a table has a tag.
+func (t *Table) RemoveOverdueTags(ctx context.Context) error {
+	return t.retry(ctx, func(t *Table) error {
+		var updates []table.Update
+		var requirements []table.Requirement
+		for name, deadline := range t.TagDeadlines() {
+			if time.Now().After(deadline) {
+				updates = append(updates, table.NewRemoveSnapshotRefUpdate(name))
+				requirements = append(requirements, table.AssertRefSnapshotID(name, &t.SnapshotByName(name).SnapshotID))
+			}
+		}
+
+		if len(updates) == 0 {
+			return nil
+		}
+		return t.update(ctx, updates, requirements...)
 	})
 }
 

@@ -14,10 +14,14 @@ import (
 )
 
 // ExpireSnapshots removes the snapshots that are older than the table's properties allow, and the files that only they
-// have. It returns their number.
+// have. It returns their number. It removes overdue tags even if the table's snapshots never expire here.
 //
 // That means reading the manifests of all snapshots. So it waits until the oldest one is overdue by a tenth of the age.
 func ExpireSnapshots(ctx context.Context, t *tables.Table) (count int, err error) {
+	if err := t.RemoveOverdueTags(ctx); err != nil {
+		return 0, fmt.Errorf("removing the overdue tags of table %s: %w", t.Name, err)
+	}
+
 	const maxAttempts = 5 // each fails if somebody commits meanwhile
 	for range maxAttempts {
 		if t, err = t.Reload(ctx); err != nil {

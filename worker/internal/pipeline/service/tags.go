@@ -192,7 +192,7 @@ func keepsTable(flow pipeline.Flow, target, topic string, name tablestream.Name)
 	})
 }
 
-// askAboutTag makes a request for any number of tables.
+// askAboutTag makes a request for any number of tables, and adds its warning to the report.
 func (j *job) askAboutTag(ctx context.Context, target string, m tags.Method, r tags.Request) (names []string, _ error) {
 	for r.Tables = range slices.Chunk(r.Tables, tablesPerRequest) {
 		result, err := askTarget(ctx, j, target, m, r)
@@ -200,6 +200,11 @@ func (j *job) askAboutTag(ctx context.Context, target string, m tags.Method, r t
 			return nil, err
 		}
 		names = append(names, result.Names...)
+
+		warning := "target " + target + ": " + result.Warning
+		if result.Warning != "" && !slices.Contains(j.Tag.Warnings, warning) {
+			j.Tag.Warnings = append(j.Tag.Warnings, warning)
+		}
 	}
 	return names, nil
 }

@@ -22,6 +22,14 @@ type Tagger interface {
 	RemoveTag(ctx context.Context, table Name, tag string) error
 }
 
+// TagWarner is a [Tagger] whose tags can have side effects.
+type TagWarner interface {
+	Tagger
+
+	// TagWarning returns what a user should know who tags a table and others in its catalog, or "".
+	TagWarning(ctx context.Context, table Name) (string, error)
+}
+
 // Tag is the name of a version.
 type Tag struct {
 	Name   string
