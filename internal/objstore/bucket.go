@@ -52,7 +52,12 @@ type PutOptions struct {
 	Label       string            // ASCII text that is kept in the object's metadata
 	Tags        map[string]string // only S3 keeps them
 
-	// Spread is the time over which the upload is stretched. A burst would hold up other work on the same cores and network.
+	// PartSize lets S3 and Azure take a larger content in parts of about this size, unless the write is conditional. It must be
+	// at least 5 MiB. Without it, an object there can't exceed [MaxRequestBytes]. A killed process leaves its parts behind.
+	PartSize int64
+
+	// Spread is the time over which an upload in one request is stretched. A burst would hold up other work on the same cores
+	// and network.
 	Spread time.Duration
 }
 

@@ -124,6 +124,7 @@ func TestAllStoresKeepTheContract(t *testing.T) {
 		t.Run("reads", func(t *testing.T) { checkReads(t, b) })
 		t.Run("conditional writes", func(t *testing.T) { checkConditions(t, b) })
 		t.Run("paged listings", func(t *testing.T) { checkListings(t, b) })
+		t.Run("uploads in parts", func(t *testing.T) { checkParts(t, b) })
 		t.Run("copies", func(t *testing.T) { checkCopies(t, b) })
 		t.Run("throttling", func(t *testing.T) { checkThrottling(t, b, network) })
 		t.Run("a missing bucket", func(t *testing.T) {

@@ -77,6 +77,24 @@ func (s *Spool) Close() error {
 	return file.Close()
 }
 
+// MaxRequestBytes is what S3 takes in one request. Azure takes slightly less, and Google Cloud Storage any object.
+const MaxRequestBytes = 5 << 30
+
+// Parts returns the parts in which a content is uploaded, or nil if it takes one request. All but the last have the same
+// size, which Cloudflare R2 requires. They read from the content, so they need no memory.
+func (o PutOptions) Parts(content *io.SectionReader) (parts []*io.SectionReader) {
+	const maxParts = 10_000 // of S3
+	if o.PartSize == 0 || o.IsConditional() || content.Size() <= o.PartSize {
+		return nil
+	}
+
+	size := max(o.PartSize, (content.Size()+maxParts-1)/maxParts)
+	for offset := int64(0); offset < content.Size(); offset += size {
+		parts = append(parts, io.NewSectionReader(content, offset, min(size, content.Size()-offset)))
+	}
+	return parts
+}
+
 // Body returns a reader of the content for one upload, which keeps to [PutOptions.Spread].
 func (o PutOptions) Body(content *io.SectionReader) io.ReadSeeker {
 	fromStart := io.NewSectionReader(content, 0, content.Size())

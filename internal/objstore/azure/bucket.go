@@ -2,6 +2,8 @@ package azure
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -72,8 +74,29 @@ func (b *Bucket) Put(ctx context.Context, name string, content *io.SectionReader
 		options.Metadata = map[string]*string{labelKey: &o.Label}
 	}
 
+	if parts := o.Parts(content); parts != nil {
+		return o.Explain(explain(ctx, b.putBlocks(ctx, name, parts, options)))
+	}
 	_, err := b.client.NewBlockBlobClient(name).Upload(ctx, streaming.NopCloser(o.Body(content)), options)
 	return o.Explain(explain(ctx, err))
+}
+
+// putBlocks stores a blob in blocks. There is no request that aborts this: the store discards uncommitted blocks with the
+// next write of the blob, or after a week.
+func (b *Bucket) putBlocks(ctx context.Context, name string, parts []*io.SectionReader, o *blockblob.UploadOptions) error {
+	client := b.client.NewBlockBlobClient(name)
+
+	var ids []string
+	for _, part := range parts {
+		id := base64.StdEncoding.EncodeToString([]byte(rand.Text())) // so the blocks of two writers never mix
+		if _, err := client.StageBlock(ctx, id, streaming.NopCloser(part), nil); err != nil {
+			return err
+		}
+		ids = append(ids, id)
+	}
+
+	_, err := client.CommitBlockList(ctx, ids, &blockblob.CommitBlockListOptions{HTTPHeaders: o.HTTPHeaders, Metadata: o.Metadata})
+	return err
 }
 
 // Get implements [objstore.Bucket].

@@ -22,6 +22,15 @@ const labelHeader = "X-Amz-Meta-Penstock-Contents"
 
 // Put implements [objstore.Bucket].
 func (b *Bucket) Put(ctx context.Context, name string, content *io.SectionReader, o objstore.PutOptions) error {
+	if parts := o.Parts(content); parts != nil {
+		// Some stores have no multipart uploads. With SSE-KMS they need the privilege kms:Decrypt, which one request does not.
+		err := o.Explain(b.explain(ctx, b.putParts(ctx, name, parts, b.headersOf(o))))
+		isRefused := errors.Is(err, objstore.ErrDenied) || errors.Is(err, objstore.ErrUnsupported)
+		if !isRefused || content.Size() > objstore.MaxRequestBytes {
+			return err
+		}
+	}
+
 	hadMD5 := b.needsMD5.Load()
 	err := b.put(ctx, name, content, o, hadMD5)
 	if !hadMD5 && b.wantsMD5(err) {
@@ -213,6 +222,8 @@ func (b *Bucket) explain(ctx context.Context, err error) error {
 	case "PreconditionFailed": // a copy may report it with the status 200
 		e.Kind = objstore.ErrChanged
 	case "RequestTimeout": // it has the status 400
+		e.Kind = objstore.ErrUnavailable
+	case "NoSuchUpload": // somebody has aborted it, or a repeated request finds it complete
 		e.Kind = objstore.ErrUnavailable
 	case "ExpiredToken":
 		e.Kind = objstore.ErrUnavailable

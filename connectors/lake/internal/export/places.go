@@ -89,6 +89,9 @@ func (f Folder) publish(_ context.Context, file, workFolder string, write func(i
 	return draft.Publish(f.describe(file), os.Rename)
 }
 
+// partSize is that of the parts in which a large file is uploaded. A table is one file, so it may exceed any request.
+const partSize = 64 << 20
+
 // Bucket is the location of a connection.
 type Bucket struct{ *buckets.Connection }
 
@@ -114,5 +117,5 @@ func (b Bucket) publish(ctx context.Context, file, workFolder string, write func
 		return err
 	}
 	content := io.NewSectionReader(draft, 0, info.Size())
-	return b.Classify(b.Put(ctx, b.Location.Join(file).Path, content, objstore.PutOptions{Label: label}))
+	return b.Classify(b.Put(ctx, b.Location.Join(file).Path, content, objstore.PutOptions{Label: label, PartSize: partSize}))
 }
