@@ -23,8 +23,13 @@ func (s *session) pipelineVersionsCommand() *cobra.Command {
 	}
 	target := command.Flags().String("target", "", "`name` of the target, if several have a history")
 	from := command.Flags().String("from", "", "`SQL` by which your engine finds the table (default: its name)")
+	engine := command.Flags().String("dialect", "",
+		"`engine` that runs the query: postgres, mysql, mariadb, sqlite, clickhouse or duckdb (default: the target, or else duckdb)")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		if _, isKnown := versions.DialectOf(*engine); *engine != "" && !isKnown {
+			return usageErrorf("--dialect must be postgres, mysql, mariadb, sqlite, clickhouse or duckdb, not %q", *engine)
+		}
 		file, err := s.worker.Pipeline(ctx, args[0])
 		if err != nil {
 			return err
@@ -37,22 +42,33 @@ func (s *session) pipelineVersionsCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		key, history, err := findHistory(plan, args[1], *target)
+		history, err := findHistory(plan, args[1], *target)
 		if err != nil {
 			return err
 		}
 
-		query, err := versions.Query(cmp.Or(*from, versions.Quote(strings.SplitN(history.Table, ".", 2)...)), key, history.Columns)
+		dialect, isKnown := versions.DialectOf(cmp.Or(*engine, file.Targets[history.target].URL))
+		query, err := dialect.Query(cmp.Or(*from, dialect.From(history.Table)), history.key, history.Columns)
 		if err != nil {
 			return usageErrorf("table %s: %v", args[1], err)
+		}
+		if !isKnown {
+			query = "-- This query is for DuckDB and PostgreSQL. For another engine, print it with --dialect.\n" + query
 		}
 		_, err = fmt.Fprint(command.OutOrStdout(), query)
 		return err
 	})
 }
 
+// plannedHistory is a table in a target with the mode history.
+type plannedHistory struct {
+	api.PlannedReplica
+	target string
+	key    []string
+}
+
 // findHistory returns the only history of a table. The table's name may lack its schema, and target may be empty.
-func findHistory(plan api.PipelinePlan, table, target string) (key []string, history api.PlannedReplica, err error) {
+func findHistory(plan api.PipelinePlan, table, target string) (history plannedHistory, err error) {
 	var found []string
 	for _, t := range plan.Tables {
 		if t.Name != table && !strings.HasSuffix(t.Name, "."+table) {
@@ -60,7 +76,8 @@ func findHistory(plan api.PipelinePlan, table, target string) (key []string, his
 		}
 		for _, name := range slices.Sorted(maps.Keys(t.Targets)) {
 			if name == cmp.Or(target, name) && versions.IsHistory(t.Targets[name].Columns) {
-				key, history, found = t.Key, t.Targets[name], append(found, t.Name+" --target "+name)
+				history = plannedHistory{t.Targets[name], name, t.Key}
+				found = append(found, t.Name+" --target "+name)
 			}
 		}
 	}
@@ -74,5 +91,5 @@ func findHistory(plan api.PipelinePlan, table, target string) (key []string, his
 		err = usageErrorf("pipeline %s has no table %s in a target with mode: history. Check the names, or add such a target",
 			plan.Name, table)
 	}
-	return key, history, err
+	return history, err
 }

@@ -70,6 +70,8 @@ func TestTheVersionsOfAHistory(t *testing.T) {
 	s := startEventServer(db, "jdbc", iceberg)
 	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url, Mode: "history"}
 	s.file.Targets["lake"] = api.PipelineTarget{URL: "iceberg://" + lake, Mode: "history", HasSyncedAt: true}
+	maria := newDatabase(t, mariaDB)
+	s.file.Targets["maria"] = api.PipelineTarget{URL: maria.url, Mode: "history"}
 	s.apply()
 	s.awaitBarrier()
 
@@ -89,6 +91,8 @@ func TestTheVersionsOfAHistory(t *testing.T) {
 	const summary = `SELECT string_agg(concat_ws(':', id, n, length(body), CASE WHEN _has_gap THEN 'gap' END,
 		CASE WHEN _valid_to IS NULL THEN 'open' WHEN _valid_to < _valid_from THEN 'backward' END), ' ' ORDER BY id, _version) FROM (%s) v`
 	expectRows(t, copied.DB, fmt.Sprintf(summary, s.command("pipeline", "versions", "shop", "t", "--target", "copy")), want)
+	inMariaDB := strings.NewReplacer("string_agg", "group_concat", ", ' ' ORDER BY id, _version", " ORDER BY id, _version SEPARATOR ' '")
+	expectRows(t, maria.DB, fmt.Sprintf(inMariaDB.Replace(summary), s.command("pipeline", "versions", "shop", "t", "--target", "maria")), want)
 	inLake := s.command("pipeline", "versions", "shop", "t", "--target", "lake", "--from", "iceberg_scan('"+lake+"/public/t')")
 	if got := inDuckDB(t, fmt.Sprintf(summary, inLake))[0]; got != want {
 		t.Errorf("DuckDB finds the versions %s, want %s", got, want)

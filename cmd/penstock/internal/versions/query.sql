@@ -2,17 +2,17 @@
 WITH events AS (
   SELECT {{range .All}}{{.Name}} AS {{.Alias}}, {{end}}
     {{.Number}} AS n, {{.Op}} AS op, {{.Time}} AS ts,
-    ',' || coalesce({{.Unavailable}}, '') || ',' AS unavailable,
+    {{.Enclosed .Unavailable}} AS unavailable,
     count(CASE WHEN {{.Op}} = 't' THEN 1 END) OVER (ORDER BY {{.Number}}) AS truncations,
     count(CASE WHEN {{.Op}} = 't' AND {{.Unavailable}} = '*' THEN 1 END) OVER (ORDER BY {{.Number}}) AS gaps
   FROM {{.Table}}
 ), changes AS (
   SELECT events.*,
 {{- range .Large}}
-    count(CASE WHEN {{.Alias}} IS NOT NULL OR {{.IsSent}} THEN 1 END) OVER by_key AS {{.Alias}}_sent,
+    count(CASE WHEN {{.IsSent}} THEN 1 END) OVER by_key AS {{.Alias}}_sent,
 {{- end}}
-    lead(op) OVER by_key AS next_op, lead(ts) OVER by_key AS next_ts,
-    lead(truncations) OVER by_key AS next_truncations, lead(gaps) OVER by_key AS next_gaps
+    {{.Next "op"}} AS next_op, {{.Next "ts"}} AS next_ts,
+    {{.Next "truncations"}} AS next_truncations, {{.Next "gaps"}} AS next_gaps
   FROM events WHERE op <> 't'
   WINDOW by_key AS (PARTITION BY {{.Key}} ORDER BY n)
 ), whole_rows AS ( -- An unchanged TOAST value comes from the last change that has sent it.
@@ -32,18 +32,18 @@ WITH events AS (
   WHERE r.op <> 'd' AND (r.next_op IS NULL OR r.next_truncations > r.truncations AND (r.next_op = 'c' OR r.next_gaps > t.gaps))
 ), compared AS (
   SELECT states.*, min(ts) OVER (PARTITION BY {{.Key}} ORDER BY n DESC) AS valid_from,
-    (is_gone IS DISTINCT FROM lag(is_gone) OVER by_key)
+    ({{.HasChanged "is_gone"}})
 {{- range .Compared}}
-    OR (CAST({{.Alias}} AS varchar) IS DISTINCT FROM CAST(lag({{.Alias}}) OVER by_key AS varchar))
+    OR ({{$.HasChanged .Exact}})
 {{- end}} AS differs
   FROM states
   WINDOW by_key AS (PARTITION BY {{.Key}} ORDER BY n)
 ), versions AS (
-  SELECT compared.*, lead(valid_from) OVER by_key AS valid_to, lead(gaps) OVER by_key AS last_gaps
+  SELECT compared.*, {{.Next "valid_from"}} AS valid_to, {{.Next "gaps"}} AS last_gaps
   FROM compared WHERE differs
   WINDOW by_key AS (PARTITION BY {{.Key}} ORDER BY n)
 )
 SELECT {{range .All}}{{.Alias}} AS {{.Name}}, {{end}}
   valid_from AS _valid_from, valid_to AS _valid_to, n AS _version,
   gaps < coalesce(last_gaps, (SELECT max(gaps) FROM events)) AS _has_gap
-FROM versions WHERE NOT is_gone
+FROM versions WHERE NOT is_gone{{.Settings}}

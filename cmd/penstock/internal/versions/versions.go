@@ -17,16 +17,19 @@ import (
 var queryText string
 
 // smallType matches the types whose values are never stored as TOAST values. Each other column costs the query a sort.
-var smallType = regexp.MustCompile(`(?i)^((small|big)?int(eger)?|long|bool(ean)?|real|float|double|uuid|date|time\w*)\b[^\[]*$`)
+var smallType = regexp.MustCompile(
+	`(?i)^(nullable\()?((tiny|small|medium|big|u)?int(eger)?|long|bool(ean)?|real|float|double|uuid|date|(date)?time\w*)\d*\b[^\[]*$`)
 
 type column struct {
 	Name   string
 	Alias  string // keeps the user's names apart from those of the query
-	IsSent string // the condition under which a null is the column's value; empty: it always is
+	Exact  string // the alias in the form in which it is compared
+	IsSent string // the condition under which a row has the column's value; empty: it always has
 }
 
 // history has the values for the template, as SQL.
 type history struct {
+	Dialect
 	Table, Key                    string
 	Number, Op, Time, Unavailable string
 	All, Large, Compared          []column
@@ -34,24 +37,28 @@ type history struct {
 
 // Query returns the query for a history with some columns. The key has the names that its columns have in the source,
 // and from is the SQL that names the table.
-func Query(from string, key []string, columns []api.ReplicaColumn) (string, error) {
+func (d Dialect) Query(from string, key []string, columns []api.ReplicaColumn) (string, error) {
 	if len(key) == 0 {
 		return "", errors.New("it has no key, so its changes can't be linked to versions. Give it a primary key")
 	}
 
-	h, roles := history{Table: from}, map[string]string{}
+	h, roles := history{Dialect: d, Table: from}, map[string]string{}
 	var keyAliases []string
 	for i, of := range columns {
-		c := column{Name: Quote(of.Name), Alias: fmt.Sprint("c", i+1)}
+		c := column{Name: d.quote(of.Name), Alias: fmt.Sprint("c", i+1)}
 		if of.Role != "" {
 			roles[of.Role] = c.Name
 			continue
 		}
 
-		if slices.Contains(key, of.Source) {
+		c.Exact = d.exact(c.Alias, of.Type)
+		switch isKey := slices.Contains(key, of.Source); {
+		case isKey && d == MySQL: // its collation may take two keys for one
+			keyAliases = append(keyAliases, c.Exact)
+		case isKey:
 			keyAliases = append(keyAliases, c.Alias)
-		} else if !smallType.MatchString(of.Type) {
-			c.IsSent = isSent(of)
+		case !smallType.MatchString(of.Type):
+			c.IsSent = d.isSent(c.Alias, of)
 			h.Large = append(h.Large, c)
 		}
 		if h.All = append(h.All, c); of.Source != "" && !slices.Contains(key, of.Source) {
@@ -71,19 +78,10 @@ func IsHistory(columns []api.ReplicaColumn) bool {
 	return slices.ContainsFunc(columns, func(c api.ReplicaColumn) bool { return c.Role == "op" })
 }
 
-func isSent(c api.ReplicaColumn) string {
+func (d Dialect) isSent(alias string, c api.ReplicaColumn) string {
 	var conditions []string
 	for _, name := range append([]string{c.Name}, c.FormerNames...) {
-		conditions = append(conditions, "strpos(unavailable, ',"+strings.ReplaceAll(name, "'", "''")+",') = 0")
+		conditions = append(conditions, d.isAvailable(name))
 	}
-	return strings.Join(conditions, " AND ")
-}
-
-// Quote returns the parts of a name as an identifier of SQL.
-func Quote(parts ...string) string {
-	var quoted []string
-	for _, part := range parts {
-		quoted = append(quoted, `"`+strings.ReplaceAll(part, `"`, `""`)+`"`)
-	}
-	return strings.Join(quoted, ".")
+	return d.hasValue(alias, c.Type) + " OR " + strings.Join(conditions, " AND ")
 }
