@@ -209,7 +209,7 @@ func TestSnapshotsAreRemovedWithOneUpdateEach(t *testing.T) {
 	})
 	fill(l.start(), 12)
 	s := tables.Selection{
-		Layout:    must1(rows.NewLayout(l.table(tableName).Schema().Fields())),
+		Layout:    rows.NewLayout(l.table(tableName).Schema()),
 		Selects:   func(row rows.Row, _ bool) bool { return rows.Int(row.Field(0)) == 7 },
 		IsOutside: func(int, any, any) bool { return false },
 	}
