@@ -73,16 +73,21 @@ func matrixSection(rows, rounds int) error {
 	var ratios []float64
 	var failures []error
 	for _, s := range shapes {
+		count := func(ratio float64) {
+			if s.rule == "" { // otherwise Penstock is compared with itself
+				ratios = append(ratios, ratio)
+			}
+		}
 		for _, c := range m.cellsOf(s) {
 			if c.title = s.name + " " + c.title; isWanted(c.title) {
-				failures = append(failures, m.measure(c, func(ratio float64) { ratios = append(ratios, ratio) }))
+				failures = append(failures, m.measure(c, count))
 			}
 		}
 		failures = append(failures, execOn(from.URL("postgres"), "drop database if exists "+s.name+" with (force)"))
 	}
 
 	if len(ratios) > 0 {
-		fmt.Printf("\n%d cells: the median is %.2f, and the worst %.2f\n", len(ratios), stats.Median(ratios), slices.Min(ratios))
+		fmt.Printf("\n%d cells with a peer: the median is %.2f, and the worst %.2f\n", len(ratios), stats.Median(ratios), slices.Min(ratios))
 	}
 	return errors.Join(failures...)
 }
