@@ -2551,7 +2551,7 @@ components:
             properties:
               name: {type: string}
               reason: {type: string}
-        round_trip_ms: {type: object, additionalProperties: {type: number}, description: "To each SQL server, by the name of its target, or source"}
+        round_trip_ms: {type: object, additionalProperties: {type: number}, description: "To each PostgreSQL, MySQL or MariaDB server, by the name of its target, or source"}
         source_changes:
           type: array
           description: What the pipeline would create or alter in its source

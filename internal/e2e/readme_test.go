@@ -19,14 +19,21 @@ import (
 )
 
 // commandsOf returns the indented blocks of commands in a document, each as one shell script.
-func commandsOf(t *testing.T, document string) (blocks []string) {
+func commandsOf(t *testing.T, document string) []string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(testenv.Root(), document))
-	if err != nil {
-		t.Fatal(err)
-	}
+	return commandsIn(readFile(t, filepath.Join(testenv.Root(), document)))
+}
+
+// connectorQuickstart returns the part of that page which uses the REST API, and the part which applies files.
+func connectorQuickstart(t *testing.T) (withREST, withFiles string) {
+	t.Helper()
+	withREST, withFiles, _ = strings.Cut(readFile(t, testenv.Root()+"/docs/connectors/quickstart.md"), "## Apply connectors from files")
+	return withREST, withFiles
+}
+
+func commandsIn(text string) (blocks []string) {
 	var block []string
-	for line := range strings.SplitSeq(string(text)+"\n", "\n") {
+	for line := range strings.SplitSeq(text+"\n", "\n") {
 		if code, ok := strings.CutPrefix(line, "    "); ok {
 			block = append(block, code)
 		} else if len(block) > 0 {
@@ -67,13 +74,14 @@ func withoutMake(t *testing.T, blocks []string, targets ...string) (others []str
 	return others
 }
 
-// TestREADME runs what the README, the manual's index and the guide to writing connectors tell a newcomer to type, with other ports,
+// TestREADME runs what the README and the beginning of the quickstart for connectors tell a newcomer to type, with other ports,
 // another plugin folder and another file.
 func TestREADME(t *testing.T) {
 	t.Parallel()
-	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/README.md"), commandsOf(t, "docs/connectors/writing-connectors.md"))
-	blocks = withoutMake(t, blocks, "build", "demo", "test")
-	s := server(t, "file")
+	page, _ := connectorQuickstart(t)
+	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/quickstart.md"), commandsIn(page))
+	blocks = withoutMake(t, blocks, "build", "demo", "test", "build", "demo", "run")
+	s := server(t, "file", "datagen")
 	bin, err := testenv.Build()
 	if err != nil {
 		t.Fatal(err)
@@ -99,11 +107,12 @@ func TestREADME(t *testing.T) {
 			t.Errorf("%v running\n%s\n%s%s", err, script, got, stderr.Bytes())
 		}
 		out += string(got)
-		if strings.Contains(b, "/connectors -d") {
+		if strings.Contains(b, `"name": "lines"`) {
 			s.AwaitRunning(t, "lines")
 			newTap(t, s, "lines").count(t, 20*time.Second, 3)
 		}
 	}
+	s.AwaitRunning(t, "orders")
 	if !strings.Contains(out, `"lines"`) {
 		t.Errorf("no connector of the README came to run; its commands printed:\n%s", out)
 	}
@@ -116,7 +125,7 @@ func TestREADME(t *testing.T) {
 	})
 }
 
-// TestQuickstart runs the commands of the quickstart in their order, against databases on other ports.
+// TestQuickstart runs the other commands of the quickstart for connectors in their order, against databases on other ports.
 func TestQuickstart(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -135,7 +144,8 @@ func TestQuickstart(t *testing.T) {
 
 	s := server(t, "datagen", "mysql", "jdbc")
 	sh := newShell(t, s.REST, s.Broker)
-	_, pipeline, _ := strings.Cut(readFile(t, testenv.Root()+"/docs/quickstart.md"), "```yaml\n")
+	_, page := connectorQuickstart(t)
+	_, pipeline, _ := strings.Cut(page, "```yaml\n")
 	pipeline, _, _ = strings.Cut(pipeline, "```")
 	write(t, sh.path("shop.yaml"), strings.NewReplacer("3306", strconv.Itoa(source.Port), "5432", port).Replace(pipeline))
 
@@ -146,7 +156,7 @@ func TestQuickstart(t *testing.T) {
 		"topic consume shop.shop.customers": "Ada",
 	}
 	local := strings.NewReplacer("bin/penstock ", "", "examples/", testenv.Root()+"/examples/")
-	for _, block := range withoutMake(t, commandsOf(t, "docs/quickstart.md"), "build", "demo", "run") {
+	for _, block := range commandsIn(page) {
 		for line := range strings.SplitSeq(local.Replace(block), "\n") {
 			if text, exists := outputs[line]; exists {
 				sh.await(line, text)
