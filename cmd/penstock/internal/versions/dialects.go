@@ -82,14 +82,6 @@ func (d Dialect) isAvailable(column string) string {
 	return function + "(unavailable, " + literal + ") = 0"
 }
 
-// hasValue returns the condition that a column is not null. An array or a map of ClickHouse is empty instead.
-func (d Dialect) hasValue(column, columnType string) string {
-	if d == ClickHouse && (strings.HasPrefix(columnType, "Array") || strings.HasPrefix(columnType, "Map")) {
-		return "notEmpty(" + column + ")"
-	}
-	return column + " IS NOT NULL"
-}
-
 // exact returns a column in a form that can be compared, and in which letter case and trailing spaces count.
 func (d Dialect) exact(column, columnType string) string {
 	switch {

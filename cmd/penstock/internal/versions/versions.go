@@ -83,5 +83,5 @@ func (d Dialect) isSent(alias string, c api.ReplicaColumn) string {
 	for _, name := range append([]string{c.Name}, c.FormerNames...) {
 		conditions = append(conditions, d.isAvailable(name))
 	}
-	return d.hasValue(alias, c.Type) + " OR " + strings.Join(conditions, " AND ")
+	return alias + " IS NOT NULL OR " + strings.Join(conditions, " AND ")
 }

@@ -59,7 +59,7 @@ func TestAPurgeDeletesVersionsOnlyIfTheyCanHaveTheRow(t *testing.T) {
 		must(t, target.Warehouse.Table("shop/orders").Clean(ctx, time.Now().Add(100*time.Hour)))
 		expectPurge("4222", "")
 		if l.connector == "delta" {
-			expectPurge("42", "versions 0 to 13") // its file is gone, but the log has the statistics
+			expectPurge("42", "versions 10 to ") // its file is gone, but the log from the checkpoint on has the statistics
 		} else {
 			must(t, target.RewriteWithout(ctx, selectionOf("43")))
 			expectPurge("43", "all commits up to 2")
