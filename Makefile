@@ -10,7 +10,7 @@ BIN := bin
 PLUGINS := file files mysql postgres mongodb redis queues rocketmq clickhouse doris elasticsearch meilisearch lake jdbc http events replicator java datagen
 JAVA_LIBRARIES := $(BIN)/plugins/penstock-connector-java-libraries
 # With the flags of the binaries, the tests, the linter and the demo compile nothing a second time.
-SAME_FLAGS := CGO_ENABLED=0 GOFLAGS=-trimpath
+SAME_FLAGS := CGO_ENABLED=0 GOFLAGS="-trimpath -tags=nomsgpack"
 # The Iceberg plugin is a module of its own, which takes minutes to compile.
 IN_ICEBERG := cd connectors/iceberg && $(SAME_FLAGS)
 # The tag leaves out the MessagePack codec of gin, which nothing uses.
@@ -120,7 +120,7 @@ matrix: deps ## the tests of the sources on other versions of MySQL, MariaDB and
 # Servers that start while the compiler uses all cores can miss the time limits of tests.
 compile: tools/bin/gotestsum
 	@echo "compiling; the first time this takes some minutes"
-	@CGO_ENABLED=0 $(GO) build -trimpath $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./...)
+	@$(SAME_FLAGS) $(GO) build $$($(SAME_FLAGS) $(GO) list -test -deps -f $(NOT_FOR_TEST) ./...)
 	@$(IN_ICEBERG) $(GO) build $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./...)
 
 # Packages of other modules, such as the examples, are left to go test.
@@ -128,7 +128,7 @@ compile-race:
 	@echo "compiling with the race detector"
 	@packages=$$($(SUITE) -list test-full | sed -n 's|^race \(.*\)/.*|./\1|p' | sort -u) && \
 		packages=$$($(GO) list -e -f '{{if not .Error}}{{.ImportPath}}{{end}}' $$packages) && \
-		CGO_ENABLED=1 $(GO) build -race -trimpath $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $$packages)
+		CGO_ENABLED=1 $(GO) build -race -trimpath -tags nomsgpack $$(CGO_ENABLED=1 $(GO) list -tags nomsgpack -test -deps -f $(NOT_FOR_TEST) $$packages)
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \

@@ -30,7 +30,7 @@ func TestGoAPIIsCompatible(t *testing.T) {
 
 	// With the flags of the released binaries, the packages are already in the build cache.
 	t.Setenv("CGO_ENABLED", "0")
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath")
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath -tags=nomsgpack")
 	apidiff := strings.TrimSpace(run(t, filepath.Join(projectRoot, "tools"), "go", "tool", "-n", "apidiff"))
 
 	for _, module := range goModules {

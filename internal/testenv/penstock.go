@@ -10,64 +10,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/rest/api"
 )
-
-// built remembers what Build has built in this process.
-var built struct {
-	sync.Mutex
-	dir string
-	err error
-	has map[string]bool
-}
-
-// Checker is the plugin of internal/e2e/checker, with the connectors checking-source and checking-sink.
-const Checker = "checker"
-
-// Build builds penstock and the named plugins, such as file or mysql, once in each test process. It returns
-// the folder with penstock and plugins/. The binaries are static, as they are when they are released.
-func Build(plugins ...string) (string, error) {
-	built.Lock()
-	defer built.Unlock()
-	if built.dir == "" {
-		built.dir, built.has = TempDir("psbin"), map[string]bool{}
-		built.err = goBuild(filepath.Join(built.dir, "penstock"), "cmd/penstock")
-	}
-	if built.err != nil {
-		return "", built.err
-	}
-
-	for _, p := range plugins {
-		if built.has[p] {
-			continue
-		}
-		pkg := "connectors/" + p + "/plugin"
-		if p == Checker {
-			pkg = "internal/e2e/checker"
-		}
-		if err := goBuild(filepath.Join(built.dir, "plugins", "penstock-connector-"+p), pkg); err != nil {
-			return "", err
-		}
-		built.has[p] = true
-	}
-	return built.dir, nil
-}
-
-// goBuild builds the program in a folder of the project, which may belong to a module of its own.
-func goBuild(out, pkg string) error {
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", out, ".")
-	cmd.Dir = filepath.Join(Root(), pkg)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if b, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("building %s: %w\n%s", pkg, err, b)
-	}
-	return nil
-}
 
 // Penstock is a `penstock server` or a `penstock worker` in a process of its own.
 type Penstock struct {

@@ -52,6 +52,9 @@ var All = []Tier{Quick, Full, Chaos, Seeds, Oracle, Clients, Browser}
 // for a setting.
 const Variable = "TEST_TIER"
 
+// RunVariable is the environment variable that identifies one run of a suite. Its tests build each program only once.
+const RunVariable = "TEST_RUN"
+
 // In declares the tiers of a test, and skips the test if none of them is selected.
 func In(t testing.TB, first Tier, more ...Tier) {
 	t.Helper()

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ import (
 // raceOptions keep the race detector from mapping its own memory again for each allocation above 32 KiB, which costs many
 // page faults.
 const raceOptions = "GORACE=atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432"
+
+// runID is the value of [tier.RunVariable].
+var runID = rand.Text()
 
 // A report takes the events of all jobs.
 type report struct {
@@ -66,10 +70,11 @@ func (s suite) run(ctx context.Context, jobs []job, passed *results) error {
 // command returns the call of go test. Without the race detector it has the flags of the released binaries, so that tests
 // which build those compile nothing twice. go vet is part of make lint.
 func (j job) command(ctx context.Context, timeout string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-vet=off", "-trimpath", "-parallel=4", "-timeout="+timeout,
+	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-vet=off", "-trimpath", "-tags=nomsgpack",
+		"-parallel=4", "-timeout="+timeout,
 		"-count="+strconv.Itoa(max(j.pass.count, 1)), "-run=^("+strings.Join(j.tests, "|")+")$")
 	cmd.Dir, cmd.Stderr = j.folder, os.Stderr
-	cmd.Env = append(os.Environ(), tier.Variable+"="+string(j.pass.tier), "AWS_EC2_METADATA_DISABLED=true")
+	cmd.Env = append(os.Environ(), tier.Variable+"="+string(j.pass.tier), tier.RunVariable+"="+runID, "AWS_EC2_METADATA_DISABLED=true")
 
 	// go test does not pass a signal on to the tests.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
