@@ -175,6 +175,7 @@ func (s *Settings) readRules() error {
 	if len(s.documents) > 0 && strings.TrimSpace(s.ReplicaRules) == "" {
 		s.rules = &rules.Set{}
 	}
+	s.rules.Lists = s.tables
 	if err := s.readModels(); err != nil {
 		return err
 	}
@@ -235,12 +236,32 @@ type Outline struct {
 
 // CheckRules returns an error for each rule that matches none of the captured tables, or does not fit their columns.
 func (s *Settings) CheckRules(captured []Outline) error {
-	tables := make([]*rules.Table, len(captured))
-	for i, outline := range captured {
+	return s.forEngine().CheckRules(forRules(captured))
+}
+
+// FindMisspelledMasks returns an error for each table with a column that its rule was probably meant to hide. It is for
+// sources whose validation does not know the columns. Such a source should pause these tables.
+func (s *Settings) FindMisspelledMasks(captured []Outline) map[TableID]error {
+	if s.rules == nil || !s.rules.HidesColumns() {
+		return nil
+	}
+
+	tables, problems := forRules(captured), map[TableID]error{}
+	for i, t := range tables {
+		if err := s.rules.CheckSpelling(t, tables); err != nil {
+			problems[captured[i].ID] = err
+		}
+	}
+	return problems
+}
+
+func forRules(outlines []Outline) []*rules.Table {
+	tables := make([]*rules.Table, len(outlines))
+	for i, outline := range outlines {
 		tables[i] = &rules.Table{Name: outline.ID.name(), Key: outline.Key}
 		for _, name := range outline.Columns {
 			tables[i].Columns = append(tables[i].Columns, rules.Column{Column: tablestream.Column{Name: name}})
 		}
 	}
-	return s.forEngine().CheckRules(tables)
+	return tables
 }

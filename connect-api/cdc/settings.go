@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -95,9 +96,13 @@ func (s *Settings) fail(key string, err error) {
 	s.problem.CompareAndSwap(nil, &err)
 }
 
+// SplitPatterns splits a list as Debezium does: at every comma that no backslash escapes, even between brackets. The
+// parts keep their escapes, so each is a list of one pattern.
+func SplitPatterns(list string) []string { return javaregexp.SplitList(list) }
+
 // NewMatcher compiles a list of patterns that comes from a key. Problems are returned by Err.
 func (s *Settings) NewMatcher(key, list string) Matcher {
-	patterns, err := compilePatterns(list)
+	patterns, err := javaregexp.CompileList(list)
 	if err != nil {
 		s.fail(key, err)
 	}
@@ -137,7 +142,10 @@ func (s *Settings) IsInFirstSnapshot(id TableID) bool {
 // Captures reports whether a table passes table.include.list and table.exclude.list, and matches one of replica.rules
 // or is joined by replica.documents. The marks of a cutover never do.
 func (s *Settings) Captures(id TableID) bool {
-	return id.Name != tablestream.CutoverTable && s.tables(id.String()) && (s.rules == nil || s.forEngine().Needs(id.name()))
+	if s.rules == nil {
+		return id.Name != tablestream.CutoverTable && s.tables(id.String())
+	}
+	return s.forEngine().Needs(id.name())
 }
 
 // ConnectorName returns the name of the connector, for the commands that messages suggest.

@@ -17,6 +17,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -68,7 +69,7 @@ func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 		return nil, fmt.Errorf(`it names no table; its data needs "data-collections": ["%s.table"]`, namespace)
 	}
 
-	deadline := time.Now().Add(matchTimeout)
+	deadline := time.Now().Add(javaregexp.MatchTimeout)
 	named, err := s.namedTables(tables, namespace, deadline)
 	if err != nil {
 		return nil, err
@@ -135,7 +136,7 @@ func (s *signal) stop(jobs Jobs) (Jobs, error) {
 	for _, job := range jobs {
 		tables = append(tables, job.Table)
 	}
-	stopped, err := matchTables(s.Data.Tables, tables, time.Now().Add(matchTimeout))
+	stopped, err := matchTables(s.Data.Tables, tables, time.Now().Add(javaregexp.MatchTimeout))
 	return slices.DeleteFunc(jobs, func(j Job) bool { return slices.Contains(stopped, j.Table) }), err
 }
 
@@ -148,14 +149,14 @@ func matchTables(names []string, tables []TableID, deadline time.Time) ([]TableI
 	for _, name := range names {
 		plain := withoutQuotes.Replace(name)
 		isExact := slices.ContainsFunc(tables, func(t TableID) bool { return t.String() == plain })
-		patterns, err := compilePatterns(name)
+		patterns, err := javaregexp.CompileList(name)
 		if err != nil && !isExact {
 			return nil, err
 		}
 
 		for _, table := range tables {
 			if time.Now().After(deadline) {
-				return nil, fmt.Errorf("its patterns took more than %s; make them simpler", matchTimeout)
+				return nil, fmt.Errorf("its patterns took more than %s; make them simpler", javaregexp.MatchTimeout)
 			}
 
 			matches := table.String() == plain

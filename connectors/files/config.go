@@ -79,6 +79,7 @@ type Config struct {
 	Copy      string `connect:"replica.copy,default=,group=Replica,importance=low" doc:"Makes the source read its tables once. Only penstock copy sets it."`
 
 	// Package cdc reads these.
+	IncludedTables string              `connect:"table.include.list,default=,selects,group=Replica,importance=low,affects=rows" doc:"Regular expressions of the only tables that a pipeline takes, as namespace.table."`
 	ExcludedTables string              `connect:"table.exclude.list,default=,selects,group=Replica,importance=low,affects=rows" doc:"Regular expressions of the tables that a pipeline leaves out, as namespace.table."`
 	IsReplica      bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
 	TopicPrefix    string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
@@ -359,7 +360,8 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 	return append(buckets.IdleKeys(s.bucket.Cloud),
 		idlekeys.When(s.IsReplica, "in a pipeline", "topic", "error.topic", "error.path", "halt.on.error", "behavior.on.error",
 			"key.schema", "schema.generation.key.fields", "metadata.location"),
-		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats", "input.namespace", "table.exclude.list"),
+		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats", "input.namespace", "table.include.list",
+			"table.exclude.list"),
 		idlekeys.When(!s.moves(), "with cleanup.policy="+s.Cleanup, "finished.path"),
 		idlekeys.When(s.Host == "", "without "+settingname.Of("sftp.host"), withPrefix("sftp.", "tls.")...),
 		idlekeys.When(s.Bucket == "", "without "+settingname.Of("aws.s3.bucket.name"), withPrefix("aws.")...),

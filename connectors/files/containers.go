@@ -28,7 +28,7 @@ type listing struct {
 // unreadFile is a file or a part that is in no table.
 type unreadFile struct {
 	name  string
-	table string // that it would be in
+	table string // that it would be in; empty if that is not known
 	cause string // with the remedy
 }
 

@@ -217,7 +217,7 @@ func (t *tables) reportAssumed(id cdc.TableID, n note) {
 		c.Severity = connectapi.SeverityWarning
 	}
 
-	if n.Assumed == "" || !t.cdc.Captures(id) {
+	if n.Assumed == "" {
 		t.status.Clear(c.Code, c.Subject)
 	} else {
 		t.status.Set(c)

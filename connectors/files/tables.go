@@ -124,7 +124,8 @@ func checkTables(ctx context.Context, s *settings) error {
 	for _, f := range l.unopened {
 		outlines = append(outlines, cdc.Outline{ID: s.tableID(f.base)})
 	}
-	return driverSettings.CheckRules(outlines)
+	isLeftOut := func(o cdc.Outline) bool { return !driverSettings.Captures(o.ID) }
+	return driverSettings.CheckRules(slices.DeleteFunc(outlines, isLeftOut))
 }
 
 func (t *tables) advance() { t.position = max(t.position+1, time.Now().UnixMicro()) }
@@ -147,6 +148,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	groups := l.tables
 
 	isEmpty := len(groups) == 0
+	maps.DeleteFunc(groups, func(id cdc.TableID, _ []inboxFile) bool { return !t.cdc.Captures(id) })
 	for id := range t.replicas.Tables() {
 		if isEmpty {
 			t.pause(id, errNoFiles, "")
@@ -165,10 +167,34 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 			unsettled = append(unsettled, id)
 		}
 	}
+
+	t.pauseLeaks()
 	if t.isDryRun {
 		return unsettled, nil
 	}
 	return unsettled, t.sendAdditions(t.additions)
+}
+
+// pauseLeaks pauses the tables whose masks look misspelled. The validation can't find those, since it reads no files.
+func (t *tables) pauseLeaks() {
+	var outlines []cdc.Outline
+	for id := range t.pending { // it may have any column
+		outlines = append(outlines, cdc.Outline{ID: id})
+	}
+	for id, last := range t.byID {
+		if last.schema == nil {
+			continue
+		}
+		outline := cdc.Outline{ID: id}
+		for _, field := range last.schema.Fields() {
+			outline.Columns = append(outline.Columns, field.Name)
+		}
+		outlines = append(outlines, outline)
+	}
+
+	for id, problem := range t.cdc.FindMisspelledMasks(outlines) {
+		t.pause(id, problem, t.byID[id].digest)
+	}
 }
 
 // addUnopened adds each container whose parts are not known to the tables that it may have had, or else to one of its own. So
@@ -187,6 +213,9 @@ func (t *tables) addUnopened(l *listing) {
 		ids := byBase[f.base]
 		if len(ids) == 0 {
 			ids = []cdc.TableID{t.tableID(f.base)}
+		}
+		if f.isSettled && !t.cdc.Captures(ids[0]) && t.cdc.HasPatternRules() { // a pattern may match one of its parts
+			l.unread = append(l.unread, unreadFile{name: f.name, cause: f.problem.Error()})
 		}
 		for _, id := range ids {
 			l.tables[id] = append(l.tables[id], f)

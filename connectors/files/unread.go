@@ -49,7 +49,7 @@ func isSetAside(name string) bool {
 // reportUnread keeps a condition for each file that the rules match and that is not read.
 func (t *tables) reportUnread(files []unreadFile) {
 	const maxNamed = connectapi.MaxConditions / 2 // the others need room too
-	files = slices.DeleteFunc(files, func(f unreadFile) bool { return !t.cdc.Captures(t.tableID(f.table)) })
+	files = slices.DeleteFunc(files, func(f unreadFile) bool { return f.table != "" && !t.cdc.Captures(t.tableID(f.table)) })
 	slices.SortFunc(files, func(a, b unreadFile) int { return strings.Compare(a.name, b.name) })
 
 	reported := map[string]bool{}

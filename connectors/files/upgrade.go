@@ -49,12 +49,10 @@ func (t *tables) resyncMisread(next *table) {
 	t.replicas.Define(next.version())
 	t.replicas.Resync(next.id, reason)
 
-	if t.cdc.Captures(next.id) {
-		t.status.Set(connectapi.Condition{
-			Code:     codeCorrected,
-			Subject:  connectapi.Subject{Table: next.id.String()},
-			Severity: connectapi.SeverityWarning,
-			Message:  fmt.Sprintf("table %s is resynced, since %s. Check what was derived from the table", next.id, reason),
-		})
-	}
+	t.status.Set(connectapi.Condition{
+		Code:     codeCorrected,
+		Subject:  connectapi.Subject{Table: next.id.String()},
+		Severity: connectapi.SeverityWarning,
+		Message:  fmt.Sprintf("table %s is resynced, since %s. Check what was derived from the table", next.id, reason),
+	})
 }

@@ -36,6 +36,8 @@ type Config struct {
 	MaxColumns  int      `connect:"messages.max.columns,default=200,min=1,max=1000" doc:"Most columns that a table gets from JSON without a schema."`
 	Placeholder string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value" doc:"What Debezium sends for an unchanged TOAST value."`
 
+	ExcludedTables string `connect:"table.exclude.list,default=,selects" doc:"Regular expressions of the tables to leave out, as namespace.table."`
+
 	Spec         string              `connect:"replica.topics,required,group=Replica,importance=low" doc:"JSON object that describes the pipeline. Pipelines set it."`
 	Prefix       string              `connect:"topic.prefix,required,group=Replica,importance=low" doc:"Text with which the pipeline's own topics begin."`
 	IsEnabled    bool                `connect:"replica.enabled,default=false,group=Replica,importance=low" doc:"Whether the source writes table streams. Pipelines set it."`

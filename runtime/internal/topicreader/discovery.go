@@ -80,6 +80,7 @@ func (k *Task) refresh(ctx context.Context) error {
 	}
 
 	for _, s := range k.streams {
+		s.resumeUnlessLeaking()
 		if s.isUndefined {
 			s.define()
 		}
@@ -229,7 +230,7 @@ func (k *Task) discover(ctx context.Context, topic string, l *listing) error {
 func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 	name, isReplicated := k.Settings.StreamOf(t.Name)
 	if !isReplicated {
-		u.reason, u.isFinal = "no rule matches its table "+t.Name.String(), true
+		u.name, u.reason, u.isFinal = t.Name, k.Settings.WhyLeftOut(t.Name), true
 		return
 	}
 	for _, other := range k.inputs {
@@ -334,9 +335,8 @@ func (k *Task) warnOfTopics(listings map[string]*listing) {
 		}
 	}
 
-	var tables []*messages.Table
 	for topic, in := range k.inputs {
-		if tables = append(tables, in.table); !in.isListed && k.Spec.Selects(k.Settings.Patterns, topic) {
+		if !in.isListed && k.Spec.Selects(k.Settings.Patterns, topic) {
 			unread = append(unread, fmt.Sprintf("topic %s is gone or can't be read, and its table keeps its rows", topic))
 		}
 	}
@@ -345,14 +345,14 @@ func (k *Task) warnOfTopics(listings map[string]*listing) {
 			unread = append(unread, fmt.Sprintf("topic %s has no table: %s", topic, u.reason))
 		}
 	}
-	if len(tables) > 0 {
+	if tables := k.tables(); len(tables) > 0 {
 		for _, err := range k.Settings.Unmatched(tables) {
 			unmatched = append(unmatched, err.Error())
 		}
 	}
 
 	k.warn(codeUnmatched, missing)
-	k.warn(tablestream.CodeNotReplicated, unread)
+	k.warn(tablestream.CodeNotReplicated, append(unread, k.describeDeselected()...))
 	k.warn(tablestream.CodeRuleUnmatched, unmatched)
 }
 

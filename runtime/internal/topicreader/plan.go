@@ -34,13 +34,20 @@ func Plan(ctx context.Context, cfg Config, stored []tablescan.StoredRecord) (pla
 	}
 
 	for _, s := range k.streams {
+		if !s.isSelected() {
+			continue
+		}
 		plan.Tables = append(plan.Tables, s.plan())
 		if why := s.whyPartial(); why != "" {
 			plan.Warnings = append(plan.Warnings, fmt.Sprintf("a new target can't get all rows of table %s: %s", s.Name, why))
 		}
 	}
 	for _, topic := range slices.Sorted(maps.Keys(k.unused)) {
-		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: topic, Reason: k.unused[topic].reason})
+		u, name := k.unused[topic], topic
+		if _, isSelected := k.Settings.StreamOf(u.name); !isSelected { // patterns are about tables, and not about topics
+			name = u.name.String()
+		}
+		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: name, Reason: u.reason})
 	}
 	for _, c := range k.status.Conditions() {
 		plan.Warnings = append(plan.Warnings, c.Message)

@@ -75,6 +75,11 @@ func (s *stream) define() {
 		}
 	}
 
+	if err := s.checkLeaks(); err != nil {
+		s.pause(err)
+		return
+	}
+
 	s.reportFailures()
 	if whyLoad, err := s.Define(s.task.Settings, s.whyPartial()); err != nil {
 		s.pause(err)

@@ -25,6 +25,7 @@ const maxGoneTables = 1000
 type Catalog struct {
 	logger *slog.Logger
 	rules  *rules.Set
+	needs  func(tablestream.Name) bool
 	state  *taskState
 
 	out        *streamWriter
@@ -99,6 +100,7 @@ func newCatalog(c Config, out *streamWriter) *Catalog {
 	return &Catalog{
 		logger:   c.Logger,
 		rules:    c.Settings.Rules,
+		needs:    c.Settings.Needs,
 		state:    out.state,
 		out:      out,
 		store:    newTableStore(c, out.state),
@@ -237,7 +239,10 @@ func (c *Catalog) changeEpoch(t *sourceTable) {
 	t.Epoch = rules.Digest(t.Epoch, c.out.position(describeSlot))
 }
 
+// touch notes that a table has changed. Whatever a source has said of it, a table that is not selected counts as gone, so
+// that no target is written for it.
 func (c *Catalog) touch(t *sourceTable) {
+	t.IsGone = t.IsGone || !c.needs(t.Name)
 	c.store.note(t)
 	c.structures.noteRedefined(t)
 	if !t.isChanged {
@@ -323,6 +328,20 @@ func (c *Catalog) forgetOldTables() (streams []tablestream.Name) {
 	}
 	return streams
 }
+
+// deselected returns the tables that the targets have got, and that are not selected now.
+func (c *Catalog) deselected() (found []Omission) {
+	for name, t := range c.byName {
+		if t.Stream == name && !c.needs(name) {
+			found = append(found, Omission{Table: name, Reason: c.rules.WhyLeftOut(name) + keptRows})
+		}
+	}
+	slices.SortFunc(found, func(a, b Omission) int { return cmp.Compare(a.String(), b.String()) })
+	return found
+}
+
+// keptRows follows the reason for which a table that the targets have is left out.
+const keptRows = ". The targets keep the rows that they have"
 
 // All returns the tables that are not dropped.
 func (c *Catalog) All() []TableRef { return refsOf(c.live()) }

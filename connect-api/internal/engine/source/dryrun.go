@@ -123,12 +123,9 @@ func (d *dryRun) describe() *tablescan.SourcePlan {
 }
 
 func (d *dryRun) whyUncaptured(name tablestream.Name) string {
-	reason := "the settings of the source leave it out"
-	if !d.engine.settings.Needs(name) {
-		reason = "no rule matches it"
-	}
+	reason := d.engine.rules.WhyLeftOut(name)
 	if d.engine.Tables.byName[name] != nil {
-		reason += ". The targets keep the rows that they have"
+		reason += keptRows
 	}
 	return reason
 }

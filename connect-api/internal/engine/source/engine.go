@@ -77,6 +77,9 @@ func (e *Engine) Open(ctx context.Context) error {
 			e.Tables.touch(t)
 		}
 	}
+	for _, c := range describeOmissions(e.Tables.deselected()) {
+		e.status.Set(c)
+	}
 	if e.state.HasGap {
 		e.state.HasGap, e.state.Log = false, ""
 		e.Tables.markAllStale()

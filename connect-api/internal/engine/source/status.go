@@ -185,7 +185,7 @@ func (st *StatusTable) showUnmatchedRules() {
 	}
 
 	subject := connectapi.Subject{Setting: tablestream.RulesKey}
-	if err := errors.Join(st.rules.Unmatched(tables)...); err == nil {
+	if err := errors.Join(st.rules.Warnings(tables)...); err == nil {
 		st.status.Clear(tablestream.CodeRuleUnmatched, subject)
 	} else {
 		st.status.Set(connectapi.Condition{

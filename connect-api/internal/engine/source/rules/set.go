@@ -31,6 +31,9 @@ type Set struct {
 	Server         string // see tablestream.ServerKey
 	Namespace      string // see tablestream.NamespaceKey
 
+	// Lists reports whether NAMESPACE.TABLE passes table.include.list and table.exclude.list. It may be nil.
+	Lists func(name string) bool
+
 	rules  []*rule
 	secret []byte
 	models map[string]tablestream.Model
@@ -164,6 +167,22 @@ func (s *Set) Replicates(name tablestream.Name) bool {
 	return s.ruleFor(name) != noRule
 }
 
+// Allows reports whether the lists of tables let a source read a table. They never let it read the marks of a cutover.
+func (s *Set) Allows(name tablestream.Name) bool {
+	return name.Table != tablestream.CutoverTable && (s.Lists == nil || s.Lists(name.String()))
+}
+
+// Selects reports whether the targets get a table.
+func (s *Set) Selects(name tablestream.Name) bool { return s.Replicates(name) && s.Allows(name) }
+
+// WhyLeftOut returns why the targets do not get a table.
+func (s *Set) WhyLeftOut(name tablestream.Name) string {
+	if s.Replicates(name) {
+		return "the settings of the source leave it out"
+	}
+	return "no rule matches it"
+}
+
 // SpellsOut reports whether the rule for a table has its name, and no pattern.
 func (s *Set) SpellsOut(name tablestream.Name) bool {
 	r := s.ruleFor(name)
@@ -187,67 +206,4 @@ func (s *Set) Target(name tablestream.Name) tablestream.Name {
 		return tablestream.Name{Namespace: namespace, Table: table}
 	}
 	return tablestream.Name{Namespace: cmp.Or(s.Namespace, name.Namespace), Table: cmp.Or(to, name.Table)}
-}
-
-// Unmatched returns an error for each rule that matches none of some tables, and for each column of a rule that none of its
-// tables has or had. A table without columns may have any.
-func (s *Set) Unmatched(tables []*Table) (problems []error) {
-	for i, r := range s.rules {
-		matched := slices.DeleteFunc(slices.Clone(tables), func(t *Table) bool { return !tablestream.Matches(r.Match, t.Name) })
-		if len(matched) == 0 {
-			if r.Match != "*" {
-				problems = append(problems, fmt.Errorf("rule %d (match: %q) matches no table that the user can see", i+1, r.Match))
-			}
-			continue
-		}
-
-		appliesTo := func(t *Table) bool { return slices.Contains(s.rulesOf(t), r) }
-		if len(r.hiddenNames()) > 0 && !slices.ContainsFunc(matched, appliesTo) {
-			problems = append(problems, fmt.Errorf("rule %d (match: %q) hides nothing, since an earlier rule (match: %q) takes its table %s. "+
-				"Move it before that", i+1, r.Match, s.ruleFor(matched[0].Name).Match, matched[0].Name))
-		}
-
-		for _, column := range r.namedColumns() {
-			mayHave := func(t *Table) bool {
-				return len(t.Columns) == 0 || t.Find(column) >= 0 || containsFold(t.Dropped, column) && r.hidingOf(column) != shown
-			}
-			if !slices.ContainsFunc(matched, mayHave) {
-				problems = append(problems,
-					fmt.Errorf("rule %d (match: %q) names the column %s, which none of its tables has%s",
-						i+1, r.Match, column, listHint(column)))
-			}
-		}
-	}
-	return problems
-}
-
-// listHint returns a further sentence for the error about an unknown column, if its name looks like several names.
-func listHint(column string) string {
-	if !strings.Contains(column, ",") {
-		return ""
-	}
-	return ". Write several columns as a list: [" + column + "]"
-}
-
-func (r *rule) namedColumns() []string {
-	names := slices.Concat(r.hiddenNames(), r.Key, r.mappedColumns())
-	if r.where != nil {
-		names = append(names, r.where.required...)
-	}
-	for _, e := range r.added {
-		names = append(names, e.required...)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// Check returns the problems of the rules with the tables that a database has now.
-func (s *Set) Check(tables []*Table) error {
-	problems := s.Unmatched(tables)
-	for _, t := range tables {
-		if _, err := s.keyOf(t); err != nil && len(problems) == 0 {
-			problems = append(problems, fmt.Errorf("the rule with match: %q: %w", s.ruleFor(t.Name).Match, err))
-		}
-	}
-	return errors.Join(problems...)
 }

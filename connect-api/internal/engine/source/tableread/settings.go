@@ -29,7 +29,7 @@ func (s *Settings) Joins(table tablestream.Name) bool {
 
 // Needs reports whether a table is replicated or joined.
 func (s *Settings) Needs(table tablestream.Name) bool {
-	return s.Rules.Replicates(table) || s.Joins(table)
+	return s.Rules.Selects(table) || s.Joins(table) && s.Rules.Allows(table)
 }
 
 // OriginalsOf returns the originals that are sent with a replicated row. It reuses the memory of earlier.

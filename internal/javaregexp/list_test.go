@@ -1,4 +1,4 @@
-package cdc
+package javaregexp
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestListsAreSplitAtUnescapedCommas(t *testing.T) {
-	got := SplitPatterns(` a ,, b{1\,2},c\\,[d,e], `)
+	got := SplitList(` a ,, b{1\,2},c\\,[d,e], `)
 
 	if want := []string{"a", `b{1\,2}`, `c\\`, "[d", "e]"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -16,7 +16,7 @@ func TestListsAreSplitAtUnescapedCommas(t *testing.T) {
 }
 
 func TestEscapedCommasBelongToThePattern(t *testing.T) {
-	patterns, err := compilePatterns(`a{1\,2}, b\,c`)
+	patterns, err := CompileList(`a{1\,2}, b\,c`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,14 +30,14 @@ func TestEscapedCommasBelongToThePattern(t *testing.T) {
 
 func TestCommaBetweenBracketsIsExplained(t *testing.T) {
 	for _, list := range []string{"a{1,2}", "[a,b]", "(a,b)"} {
-		if _, err := compilePatterns(list); err == nil || !strings.Contains(err.Error(), "needs a backslash") {
+		if _, err := CompileList(list); err == nil || !strings.Contains(err.Error(), "needs a backslash") {
 			t.Errorf("%s: got %v", list, err)
 		}
 	}
 }
 
 func TestMatchingEndsAtTheTimeLimit(t *testing.T) {
-	patterns, err := compilePatterns(`(.*a|a.*)+(?=b).c?`)
+	patterns, err := CompileList(`(.*a|a.*)+(?=b).c?`)
 	if err != nil {
 		t.Fatalf("got no pattern with a time limit: %v", err)
 	}

@@ -1,0 +1,82 @@
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// A database refuses rules that do not fit its tables before it sends a row. The tables and columns of topics appear one
+// after another, and those of files are only known once they are read. So a rule may just be waiting for its table. These
+// sources instead pause each table that shows what such a rule was probably meant to hide.
+
+// ErrMayLeak ends each error about such a table.
+var ErrMayLeak = errors.New("Correct the rules, or if nothing has to be hidden, give the table a rule with its own name")
+
+// CheckUnusedRules returns an error if a rule applies to none of some tables, and would hide something of one of them.
+func (s *Set) CheckUnusedRules(t *Table, all []*Table) error {
+	own := s.ruleFor(t.Name)
+	for i, r := range s.rules {
+		isShadowed := tablestream.Matches(r.Match, t.Name)
+		isException := !hasWildcard(own.Match) && (!isShadowed || hasWildcard(r.Match))
+		shows := s.describeShown(r, t)
+		if isException || shows == "" || s.isUsed(r, all) {
+			continue
+		}
+
+		why := "matches no table"
+		if isShadowed {
+			why = fmt.Sprintf("comes after the rule that takes the table (match: %q)", own.Match)
+		} else if len(r.matchesAmong(all)) > 0 { // it is meant for other tables
+			continue
+		}
+		return fmt.Errorf("table %s has %s, but rule %d (match: %q), which would hide that, %s. %w",
+			t.Name, shows, i+1, r.Match, why, ErrMayLeak)
+	}
+	return nil
+}
+
+// describeShown returns what a table shows and a rule would hide, or "".
+func (s *Set) describeShown(r *rule, t *Table) string {
+	for _, name := range r.hiddenNames() {
+		if i := t.Find(name); i >= 0 && !s.Hides(t, i) {
+			return "the column " + name
+		}
+	}
+
+	isMissing := func(name string) bool { return t.Find(name) < 0 }
+	if r.where != nil && s.ruleFor(t.Name).hasOnlyPattern() && !slices.ContainsFunc(r.where.required, isMissing) {
+		return "rows that a filter may be meant for"
+	}
+	return ""
+}
+
+// CheckSpelling returns an error if the rule of a table hides a column that none of some tables has, and the table
+// shows one with a similar name. A rule without a pattern pauses the table anyway, and so does a column that it has lost.
+func (s *Set) CheckSpelling(t *Table, all []*Table) error {
+	r := s.ruleFor(t.Name)
+	for _, name := range r.hiddenNames() {
+		if !hasWildcard(r.Match) || containsFold(t.Lost, name) || r.mayFind(name, all) {
+			continue
+		}
+
+		for i, c := range t.Columns {
+			if !s.Hides(t, i) && isSimilar(name, c.Name) {
+				return fmt.Errorf("table %s has the column %s, but its rule (match: %q) hides %s, which no table has. %w",
+					t.Name, c.Name, r.Match, name, ErrMayLeak)
+			}
+		}
+	}
+	return nil
+}
+
+// isSimilar reports whether a name may be a misspelling of a column, or a list with it that lacks its brackets.
+func isSimilar(name, column string) bool {
+	listed := strings.Split(strings.ToLower(strings.ReplaceAll(name, ", ", ",")), ",")
+	nearest, edits := connectapi.Nearest(strings.ToLower(column), listed)
+	return edits <= min(len(nearest)/2, 2)
+}
