@@ -75,6 +75,11 @@ func TestSinkThatDropsRecordsHasAWarningAsItsVerdict(t *testing.T) {
 	awaitAnswer(t, s, "/api/v1/connectors?verdict=HEALTHY", `"total":0`)
 	sh.expect(0, "connector status out")
 	sh.expect(1, "connector status --strict out", "not healthy: out")
+
+	cfg = jsonFileSink(filepath.Join(s.Dir, "other"), "t", nil)
+	cfg["value.converter"], cfg["colour"] = "org.apache.kafka.connect.storage.StringConverter", "blue"
+	s.Create(t, "other", cfg)
+	awaitOverview(t, s, "a setting without effect counts too", func(o api.Overview) bool { return o.Verdicts[api.HasWarnings] == 2 })
 }
 
 func TestTaskThatKeepsFailingHasAWarningWhileItRuns(t *testing.T) {

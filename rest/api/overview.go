@@ -26,7 +26,7 @@ type ConnectorSummary struct {
 	FailedTasks  int `json:"failed_tasks"`
 	WaitingTasks int `json:"-"`
 
-	// Warning is the beginning of its latest lasting warning, or else of the first one of a task.
+	// Warning is the beginning of its latest lasting warning, or else of the first one of a task or of its configuration.
 	Warning string `json:"warning,omitempty"`
 
 	Owner     string   `json:"-"` // "" if it has none

@@ -57,18 +57,28 @@ func (s *statusReader) conditionsOf(name string, taskCount int) []shownCondition
 	return mergeConditions(name, tasks, s.statuses.StoredConditions(name))
 }
 
+func warningsWith(code string, messages ...string) (conditions []shownCondition) {
+	for _, message := range messages {
+		c := connectapi.Condition{Code: code, Severity: connectapi.SeverityWarning, Message: message}
+		conditions = append(conditions, shownCondition{Condition: c})
+	}
+	return conditions
+}
+
+// mismatchConditions returns the warnings about a connector that does not fit another one. It looks at all connectors, so
+// lists of connectors do without it.
+func (s *statusReader) mismatchConditions(name string, config map[string]string) []shownCondition {
+	return append(warningsWith("consumer-group-shared", s.groupWarnings(name, config)...),
+		warningsWith("source-mismatch", s.sourceWarnings(name, config)...)...)
+}
+
 // configConditions returns the warnings about the configuration of a connector.
 func (s *statusReader) configConditions(name string, connector topics.Connector, status topics.Status) (conditions []shownCondition) {
 	add := func(code string, messages ...string) {
-		for _, message := range messages {
-			c := connectapi.Condition{Code: code, Severity: connectapi.SeverityWarning, Message: message}
-			conditions = append(conditions, shownCondition{Condition: c})
-		}
+		conditions = append(conditions, warningsWith(code, messages...)...)
 	}
 
 	add("setting-unused", s.keyWarnings(name, connector.Config)...)
-	add("consumer-group-shared", s.groupWarnings(name, connector.Config)...)
-	add("source-mismatch", s.sourceWarnings(name, connector.Config)...)
 	if status.Warning != "" {
 		add("validation-warning", strings.Split(status.Warning, "\n")...)
 	}

@@ -84,6 +84,9 @@ func (s *statusReader) summarize(name string) (_ api.ConnectorSummary, _ api.Sta
 		}
 		summary.Warning = cmp.Or(summary.Warning, task.Warning)
 	}
+	if ofConfig := s.configConditions(name, connector, status); len(ofConfig) > 0 {
+		summary.Warning = cmp.Or(summary.Warning, ofConfig[0].Message)
+	}
 	summary.Warning, _, _ = strings.Cut(policy.CutAtWord(summary.Warning, maxSummaryWarning), "\n")
 
 	// Tasks have no state before their first start, and the connector has not said yet that it makes none.

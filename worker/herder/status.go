@@ -41,7 +41,7 @@ func (s *statusReader) Status(name string) (api.StateInfo, error) {
 		info.Tasks[i].RemedyAction = s.remedyForFailure(name, connector.Config, task.Trace)
 	}
 
-	ofConfig := s.configConditions(name, connector, status)
+	ofConfig := append(s.configConditions(name, connector, status), s.mismatchConditions(name, connector.Config)...)
 	for _, c := range ofConfig {
 		info.Warnings = append(info.Warnings, c.Message)
 	}
