@@ -22,6 +22,13 @@ type Capabilities struct {
 	// ranges, and a sink writes them, in the sessions of its OpenScanner. A pipeline does so if all its connectors can.
 	LoadsRanges bool `json:"loads_ranges,omitempty"`
 
+	// ReadsPages is true if a source loads a table whose keys are scattered in a few large ranges, in the order of its
+	// pages. A pipeline's loads.max_range_time limits those.
+	ReadsPages bool `json:"reads_pages,omitempty"`
+
+	// OnlyPolls is true if a source has no change log, so that its pipelines need changes: poll.
+	OnlyPolls bool `json:"only_polls,omitempty"`
+
 	// KnowsOriginals is true if a source can send the values that no field holds in its server's own form, and if a sink can
 	// read such records, as all do that use package replica. A pipeline sends originals if all its connectors know them.
 	KnowsOriginals bool `json:"originals,omitempty"`

@@ -2477,6 +2477,13 @@ components:
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
+        copy:
+          type: object
+          description: Only penstock copy sets it
+          properties:
+            step: {enum: [load, finish]}
+            consistent: {type: boolean}
+            replace: {type: boolean}
         way_back: {type: boolean, description: A cutover has started it into the old database}
         mask_secret: {type: string, description: A reference to the secret of hashed columns}
         loads:
@@ -2569,6 +2576,8 @@ components:
       properties:
         subject: {type: string, description: "The name of a target, or source; empty: the file"}
         message: {type: string}
+        path: {type: string, description: "The key that is refused or has no effect, such as targets.lake.keep"}
+        remedy: {type: string}
 
     PlannedTable:
       type: object
@@ -3588,10 +3597,13 @@ components:
       required: [schemes, parts]
       properties:
         schemes: {type: array, items: {type: string}}
+        systems: {type: array, items: {type: string}, description: The name of the system behind each scheme}
         example: {type: string}
         parts: {type: array, items: {type: string}, description: "The parts that the URL may have, such as host or query.region"}
         needs: {type: array, items: {type: string}, description: The parts that it must have}
         options: {type: array, items: {enum: [replica_identity, schema, consistency]}, description: The keys that the plugin supports}
+        features: {type: array, items: {type: string}, description: "The features that work with it; none for a source that can only be polled"}
+        polled_features: {type: array, items: {type: string}, description: The features that work with a source that is polled}
 
     TopicSummary:
       type: object

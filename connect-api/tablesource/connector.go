@@ -55,6 +55,7 @@ func (c Connector[Config]) Definition() (*connectapi.Definition, error) {
 	c.Metrics, c.Capabilities = cdc.Metrics, &connectapi.Capabilities{
 		Endpoints:   c.Endpoints,
 		LoadsRanges: true,
+		OnlyPolls:   c.OnlyPolls,
 		Changes:     &connectapi.ChangeStream{TopicPrefix: common.Changes.TopicPrefix, SignalTopic: common.Changes.SignalTopic},
 		OwnTopics:   append(common.OwnTopics, cdc.ReplicaStateTopic),
 	}
@@ -137,7 +138,7 @@ func (c Connector[Config]) configure(own *connectapi.ConfigDef, values map[strin
 	}
 
 	if c.OnlyPolls && !pollspec.IsSet(values) {
-		return nil, fmt.Errorf("%s has no change log. %s", c.Name, pollspec.Offer)
+		return nil, connectapi.ConfigErrorf(pollspec.Key, "%s has no change log. %s", c.Name, pollspec.Offer)
 	}
 
 	values = maps.Clone(values) // the source's own settings may have names that mean something else to package cdc

@@ -7,7 +7,7 @@ import (
 
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
-	c.LoadsRanges, c.KnowsOriginals = true, true
+	c.LoadsRanges, c.ReadsPages, c.KnowsOriginals = true, true, true
 	c.URLSchemes = []string{"postgres", "postgresql"}
 	c.Endpoints = []connectapi.Endpoint{{
 		Schemes: c.URLSchemes,

@@ -56,10 +56,15 @@ func (p *Page) addKeyRows(keys ...connectapi.ConfigKey) {
 	}
 }
 
-// Compare checks a document in docs from its marker on. The test must be in the package that the marker names, two
-// folders below the top.
+// Compare checks a document in docs from its marker on. The marker is the command that writes it.
 func (p *Page) Compare(t *testing.T, document, marker string) {
-	path := filepath.Join("../../docs", document)
+	const maxDepth = 8 // of the test's package
+	path := filepath.Join("docs", document)
+	for range maxDepth {
+		if _, err := os.Stat(path); err != nil {
+			path = filepath.Join("..", path)
+		}
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

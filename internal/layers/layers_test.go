@@ -26,13 +26,14 @@ var allowed = map[string][]string{
 		"connectors/internal/awsiam",
 	},
 	"runtime":      {"access", "connect-api"},
-	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile", "internal/eventbus", "internal/requests"},
+	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/requests"},
 	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile", "internal/eventbus", "internal/requests"},
-	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile"},
+	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile", "internal/pipeline/features"},
 
-	"internal/eventbus":     {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
-	"internal/pipelinefile": {"runtime", "rest/api", "connect-api"},
-	"internal/requests":     {"access", "runtime", "rest/api", "worker/errs"},
+	"internal/eventbus":          {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
+	"internal/pipelinefile":      {"runtime", "rest/api", "connect-api"},
+	"internal/pipeline/features": {"runtime", "rest/api", "connect-api", "internal/pipelinefile"},
+	"internal/requests":          {"access", "runtime", "rest/api", "worker/errs"},
 
 	// The driver and what is built on it know no connector.
 	"connect-api/cdc":                {"connect-api"},

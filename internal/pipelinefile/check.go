@@ -16,6 +16,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -35,7 +36,7 @@ func ConnectorName(pipeline, target string) string { return pipeline + "." + tar
 // TargetNames returns the names of the targets, sorted.
 func TargetNames(p api.Pipeline) []string { return slices.Sorted(maps.Keys(p.Targets)) }
 
-// Check returns all that is wrong with a pipeline, as far as that is known without its plugins.
+// Check returns what is wrong with the values of a pipeline. Package features says which keys fit its source and targets.
 func Check(p api.Pipeline) error {
 	if len(p.Targets) == 0 {
 		return errors.Join(CheckDraft(p), errTargetCount)
@@ -47,23 +48,17 @@ var errTargetCount = fmt.Errorf("targets: a pipeline needs from 1 to %d, each wi
 
 // CheckDraft is like Check for a pipeline that may have no targets yet.
 func CheckDraft(p api.Pipeline) error {
-	if HasServers(p) {
-		return checkServers(p)
-	}
-
 	problems := []error{
 		checkName("name", p.Name),
-		checkURL("source.url", SourceURL(p)),
-		checkTopics(p),
-		checkAccess("source", p.Source.SSH, p.Source.Auth),
-		checkRetainedWAL(p.Source.MaxRetainedWAL),
+		checkSources(p),
+		checkChoice("copy.step", p.Copy.Step, pollspec.CopyLoads, pollspec.CopyFinishes),
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
 		checkChoice("topics", p.Topics, "debezium"),
 		checkMaskSecret(p.MaskSecret),
 		checkSchedule(p.Verify),
 		checkLoads(p.Loads),
 		checkModels(p),
-		checkPolling(p),
+		checkCursorsAndQueries(p),
 		checkLayouts(p),
 	}
 	if len(p.Targets) > maxTargets {
@@ -92,6 +87,19 @@ func CheckDraft(p api.Pipeline) error {
 		problems = append(problems, checkTarget(name, p.Targets[name]), checkEvents(p, name))
 	}
 	return errors.Join(problems...)
+}
+
+// checkSource checks the only source, or one of several servers.
+func checkSource(path string, s api.PipelineSource) error {
+	return errors.Join(
+		checkURL(path+".url", SourceURL(s)),
+		checkTopics(path, s),
+		checkAccess(path, s.SSH, s.Auth),
+		checkRetainedWAL(path, s.MaxRetainedWAL),
+		checkChoice(path+".changes", s.Changes, "log", pollspec.Poll),
+		checkInterval(path+".every", s.Every),
+		checkInterval(path+".compare_every", s.CompareEvery),
+	)
 }
 
 // checkDocument leaves the fields to the source, which knows the tables.
@@ -176,9 +184,19 @@ func ParseInterval(text string) (time.Duration, error) {
 	return interval, nil
 }
 
+func checkInterval(path, text string) error {
+	if _, err := ParseInterval(text); err != nil && text != "" {
+		return fmt.Errorf("%s %w", path, err)
+	}
+	return nil
+}
+
+// ErrName means that the name of a pipeline or of one of its parts is malformed.
+var ErrName = fmt.Errorf("a name has 1 to %d letters, digits, _ and -, and begins with a letter or a digit", MaxNameBytes)
+
 func checkName(path, name string) error {
 	if len(name) > MaxNameBytes || !wellFormedName.MatchString(name) {
-		return fmt.Errorf("%s: a name has 1 to %d letters, digits, _ and -, and begins with a letter or a digit", path, MaxNameBytes)
+		return fmt.Errorf("%s: %w", path, ErrName)
 	}
 	return nil
 }
@@ -218,9 +236,9 @@ func ParseRetainedWAL(text string) (int64, error) {
 	return int64(bytes), nil
 }
 
-func checkRetainedWAL(text string) error {
+func checkRetainedWAL(path, text string) error {
 	if _, err := ParseRetainedWAL(text); err != nil {
-		return fmt.Errorf("source.max_retained_wal: %w", err)
+		return fmt.Errorf("%s.max_retained_wal: %w", path, err)
 	}
 	return nil
 }

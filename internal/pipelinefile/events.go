@@ -3,7 +3,6 @@ package pipelinefile
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -39,7 +38,7 @@ func PartNames(p api.Pipeline) []string {
 	for _, server := range Servers(p) {
 		names = append(names, SourcePart(server))
 	}
-	if HasSourceConnector(p) {
+	if KindOf(p).HasConnector() {
 		names = append(names, SourceConnectorName)
 	}
 	for _, name := range TargetNames(p) {
@@ -70,50 +69,23 @@ func checkAddress(path string, t api.PipelineTarget) error {
 	return nil
 }
 
-// checkEvents refuses the keys that would have no effect in a target.
+// checkEvents checks that the keys of a target for change events fit together.
 func checkEvents(p api.Pipeline, name string) error {
 	t, path := p.Targets[name], "targets."+name
+	if !GetsEvents(t) {
+		return nil
+	}
+
 	var problems []error
-	refuse := func(why string, isSet map[string]bool) {
-		for _, key := range slices.Sorted(maps.Keys(isSet)) {
-			if isSet[key] {
-				problems = append(problems, fmt.Errorf("%s: %s %s", path, key, why))
-			}
+	refuse := func(isWrong bool, why string) {
+		if isWrong {
+			problems = append(problems, fmt.Errorf("%s: %s", path, why))
 		}
 	}
-
-	refuse("is only for a webhook; remove it", map[string]bool{"secret": t.Secret != "" && !IsWebhook(t)})
-	if !GetsEvents(t) || HasFollower(t) {
-		refuse("is only for kafka://; remove it", map[string]bool{"encoding": t.Encoding != "", "schema_registry": t.SchemaRegistry != ""})
-	}
-	if !GetsEvents(t) {
-		refuse("is only for Kafka, a webhook or a connector; remove it", map[string]bool{
-			"topic": t.Topic != "", "format": t.Format != "", "old_values": t.HasOldValues, "initial_load": t.InitialLoad != nil,
-		})
-		return errors.Join(problems...)
-	}
-
-	refuse("can't be used with a target that gets change events", map[string]bool{
-		"mode":           t.Mode != "",
-		"synced_at":      t.HasSyncedAt,
-		"keep":           t.Keep != "",
-		"adopt":          len(t.Adopt) > 0,
-		"ssh":            t.SSH != api.SSHTunnel{},
-		"auth":           t.Auth != "",
-		"schema":         t.Schema != "" && t.Schema != "rows",
-		"consistency":    t.Consistency != "" && t.Consistency != "table",
-		"freshness":      t.Freshness != "",
-		"types":          len(t.Types) > 0,
-		"tasks":          t.Tasks > 1 && !HasFollower(t),
-		"models":         len(p.Models) > 0,
-		"schema_changes": p.SchemaChanges == "pause",
-		"penstock copy":  IsCopy(p),
-	})
-	refuse("can't be used with documents", map[string]bool{"initial_load": t.InitialLoad != nil && len(p.Documents) > 0})
-	if t.Format == "row" {
-		refuse("needs the envelope; remove format: row", map[string]bool{"a webhook": IsWebhook(t), "old_values": t.HasOldValues})
-	}
-	refuse("needs the encoding avro or protobuf", map[string]bool{"schema_registry": t.SchemaRegistry != "" && !UsesRegistry(t)})
+	refuse(t.InitialLoad != nil && len(p.Documents) > 0, "initial_load can't be used with documents")
+	refuse(t.Format == "row" && IsWebhook(t), "a webhook needs the envelope; remove format: row")
+	refuse(t.Format == "row" && t.HasOldValues, "old_values needs the envelope; remove format: row")
+	refuse(t.SchemaRegistry != "" && !UsesRegistry(t), "schema_registry needs the encoding avro or protobuf")
 
 	for _, other := range TargetNames(p) {
 		if other < name && shareTopics(p.Targets[other], t) {

@@ -46,6 +46,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"loads":  {"", "[Limits](#loads) for how hard loads work the source."},
 		"queries": {"", "[Queries](#queries) whose results are polled or copied like tables, each under the name of its table. " +
 			"A file with `queries` and without `tables` copies no other table."},
+		"copy":     {"", "It marks the pipeline that `penstock copy` makes for itself. A file can't have it."},
 		"way_back": {"`false`", "It marks [the way back](../pipelines/way-back.md), which only `penstock cutover --reverse` can start."},
 		"models":   {"", "Up to 16 embedding [models](#models), each under a name that you choose."},
 	}},
@@ -223,7 +224,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 func TestPageListsEveryKeyOfTheFile(t *testing.T) {
 	var page keypage.Page
 
-	addSection(t, &page, reflect.TypeFor[api.Pipeline](), map[reflect.Type]bool{})
+	addSection(t, &page, reflect.TypeFor[api.Pipeline](), map[reflect.Type]bool{reflect.TypeFor[api.PipelineCopy](): true})
 
 	page.Compare(t, "reference/pipeline-file.md", "go test ./internal/pipelinefile -run Page -update")
 }

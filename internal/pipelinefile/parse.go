@@ -150,10 +150,7 @@ func (d *decoder) decodeMapping(n *yaml.Node, v reflect.Value, path string) erro
 	if v.Kind() == reflect.Map {
 		v.Set(reflect.MakeMap(v.Type()))
 	} else {
-		for i := range v.NumField() {
-			name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
-			known = append(known, name)
-		}
+		known = keysOf(v.Type())
 	}
 	if n.Kind != yaml.MappingNode && known != nil {
 		return errorAt(n, "%s must be a mapping with the keys %s", where, strings.Join(known, ", "))

@@ -53,7 +53,7 @@ func replaceSecrets(
 	}
 
 	p = EditSources(p, func(part string, s *api.PipelineSource) { s.URL, s.Config = replaceIn(part, s.URL, s.Config) })
-	if HasSourceConnector(p) {
+	if len(p.Source.Connector) > 0 {
 		p.Source.URL = ""
 		_, p.Source.Connector = replaceIn(SourceConnectorName, "", p.Source.Connector)
 	}

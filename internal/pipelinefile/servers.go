@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -75,19 +74,11 @@ func EditSources(p api.Pipeline, edit func(part string, source *api.PipelineSour
 	return p
 }
 
-var sourcePath = regexp.MustCompile(`(?m)^source\.`)
-
-// InServer returns an error about the result of [ForServer], with the paths that its keys have in the real file.
-func InServer(server string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return errors.New(sourcePath.ReplaceAllLiteralString(err.Error(), SourcePart(server)+"."))
-}
-
-// checkServers is [CheckDraft] for a pipeline with several servers.
-func checkServers(p api.Pipeline) error {
+// checkSources checks the key source or sources.
+func checkSources(p api.Pipeline) error {
 	switch {
+	case !HasServers(p):
+		return checkSource(SourceName, p.Source)
 	case !Equal(api.Pipeline{Source: p.Source}, api.Pipeline{}):
 		return errors.New("a pipeline has either source or sources. Give each server all its keys under sources")
 	case len(p.Sources) > maxServers:
@@ -98,20 +89,18 @@ func checkServers(p api.Pipeline) error {
 		if err := checkName(sourcesKey, server); err != nil {
 			return err
 		}
-		if err := cmp.Or(InServer(server, CheckDraft(ForServer(p, server))), checkServer(p, server)); err != nil {
+		if err := cmp.Or(checkSource(SourcePart(server), p.Sources[server]), checkServer(p, server)); err != nil {
 			return err
 		}
 	}
-	return checkKeysForServers(p)
+	return nil
 }
 
 func checkServer(p api.Pipeline, server string) error {
 	switch own, path := ForServer(p, server), SourcePart(server); {
 	case server != strings.ToLower(server): // it becomes a part of topics
 		return fmt.Errorf("%s: write the name of a server in lower case", path)
-	case ReadsTopics(own):
-		return fmt.Errorf("%s: only databases can be merged. Read topics or a connector with the key source", path)
-	case Polls(own) != Polls(p):
+	case KindOf(own).Polls() != KindOf(p).Polls():
 		return fmt.Errorf("%s.changes: all servers need the same value", path)
 	case own.Source.Config[tablestream.LoadsKey] != "":
 		return fmt.Errorf("%s.config: the pipeline decides %s itself; remove it", path, tablestream.LoadsKey)
@@ -137,35 +126,4 @@ func FindServer(p api.Pipeline, source api.PipelineSource) string {
 func ErrSameDatabase(first, second string) error {
 	return fmt.Errorf("sources: %s and %s read the same database, so the targets would get its rows twice. Remove one of them",
 		first, second)
-}
-
-// checkKeysForServers refuses the keys that can't keep their promises with several servers.
-func checkKeysForServers(p api.Pipeline) error {
-	var problems []error
-	refuse := func(isSet bool, key, reason string) {
-		if isSet {
-			problems = append(problems, fmt.Errorf("%s can't be used with sources, since %s. Remove it, or give each server a "+
-				"pipeline of its own", key, reason))
-		}
-	}
-
-	const ofEvents = "change events can't say that only one server was truncated or resynced"
-	refuse(len(p.Documents) > 0, "documents", "documents have no column _shard")
-	refuse(len(p.Models) > 0, "models", "vectors are kept for one source")
-	refuse(p.Loads != api.LoadLimits{}, "loads", "merged servers are not loaded in ranges")
-	refuse(p.Topics != "", "topics", ofEvents)
-	refuse(p.IsWayBack, "way_back", "there is no cutover")
-
-	for _, name := range TargetNames(p) {
-		t, path := p.Targets[name], "targets."+name
-		refuse(GetsEvents(t), path, ofEvents)
-		refuse(t.Consistency == tablestream.Transactional, path+".consistency",
-			"the servers' transactions have no common order")
-		refuse(t.Schema != "" && t.Schema != tablestream.RowsSchema, path+".schema", "a merged table has no single schema")
-		refuse(len(t.Types) > 0, path+".types", "the servers' types may differ")
-		refuse(t.HasSyncedAt, path+".synced_at", "the servers' rows would not appear in the order of that column")
-		refuse(t.Keep != "", path+".keep", "past rows expire only in tables with one source")
-		refuse(t.Tasks > 1, path+".tasks", "one task has to write all parts of a table")
-	}
-	return errors.Join(problems...)
 }

@@ -28,6 +28,15 @@ type Pipeline struct {
 	Models map[string]Model `json:"models,omitempty"` // for the vectors of rules and documents
 
 	Queries map[string]Query `json:"queries,omitempty"` // with them and without Tables, no other table is taken
+
+	Copy PipelineCopy `json:"copy,omitzero"` // only penstock copy sets it
+}
+
+// PipelineCopy makes a pipeline a step of penstock copy, whose source reads each table once.
+type PipelineCopy struct {
+	Step         string `json:"step"`                 // load, or finish to put the loaded tables in place
+	IsConsistent bool   `json:"consistent,omitempty"` // the flag --consistent
+	Replaces     bool   `json:"replace,omitempty"`    // the flag --replace
 }
 
 // LoadLimits limit how hard the loads of a pipeline work its source.

@@ -31,6 +31,10 @@ type PipelinePlan struct {
 type PlanMessage struct {
 	Subject string `json:"subject"` // the name of a target, or "source"; empty: the file
 	Message string `json:"message"`
+
+	// These are set for a key that is refused or has no effect. The message has them too.
+	Path   string `json:"path,omitempty"` // in the file, such as targets.lake.keep
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // PlannedTable is a table or a kind of documents that a pipeline would copy.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -124,12 +124,14 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	if err == nil {
 		err = r.prepareExports(file)
 	}
-	if err == nil {
-		file, err = r.options.asCopy(file)
-	}
 	if err != nil {
 		return err
 	}
+	file, warnings, err := r.options.asCopy(file)
+	if err != nil {
+		return err
+	}
+	r.noteOnce(warnings)
 
 	server, err := r.server.Prepare(command, false)
 	if err != nil {
@@ -182,45 +184,33 @@ func withSetting(config map[string]string, key, value string) map[string]string 
 	return changed
 }
 
-// asCopy returns the pipeline for the first step of a copy. It leaves out the keys that are only about later changes.
-func (o copyOptions) asCopy(p api.Pipeline) (api.Pipeline, error) {
-	how := pollspec.CopyInParallel
-	if o.isConsistent {
-		how = pollspec.CopyAlone
+// asCopy returns the pipeline for the first step of a copy. It leaves out the keys that are only about later changes, with
+// a warning for each.
+func (o copyOptions) asCopy(p api.Pipeline) (_ api.Pipeline, warnings []string, _ error) {
+	p.Copy = api.PipelineCopy{Step: pollspec.CopyLoads, IsConsistent: o.isConsistent, Replaces: o.replaces}
+	resolved := features.ResolveFile(p)
+	if err := resolved.Check(); err != nil {
+		return p, nil, usageErrorf("%v", err)
 	}
-	var sources []api.PipelineSource
-	p = pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {
-		s.Config, sources = withSetting(s.Config, pollspec.CopyKey, how), append(sources, *s)
-	})
-	p.Verify, p.SchemaChanges = api.VerifySchedule{}, ""
 
-	p = atCopyStep(p, pollspec.CopyLoads)
+	p.Verify, p.SchemaChanges, p.Targets = api.VerifySchedule{}, "", maps.Clone(p.Targets)
 	for name, target := range p.Targets {
-		if target.Mode != "" && target.Mode != "mirror" {
-			return p, usageErrorf("targets.%s: a copy has no changes that the mode %s could keep; remove mode", name, target.Mode)
-		}
 		isExport := target.Config[pollspec.ExportKey] != ""
-		isTarget := func(s api.PipelineSource) bool { return target.SSH == s.SSH && isSameDatabase(s.URL, target.URL) }
-		if o.replaces && !isExport && slices.ContainsFunc(sources, isTarget) {
-			return p, usageErrorf("target %s is the source's own database, whose tables --replace would overwrite; "+
+		isTarget := func(s *features.Part) bool {
+			return target.SSH == s.Source.SSH && isSameDatabase(s.Source.URL, target.URL)
+		}
+		if o.replaces && !isExport && slices.ContainsFunc(resolved.Sources, isTarget) {
+			return p, nil, usageErrorf("target %s is the source's own database, whose tables --replace would overwrite; "+
 				"choose another target", name)
 		}
 		target.Adopt = nil
 		p.Targets[name] = target
 	}
+
 	if o.replaces {
 		p = withAdoption(p)
 	}
-	return p, nil
-}
-
-func atCopyStep(p api.Pipeline, step string) api.Pipeline {
-	p.Targets = maps.Clone(p.Targets)
-	for name, target := range p.Targets {
-		target.Config = withSetting(target.Config, pollspec.CopyKey, step)
-		p.Targets[name] = target
-	}
-	return p
+	return p, resolved.Warnings().Texts(), nil
 }
 
 // check makes the plan of a copy, and returns an error unless all its tables can be copied.
@@ -257,8 +247,8 @@ func (r *copyRun) copy(ctx context.Context, file api.Pipeline) error {
 		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)
 	}
 
-	r.failure = failedSwap
-	if err := r.runCopyStep(ctx, atCopyStep(file, pollspec.CopyFinishes), io.Discard, r.report); err != nil {
+	r.failure, file.Copy.Step = failedSwap, pollspec.CopyFinishes
+	if err := r.runCopyStep(ctx, file, io.Discard, r.report); err != nil {
 		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
 	}
 	if err := r.handCopyOver(ctx, file.Name); err != nil {

@@ -427,7 +427,7 @@ func describeProblems(plan api.PipelinePlan, file api.Pipeline) []string {
 		if target := file.Targets[subject]; len(target.Connector) > 0 {
 			return subject + " (" + pipelinefile.AddressOf(target) + ")"
 		}
-		if subject == pipelinefile.SourceName && pipelinefile.HasSourceConnector(file) {
+		if subject == pipelinefile.SourceName && pipelinefile.KindOf(file).HasConnector() {
 			return subject + " (" + pipelinefile.SourceAddress(file) + ")"
 		}
 		server, _ := pipelinefile.ServerOf(file, subject)

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -116,8 +117,8 @@ func asExpressions(patterns []string) string {
 
 // checkQuery returns an error if a pipeline can't run the flag's query.
 func (f selection) checkQuery(p api.Pipeline) error {
-	if f.query != "" && !pipelinefile.Polls(p) {
-		return usageErrorf("--query needs polling, since the binlog or WAL has no changes of a query: add --changes poll")
+	if err := features.ResolveFile(p).Require(features.Queries); f.query != "" && err != nil {
+		return usageErrorf("%v", err)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -162,11 +163,14 @@ func (s *session) readPipelineWith(
 	}
 
 	p, err := pipelinefile.Parse(text)
+	if p.Copy != (api.PipelineCopy{}) {
+		err = errors.New("copy: only penstock copy sets this key. Remove it")
+	}
 	if err == nil {
 		p, err = adjust(p)
 	}
 	if err == nil {
-		err = pipelinefile.Check(p)
+		err = features.CheckFile(p)
 	}
 	if err != nil {
 		return p, usageErrorf("%s: %v", path, err)
@@ -187,8 +191,8 @@ func (s *session) printPipelineFile(p api.Pipeline) error {
 
 // sync applies a pipeline to the server of this process, and shows how it gets on.
 func (s *session) sync(ctx context.Context, server PreparedServer, file api.Pipeline, o syncOptions) error {
-	if o.isOnce && pipelinefile.HasSourceConnector(file) {
-		return usageErrorf("--once can't be used with source.connector, since a connector does not say when it has caught up")
+	if err := features.ResolveFile(file).Require(features.Once); o.isOnce && err != nil {
+		return usageErrorf("%v", err)
 	}
 
 	file, err := s.applyToSync(ctx, file, o, server.DataDir)

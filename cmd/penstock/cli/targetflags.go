@@ -51,6 +51,10 @@ func (f targetFlags) applyTo(p api.Pipeline) api.Pipeline {
 	p = pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {
 		s.Changes, s.Every = cmp.Or(f.changes, s.Changes), cmp.Or(f.every, s.Every)
 	})
+	if f.isOfCopy {
+		p.Copy.Step = pollspec.CopyLoads
+	}
+
 	p.Targets = maps.Clone(p.Targets)
 	for name, target := range p.Targets {
 		target.Schema, target.Consistency = cmp.Or(f.schema, target.Schema), cmp.Or(f.consistency, target.Consistency)

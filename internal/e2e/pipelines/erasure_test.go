@@ -259,7 +259,7 @@ func TestKeepIsRefusedWhereItCannotWork(t *testing.T) {
 	p := newShopInto(db, "", "sqlite, keep: 90d", "parquet, keep: 90d", "sqlite, mode: history, keep: 3 months",
 		"sqlite, mode: history, keep: 6m")
 
-	p.expectFailure("t0: a mirror has no past rows", "t1: a target with parquet:// can't remove", "t2.keep must be a time",
+	p.expectFailure("t0: a mirror has no past rows", "t1.keep is not supported by a target with parquet://", "t2.keep must be a time",
 		"t3.keep must be a time in days")
 
 	p.useFile(db, `{name: shop, sources: {eu: {url: "SOURCE"}, us: {url: "SOURCE_us"}},
@@ -300,7 +300,7 @@ func TestAPolledSourceHasForgetAndKeepButNoTag(t *testing.T) {
 	p.awaitStreaming()
 	db.exec("DELETE FROM customers WHERE id IN (2, 42)")
 
-	p.expectOf("tag shop one", 4, "no common moment")
+	p.expectOf("tag shop one", 4, "needs the source's binlog or WAL")
 	p.expectOf("forget shop customers id=42 --yes", 0, "and checked")
 
 	testenv.Eventually(t, 3*time.Minute, "the running pipeline applies keep", func() bool {

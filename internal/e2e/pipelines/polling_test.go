@@ -291,7 +291,7 @@ func TestPollingPausesTablesUntilAUserResumesThem(t *testing.T) {
 	p.useFile(db, `{name: shop, source: {url: "SOURCE", changes: poll}, tables: [{match: users, exclude: pin}, {match: "*"}],
 		targets: {copy: {url: "TARGET0"}}}`)
 	p.once()
-	p.cutOver(4, "polls its source")
+	p.cutOver(4, "needs the source's binlog or WAL")
 
 	db.exec(`DELETE FROM large WHERE id > 1499; DELETE FROM keyless; DELETE FROM half WHERE id > 1500;
 		ALTER TABLE users RENAME pin TO code; ALTER TABLE users ADD pin TEXT`)

@@ -280,7 +280,7 @@ func TestTargetsWithoutTransactionsRefuseTheKey(t *testing.T) {
 
 	code, printed := p.tryOnce()
 
-	if want := "a target with parquet:// does not support consistency: transactional"; code != 1 || !strings.Contains(printed, want) {
+	if want := "consistency: transactional is not supported by a target with parquet://"; code != 1 || !strings.Contains(printed, want) {
 		t.Errorf("sync has exited with %d, and should have said %q", code, want)
 	}
 }

@@ -8,15 +8,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -31,7 +31,6 @@ const (
 )
 
 const (
-	debeziumTopicsKey = "replica.debezium.topics"
 	identityParameter = "replica_identity"
 	byteConverter     = "org.apache.kafka.connect.converters.ByteArrayConverter"
 	maxMessageBytes   = 16 << 20 // the largest batch of the worker's producers
@@ -49,7 +48,8 @@ func Prefix(name, id string) string { return name + "." + id }
 
 // Input is what a pipeline's connectors are made from.
 type Input struct {
-	File     api.Pipeline // it has passed pipelinefile.Check
+	*features.Pipeline // its file has passed pipelinefile.Check
+
 	ID       string
 	Site     string // from SiteOf
 	Secret   string
@@ -74,63 +74,64 @@ func SiteOf(clusterID, group string) string {
 // ErrUnknownScheme means that none of the classes takes a URL.
 var ErrUnknownScheme = errors.New("no installed plugin takes this kind of URL")
 
-// Compile returns the configurations of a pipeline's connectors, by the name of the target or pipelinefile.SourceName.
+// Compile returns the configurations of a pipeline's connectors, by their names among pipelinefile.PartNames. If the
+// table of features refuses the file, the error has [features.Findings].
 func Compile(in Input) (map[string]map[string]string, error) {
-	if pipelinefile.HasServers(in.File) {
-		return in.compileServers()
-	}
-
-	source, err := in.compileSource()
-	configs, problems := map[string]map[string]string{pipelinefile.SourceName: source}, []error{err, in.checkMappings()}
-	for _, name := range pipelinefile.TargetNames(in.File) {
-		configs[name], err = in.compileTarget(name)
-		problems = append(problems, err)
-		if pipelinefile.HasFollower(in.File.Targets[name]) {
-			configs[pipelinefile.FollowerName(name)], err = in.compileFollower(name)
-			problems = append(problems, err)
+	configs := map[string]map[string]string{}
+	problems := []error{in.Check(), in.compileSources(configs)}
+	for _, target := range in.Targets {
+		config, err := in.compileTarget(target)
+		configs[target.Name], problems = config, append(problems, err)
+		if pipelinefile.HasFollower(target.Target) {
+			config, err = in.compileFollower(target)
+			configs[pipelinefile.FollowerName(target.Name)], problems = config, append(problems, err)
 		}
 	}
 
 	in.addSettingNames(configs)
-	if pipelinefile.HasSourceConnector(in.File) {
-		configs[pipelinefile.SourceConnectorName], err = in.compileSourceConnector()
-		problems = append(problems, err)
+	if in.HasConnector() {
+		config, err := in.compileSourceConnector()
+		configs[pipelinefile.SourceConnectorName], problems = config, append(problems, err)
 	}
 	return configs, errors.Join(problems...)
 }
 
-func (in Input) compileSource() (map[string]string, error) {
-	source := in.File.Source
-	e, err := in.findEndpoint(pipelinefile.SourceURL(in.File), "source")
-	if err != nil {
-		return nil, fmt.Errorf("source.url: %w", err)
-	}
-	if source.ReplicaIdentity != "" {
-		if !slices.Contains(e.Parts(), "query."+identityParameter) {
-			return nil, fmt.Errorf("source.%s: a source with %s:// has no such setting; remove it", identityParameter, e.url.Scheme)
+// compileSources adds the configuration of each server, up to the first that has an error.
+func (in Input) compileSources(configs map[string]map[string]string) (err error) {
+	for _, source := range in.Sources {
+		if configs[source.Path], err = in.compileSource(source); err != nil {
+			return err
 		}
-		e.url.Query[identityParameter] = source.ReplicaIdentity
+		if first := in.Sources[0]; source.Class != first.Class {
+			return fmt.Errorf("sources: %s and %s are different kinds of databases. Give each kind a pipeline of its own",
+				first.Name, source.Name)
+		}
+		if in.HasServers {
+			in.addServer(configs[source.Path], source.Name)
+		}
 	}
-	isSlot := func(r connectapi.Resource) bool { return r.IsDeleted }
-	if source.MaxRetainedWAL != "" && !slices.ContainsFunc(e.class.Capabilities.Resources, isSlot) {
-		return nil, fmt.Errorf("source.max_retained_wal: a source with %s:// keeps no WAL for a pipeline; remove it", e.url.Scheme)
-	}
-	config, err := in.fill(e)
+	return nil
+}
+
+func (in Input) compileSource(source *features.Part) (map[string]string, error) {
+	config, err := in.fill(source)
 	if err != nil {
-		return nil, fmt.Errorf("source.url: %w", err)
+		return nil, fmt.Errorf("%s.url: %w", source.Path, err)
+	}
+	can := source.Can()
+	if !can.TakesSignals() || len(can.Changes.TopicPrefix.Settings()) == 0 {
+		return nil, fmt.Errorf("%s.url: the plugin %s declares no prefix for its topics, or no signal topic",
+			source.Path, source.Class.Name)
 	}
 
-	can := e.class.Capabilities
-	if !can.TakesSignals() || len(can.Changes.TopicPrefix.Settings()) == 0 {
-		return nil, fmt.Errorf("source.url: the plugin %s declares no prefix for its topics, or no signal topic", e.class.Name)
-	}
-	fixed := in.commonSettings(pipelinefile.SourceName, e.class)
+	fixed := in.commonSettings(source.Path, source.Class)
 	maps.Copy(fixed, map[string]string{
-		can.Changes.TopicPrefix.Settings()[0]:   Prefix(in.File.Name, in.ID),
+		can.Changes.TopicPrefix.Settings()[0]:   ServerPrefix(in.File.Name, in.ID, source.Name),
 		tablestream.SecretKey:                   cmp.Or(in.File.MaskSecret, in.Secret),
 		tablestream.RulesKey:                    encodeRules(in.File.Tables),
 		tablestream.DocumentsKey:                "",
-		debeziumTopicsKey:                       "",
+		tablestream.HidingIDKey:                 "",
+		features.DebeziumTopicsKey:              "",
 		"topic.creation.default.partitions":     "1",
 		"topic.creation.default.cleanup.policy": "delete",
 	})
@@ -138,54 +139,32 @@ func (in Input) compileSource() (map[string]string, error) {
 	config["topic.creation.default.max.message.bytes"] = strconv.Itoa(maxMessageBytes)
 
 	if in.File.Topics == "debezium" {
-		if _, exists := e.class.Config.Key(debeziumTopicsKey); !exists {
-			return nil, fmt.Errorf("topics: the plugin %s can't write Debezium's events beside a table stream, since it has no "+
-				"setting %s. Remove the setting, and create a connector for those events", e.class.Name, debeziumTopicsKey)
-		}
-		fixed[debeziumTopicsKey] = "true"
+		fixed[features.DebeziumTopicsKey] = "true"
 	}
 	if len(in.File.Documents) > 0 {
-		if _, exists := e.class.Config.Key(tablestream.DocumentsKey); !exists {
-			return nil, fmt.Errorf("documents: the plugin %s can't join tables, since it has no setting %s. Upgrade it, or "+
-				"remove the documents", e.class.Name, tablestream.DocumentsKey)
-		}
 		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
 		fixed[tablestream.DocumentsKey] = string(encoded)
 	}
 	if in.File.MaskSecret != "" {
-		if _, exists := e.class.Config.Key(tablestream.SecretCheckKey); !exists {
-			return nil, fmt.Errorf("mask_secret: the plugin %s can't check the secret, since it has no setting %s. Upgrade the plugin",
-				e.class.Name, tablestream.SecretCheckKey)
-		}
 		fixed[tablestream.SecretCheckKey] = "true"
 	}
-	if fixed[tablestream.HidingIDKey] = ""; in.hiding() != nil {
-		fixed[tablestream.HidingIDKey] = in.hiding().ID
+	if hiding := in.hiding(); hiding != nil {
+		fixed[tablestream.HidingIDKey] = hiding.ID
 	}
-	if err := in.addModels(fixed, e); err != nil {
+
+	addAccess(fixed, source.Source.SSH, source.Source.Auth)
+	in.addModels(fixed)
+	in.addWishesOfTargets(config, fixed, source)
+	in.addDetails(fixed, source)
+	in.addWayBack(fixed)
+	in.addPolling(fixed, source)
+	if err := in.addTopics(config, fixed, source); err != nil {
 		return nil, err
 	}
-	if err := addAccess(fixed, "source", e, source.SSH, source.Auth); err != nil {
-		return nil, err
-	}
-	if err := in.addOptions(fixed, e, pipelinefile.TargetNames(in.File)...); err != nil {
-		return nil, err
-	}
-	if err := in.addDetails(fixed, e); err != nil {
-		return nil, err
-	}
-	if err := in.addWayBack(fixed, e); err != nil {
-		return nil, err
-	}
-	in.askForForeignKeys(fixed, e)
-	in.askForWholeRows(config, e)
-	if err := in.addPolling(fixed, e); err != nil {
-		return nil, err
-	}
-	if err := in.addTopics(config, fixed, e); err != nil {
-		return nil, err
-	}
-	return merge("source.config", config, in.sourceConfig(), fixed)
+
+	given := maps.Clone(source.Source.Config)
+	delete(given, pollspec.CopyKey) // the kind of the pipeline has it
+	return merge(source.Path+".config", config, given, fixed)
 }
 
 func encodeRules(rules []api.TableRule) string {
@@ -201,22 +180,18 @@ func encodeRules(rules []api.TableRule) string {
 	return string(encoded)
 }
 
-func (in Input) compileTarget(name string) (map[string]string, error) {
-	target, path := in.File.Targets[name], "targets."+name
+func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
+	name, target := sink.Name, sink.Target
 	if pipelinefile.GetsEvents(target) {
-		return in.compileEventWriter(name)
+		return in.compileEventWriter(sink)
 	}
 
-	e, err := in.findEndpoint(target.URL, "sink")
+	config, err := in.fill(sink)
 	if err != nil {
-		return nil, fmt.Errorf("%s.url: %w", path, err)
-	}
-	config, err := in.fill(e)
-	if err != nil {
-		return nil, fmt.Errorf("%s.url: %w", path, err)
+		return nil, fmt.Errorf("%s.url: %w", sink.Path, err)
 	}
 
-	fixed := in.commonSettings(name, e.class)
+	fixed := in.commonSettings(name, sink.Class)
 	maps.Copy(fixed, map[string]string{
 		"topics":                     "",
 		"topics.regex":               tablestream.TopicPattern(Prefix(in.File.Name, in.ID)),
@@ -230,35 +205,29 @@ func (in Input) compileTarget(name string) (map[string]string, error) {
 		TablesKey:                    strings.Join(target.Tables, ","),
 		ApprovedKey:                  in.Approved[name],
 	})
-	if _, takesClaims := e.class.Config.Key(tablestream.ClaimKey); takesClaims {
+	if sink.HasSetting(tablestream.ClaimKey) {
 		fixed[tablestream.ClaimKey] = in.Claims[name]
 	}
-	in.addWaitingRules(fixed, e, name)
+	if step := in.File.Copy.Step; step != "" {
+		fixed[pollspec.CopyKey] = step
+	}
 	if target.Consistency == tablestream.Transactional {
 		fixed["topics.regex"], fixed["tasks.max"] = tablestream.TopicPatternWithCommits(Prefix(in.File.Name, in.ID)), "1"
 	}
 	if target.Tasks > 0 {
 		fixed["tasks.max"] = strconv.Itoa(target.Tasks)
 	}
-	if err := addAccess(fixed, path, e, target.SSH, target.Auth); err != nil {
-		return nil, err
+
+	addAccess(fixed, target.SSH, target.Auth)
+	addOptions(fixed, target)
+	in.addWaitingRules(fixed, sink)
+	in.addLayouts(fixed, sink)
+
+	config, err = merge(sink.Path+".config", config, target.Config, fixed)
+	if err == nil && in.HasServers {
+		in.addServers(config)
 	}
-	if err := in.addOptions(fixed, e, name); err != nil {
-		return nil, err
-	}
-	if err := in.checkKeep(e, name); err != nil {
-		return nil, err
-	}
-	if err := in.addSyncedAt(fixed, e, name); err != nil {
-		return nil, err
-	}
-	if err := in.addTypes(fixed, e, name); err != nil {
-		return nil, err
-	}
-	if err := in.addLayouts(fixed, e, name); err != nil {
-		return nil, err
-	}
-	return merge(path+".config", config, target.Config, fixed)
+	return config, cmp.Or(checkKeep(sink), err)
 }
 
 // commonSettings returns the settings of all connectors that users can't change. An empty one stays unset.
@@ -292,113 +261,16 @@ func merge(path string, config, given, fixed map[string]string) (map[string]stri
 	return config, nil
 }
 
-// endpoint is a URL with the plugin that takes it.
-type endpoint struct {
-	connectapi.Endpoint
-	class *plugins.ConnectorClass
-	url   *pipelinefile.URL
-}
-
-// findEndpoint returns the first class of a type, "source" or "sink", that takes a URL.
-func (in Input) findEndpoint(text, classType string) (endpoint, error) {
-	url, err := pipelinefile.ParseURL(text)
-	if err != nil {
-		return endpoint{}, err
-	}
-
-	var schemes []string
-	for _, class := range in.Classes {
-		if class.Type() != classType || class.Capabilities == nil {
-			continue
-		}
-		for _, e := range class.Capabilities.Endpoints {
-			if slices.Contains(e.Schemes, url.Scheme) {
-				return endpoint{e, class, url}, nil
-			}
-			schemes = append(schemes, e.Schemes...)
-		}
-	}
-
-	return endpoint{}, in.errNoPlugin(plugins.URLKind{Type: classType, Scheme: url.Scheme}, schemes)
-}
-
-// fill returns the settings for a URL. It refuses one that lacks a part, or has one that would be ignored.
-func (in Input) fill(e endpoint) (map[string]string, error) {
-	const lowestNumber, highestNumber = 10_000, 1<<31 - 1
-	hash := fnv.New32a()
-	hash.Write([]byte(in.ID))
-
-	parts := map[string]string{
-		"host":     e.url.Host,
-		"port":     e.url.Port,
-		"user":     e.url.User,
-		"password": e.url.Password,
-		"path":     e.url.Path,
-		"database": e.url.Database(),
-		"query":    e.url.RawQuery,
-		"pipeline": in.File.Name,
-		"id":       in.ID,
-		"site":     in.Site,
-		"number":   strconv.Itoa(int(lowestNumber + hash.Sum32()%(highestNumber-lowestNumber))),
-	}
-	for name, value := range e.url.Query {
-		parts["query."+name] = value
-	}
-
-	example := ""
-	if e.Example != "" {
-		example = ", as in " + e.Example
-	}
-	for _, name := range e.Needs {
-		if parts[name] == "" {
-			return nil, fmt.Errorf("it needs a %s%s", name, example)
-		}
-	}
-
-	used := e.Parts()
-	if slices.Contains(used, "path") {
-		used = append(used, "database")
-	}
-	for _, name := range []string{"host", "port", "user", "password", "database"} {
-		if parts[name] != "" && !slices.Contains(used, name) {
-			return nil, fmt.Errorf("a URL with %s:// has no %s%s", e.url.Scheme, name, example)
-		}
-	}
-	if err := checkParameters(e.url, used); err != nil {
-		return nil, err
-	}
-	return e.Fill(func(name string) string { return parts[name] }), nil
-}
-
-func checkParameters(url *pipelinefile.URL, usedParts []string) error {
-	if slices.Contains(usedParts, "query") {
-		return nil
-	}
-
-	var known []string
-	for _, part := range usedParts {
-		if name, isParameter := strings.CutPrefix(part, "query."); isParameter {
-			known = append(known, name)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(url.Query)) {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("it has the unknown parameter %.40q. Its parameters are: %s. Other settings go under config",
-				name, cmp.Or(strings.Join(known, ", "), "none"))
-		}
-	}
-	return nil
-}
-
 // CheckChange returns an error if a pipeline can't become another.
 func CheckChange(before, after api.Pipeline) error {
 	if err := checkChangeOfServers(before, after); err != nil {
 		return err
 	}
-	if before.Name != "" && pipelinefile.Polls(before) != pipelinefile.Polls(after) {
+	was, is := pipelinefile.KindOf(before), pipelinefile.KindOf(after)
+	if before.Name != "" && was.Polls() != is.Polls() {
 		return errors.New("source.changes can't change between log and poll. Delete the pipeline, and let a new one adopt its tables")
 	}
-	if before.Name != "" && pipelinefile.HasSourceConnector(before) != pipelinefile.HasSourceConnector(after) {
+	if before.Name != "" && was.HasConnector() != is.HasConnector() {
 		return errors.New("source can't change between a url and a connector. Create a new pipeline")
 	}
 	if before.IsWayBack && !after.IsWayBack {

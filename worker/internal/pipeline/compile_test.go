@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -47,9 +48,10 @@ func compile(
 	for _, change := range changes {
 		change(source, sink)
 	}
+	classes := []*plugins.ConnectorClass{source, sink}
 	return Compile(Input{
-		File: p, ID: "id1", Secret: "s", Approved: map[string]string{"lake": "x"},
-		Classes: []*plugins.ConnectorClass{source, sink},
+		Pipeline: features.Resolve(p, classes), ID: "id1", Secret: "s", Approved: map[string]string{"lake": "x"},
+		Classes: classes,
 	})
 }
 
@@ -89,12 +91,12 @@ func TestNothingInAFileIsIgnored(t *testing.T) {
 		{"fetch: 5", "prefix: other", "source.config: the pipeline decides prefix itself"},
 		{"tasks: 2", "config: {replica.owner: other}", "the pipeline decides replica.owner itself"},
 		{"tasks: 2", "config: {penstock.owner: ''}", "the pipeline decides penstock.owner itself"},
-		{"tasks: 2", "ssh: {host: bastion, user: u}", "targets.lake.ssh is not supported for files://"},
-		{"replica_identity: auto", "auth: aws-iam", "source.auth is not supported for db://"},
-		{"mode: history, tables: [a, b], adopt: true, tasks: 2", "consistency: transactional", "does not support consistency: transactional"},
-		{"mode: history", "schema: full", "targets.lake: a source with db:// does not support schema: full"},
-		{"schema_changes: pause", "mask_secret: ${env:SECRET}", "has no setting replica.secret.check"},
-		{"schema_changes: pause", "topics: debezium", "has no setting replica.debezium.topics"},
+		{"tasks: 2", "ssh: {host: bastion, user: u}", "targets.lake.ssh is not supported by a target with files://"},
+		{"replica_identity: auto", "auth: aws-iam", "source.auth: aws-iam is not supported by a source with db://"},
+		{"mode: history, tables: [a, b], adopt: true, tasks: 2", "consistency: transactional", "consistency: transactional is not supported"},
+		{"mode: history", "schema: full", "targets.lake.schema: full is not supported by a target with files://"},
+		{"schema_changes: pause", "mask_secret: ${env:SECRET}", "mask_secret is not supported by a source with db://"},
+		{"schema_changes: pause", "topics: debezium", "topics is not supported by a source with db://"},
 	} {
 		if _, err := compile(t, strings.Replace(file, c[0], c[1], 1)); !strings.Contains(fmt.Sprint(err), c[2]) {
 			t.Errorf("%s gives %v, want %s", c[1], err, c[2])

@@ -2,6 +2,7 @@
 // them out, and its subpackage verify compares a table with its replica.
 //
 //   - compile.go turns a pipeline file into the configurations of one source and of one sink for each target.
+//     Package features has decided beforehand which keys those support.
 //   - control.go decides which barriers and loads to ask of the source, from what the tasks report about their tables.
 //   - backlog.go decides which records to delete from the bundled broker, and when the source has to wait. budget.go decides what
 //     gives way when the waiting changes of all pipelines have used up their part of the disk.

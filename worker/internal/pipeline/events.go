@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -21,26 +22,16 @@ import (
 const jsonConverter = "org.apache.kafka.connect.json.JsonConverter"
 
 // addDetails makes the source send what the targets for change events need.
-func (in Input) addDetails(fixed map[string]string, e endpoint) error {
+func (in Input) addDetails(fixed map[string]string, source *features.Part) {
 	fixed[tablestream.DetailsKey] = ""
-	for _, name := range pipelinefile.TargetNames(in.File) {
-		target := in.File.Targets[name]
-		if !pipelinefile.GetsEvents(target) {
-			continue
-		}
-
-		_, sendsDetails := e.class.Config.Key(tablestream.DetailsKey)
+	for _, target := range in.File.Targets {
 		switch {
-		case !sendsDetails && (target.HasOldValues || skipsInitialLoad(target)):
-			return fmt.Errorf("targets.%s: a source with %s:// supports neither old_values nor initial_load. Remove them, or "+
-				"upgrade the plugin %s if it is an old one", name, e.url.Scheme, e.class.Name)
 		case target.HasOldValues:
 			fixed[tablestream.DetailsKey] = tablestream.OldRowDetails
-		case sendsDetails:
+		case pipelinefile.GetsEvents(target) && source.HasSetting(tablestream.DetailsKey):
 			fixed[tablestream.DetailsKey] = cmp.Or(fixed[tablestream.DetailsKey], tablestream.BasicDetails)
 		}
 	}
-	return nil
 }
 
 func skipsInitialLoad(t api.PipelineTarget) bool { return t.InitialLoad != nil && !*t.InitialLoad }
@@ -84,21 +75,20 @@ func splitConfig(t api.PipelineTarget) (writer, follower map[string]string) {
 	return writer, follower
 }
 
-func (in Input) compileEventWriter(name string) (map[string]string, error) {
-	target, path := in.File.Targets[name], "targets."+name
-	url := target.URL
+func (in Input) compileEventWriter(part *features.Part) (map[string]string, error) {
+	name, target, path, writer := part.Name, part.Target, part.Path, *part
 	if pipelinefile.HasFollower(target) {
-		url = pipelinefile.KafkaURL
+		writer.Endpoint = features.FindEndpoint(pipelinefile.KafkaURL, "sink", in.Classes)
 	}
-	e, config, err := in.fillSink(path, url)
+	config, err := in.fill(&writer)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s.url: %w", path, err)
 	}
-	if e.url.Host == "" {
+	if writer.URL.Host == "" {
 		delete(config, eventspec.ServersKey)
 	}
 
-	fixed := in.commonSettings(name, e.class)
+	fixed := in.commonSettings(name, writer.Class)
 	maps.Copy(fixed, map[string]string{
 		"topics":                     "",
 		"topics.regex":               tablestream.TopicPattern(Prefix(in.File.Name, in.ID)),
@@ -107,7 +97,7 @@ func (in Input) compileEventWriter(name string) (map[string]string, error) {
 		TargetKey:                    name,
 		TablesKey:                    strings.Join(target.Tables, ","),
 	})
-	in.addWaitingRules(fixed, e, name)
+	in.addWaitingRules(fixed, &writer)
 
 	for _, key := range []string{"key.converter", "value.converter"} {
 		switch fixed[key] = jsonConverter; {
@@ -125,20 +115,10 @@ func (in Input) compileEventWriter(name string) (map[string]string, error) {
 	return merge(path+".config", config, given, fixed)
 }
 
-func (in Input) fillSink(path, url string) (e endpoint, config map[string]string, err error) {
-	if e, err = in.findEndpoint(url, "sink"); err == nil {
-		config, err = in.fill(e)
-	}
-	if err != nil {
-		err = fmt.Errorf("%s.url: %w", path, err)
-	}
-	return e, config, err
-}
-
-func (in Input) compileFollower(name string) (map[string]string, error) {
+func (in Input) compileFollower(sink *features.Part) (map[string]string, error) {
 	const rename = "penstockTopic" // the transform that takes the prefix off the queues' names
 
-	target, path, spec := in.File.Targets[name], "targets."+name, in.eventSpecOf(name)
+	target, path, spec := sink.Target, sink.Path, in.eventSpecOf(sink.Name)
 	_, given := splitConfig(target)
 	queues := regexp.QuoteMeta(spec.QueuePrefix())
 	fixed := map[string]string{
@@ -167,11 +147,11 @@ func (in Input) compileFollower(name string) (map[string]string, error) {
 		return merge(path+".connector", map[string]string{}, given, fixed)
 	}
 
-	e, config, err := in.fillSink(path, target.URL)
+	config, err := in.fill(sink)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s.url: %w", path, err)
 	}
-	fixed["connector.class"], fixed["errors.tolerance"] = e.class.Name, ""
+	fixed["connector.class"], fixed["errors.tolerance"] = sink.Class.Name, ""
 	fixed["key.converter"], fixed["value.converter"] = byteConverter, byteConverter
 	fixed[eventspec.WebhookURLKey] = target.URL[len(pipelinefile.WebhookPrefix):] // with its escapes
 	fixed[eventspec.WebhookSecretKey] = target.Secret

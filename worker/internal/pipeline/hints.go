@@ -22,7 +22,7 @@ type Hints struct {
 
 // HintsFor returns the hints for a target of a pipeline, or for pipelinefile.SourceName.
 func HintsFor(p topics.Pipeline, name string, classes []*plugins.ConnectorClass) Hints {
-	part, isFound := Input{File: p.File, Classes: classes}.findPart(name)
+	part, isFound := findPart(p.File, name, classes)
 	if !isFound {
 		return Hints{}
 	}

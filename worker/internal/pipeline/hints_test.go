@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -40,7 +41,8 @@ func inputWithURL(t *testing.T) Input {
 	}}}
 	target := api.PipelineTarget{URL: "db://host/shop", Config: map[string]string{"fetch.size": "0"}}
 	file := api.Pipeline{Targets: map[string]api.PipelineTarget{"copy": target}}
-	return Input{File: file, Classes: []*plugins.ConnectorClass{sink}}
+	classes := []*plugins.ConnectorClass{sink}
+	return Input{Pipeline: features.Resolve(file, classes), Classes: classes}
 }
 
 func TestAConnectorGetsTheNamesOfItsSettingsAndKeepsItsMessages(t *testing.T) {

@@ -2,33 +2,24 @@ package pipeline
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
 // addLayouts adds the layouts of the tables and the freshness of a target to the settings of its sink. A sink without layouts
-// ignores them, since they are meant for all targets. A freshness is meant for this one, and so is refused.
-func (in Input) addLayouts(fixed map[string]string, e endpoint, name string) error {
-	if _, hasLayouts := e.class.Config.Key(tablestream.LayoutsKey); hasLayouts {
+// ignores them, since they are meant for all targets.
+func (in Input) addLayouts(fixed map[string]string, sink *features.Part) {
+	if sink.HasSetting(tablestream.LayoutsKey) {
 		fixed[tablestream.LayoutsKey] = encodeLayouts(in.File.Tables)
 	}
-
-	text := in.File.Targets[name].Freshness
-	if text == "" {
-		return nil
+	if freshness, err := pipelinefile.ParseFreshness(sink.Target.Freshness); err == nil { // else it is left out
+		fixed[tablestream.FreshnessKey] = strconv.FormatInt(freshness.Milliseconds(), 10)
 	}
-	if _, hasFreshness := e.class.Config.Key(tablestream.FreshnessKey); !hasFreshness {
-		return fmt.Errorf("targets.%s: a target with %s:// does not support freshness. Remove that key, or upgrade the plugin %s if "+
-			"it is an old one", name, e.url.Scheme, e.class.Name)
-	}
-	freshness, err := pipelinefile.ParseFreshness(text)
-	fixed[tablestream.FreshnessKey] = strconv.FormatInt(freshness.Milliseconds(), 10)
-	return err
 }
 
 // encodeLayouts returns the value of tablestream.LayoutsKey. A sink knows a table only by the name that its rule gives it. So the

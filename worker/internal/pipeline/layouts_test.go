@@ -33,7 +33,7 @@ func TestATargetWithoutLayoutsIgnoresThemAndRefusesAFreshness(t *testing.T) {
 	if layoutErr != nil || configs["lake"][tablestream.LayoutsKey] != "" {
 		t.Errorf("the sink gets %v, %v", configs["lake"], layoutErr)
 	}
-	if !strings.Contains(fmt.Sprint(freshnessErr), "files:// does not support freshness") {
+	if !strings.Contains(fmt.Sprint(freshnessErr), "freshness is not supported by a target with files://") {
 		t.Errorf("a freshness gives %v", freshnessErr)
 	}
 }

@@ -20,10 +20,11 @@ type CapabilitiesFunc func(config map[string]string) *connectapi.Capabilities
 
 // whyBlocks returns why a pipeline can't load its tables in ranges, or "" if it can.
 func whyBlocks(file api.Pipeline, configs map[string]map[string]string, capabilitiesOf CapabilitiesFunc) string {
-	if pipelinefile.HasServers(file) {
+	kind := pipelinefile.KindOf(file)
+	if kind.HasServers {
 		return "several servers share the tables"
 	}
-	if loadsInTask(file) {
+	if kind.IsConsistent {
 		return "the source's task has to read all rows itself"
 	}
 	if file.Topics == "debezium" {
@@ -84,7 +85,7 @@ func IsLoading(source Side) bool {
 
 // BlockLoads returns a condition while a pipeline loads tables in blocks, since that holds up its other tables.
 func BlockLoads(f Flow, file api.Pipeline, configs map[string]map[string]string, can CapabilitiesFunc) []api.ConditionGroup {
-	hasNoChoice := pipelinefile.IsCopy(file) || f.ReadsTopics || f.HasServers
+	hasNoChoice := pipelinefile.KindOf(file).IsCopy() || f.ReadsTopics || f.HasServers
 	if LoadsRanges(configs[f.Source.Connector]) || !IsLoading(f.Source) || hasNoChoice {
 		return nil
 	}

@@ -32,18 +32,12 @@ func ModelKeys(name string) (url, apiKey string) {
 }
 
 // addModels adds the settings for the models to those of the source. EncodeModels adds the rest when their dimensions are known.
-func (in Input) addModels(fixed map[string]string, e endpoint) error {
+func (in Input) addModels(fixed map[string]string) {
 	fixed[tablestream.ModelsKey] = ""
-	if _, exists := e.class.Config.Key(tablestream.ModelsKey); !exists && len(in.File.Models) > 0 {
-		return fmt.Errorf("models: a source with %s:// does not support vectors. Remove them, or upgrade the plugin %s if it is "+
-			"an old one", e.url.Scheme, e.class.Name)
-	}
-
 	for name, m := range in.File.Models {
 		urlKey, apiKey := ModelKeys(name)
 		fixed[urlKey], fixed[apiKey] = m.URL, m.APIKey
 	}
-	return nil
 }
 
 // EncodeModels returns the value of tablestream.ModelsKey for some models with their dimensions.

@@ -54,65 +54,18 @@ func NamespaceOf(file api.Pipeline, stored map[string]map[string]string) string 
 	return file.Name
 }
 
-// compileServers is [Compile] for a pipeline with several servers.
-func (in Input) compileServers() (map[string]map[string]string, error) {
-	configs, servers := map[string]map[string]string{}, pipelinefile.Servers(in.File)
-	for _, server := range servers {
-		config, err := in.compileServer(server)
-		if configs[pipelinefile.SourcePart(server)] = config; err != nil {
-			return nil, pipelinefile.InServer(server, err)
-		}
-		if config["connector.class"] != configs[pipelinefile.SourcePart(servers[0])]["connector.class"] {
-			return nil, fmt.Errorf("sources: %s and %s are different kinds of databases. Give each kind a pipeline of its own",
-				servers[0], server)
-		}
-	}
-
-	first := in
-	first.File = pipelinefile.ForServer(in.File, servers[0])
-	for _, name := range pipelinefile.TargetNames(in.File) {
-		config, err := first.compileTarget(name)
-		if err != nil {
-			return nil, err
-		}
-		if part, _ := in.findPart(name); !part.hasSetting(tablestream.ServersKey) {
-			return nil, fmt.Errorf("targets.%s: the plugin %s can't merge several servers. Upgrade it", name, part.class.Name)
-		}
-
-		config[tablestream.ServersKey], config["tasks.max"] = strings.Join(servers, ","), "1"
-		config["topics.regex"] = tablestream.TopicPatternOfServers(Prefix(in.File.Name, in.ID))
-		configs[name] = config
-	}
-
-	in.addSettingNames(configs)
-	return configs, in.checkMappings()
-}
-
-func (p namedPart) hasSetting(key string) bool {
-	_, exists := p.class.Config.Key(key)
-	return exists
-}
-
-func (in Input) compileServer(server string) (map[string]string, error) {
-	own, name := in, pipelinefile.SourcePart(server)
-	own.File, own.ID = pipelinefile.ForServer(in.File, server), ServerID(in.ID, server)
-	config, err := own.compileSource()
-	if err != nil {
-		return nil, err
-	}
-
-	part, _ := in.findPart(name)
-	if !part.hasSetting(tablestream.ServerKey) {
-		return nil, fmt.Errorf("source.url: the plugin %s can't be one of several sources. Use the key source, or upgrade "+
-			"the plugin if it is an old one", part.class.Name)
-	}
-
-	config["name"], config[tablestream.ServerKey] = pipelinefile.ConnectorName(in.File.Name, name), server
-	config[part.class.Capabilities.Changes.TopicPrefix.Settings()[0]] = ServerPrefix(in.File.Name, in.ID, server)
+// addServer makes a source one of several servers.
+func (in Input) addServer(config map[string]string, server string) {
+	config[tablestream.ServerKey] = server
 	if config[databaseKey] != "" {
 		config[tablestream.NamespaceKey] = in.Namespace
 	}
-	return config, nil
+}
+
+// addServers has a sink merge the tables of several servers.
+func (in Input) addServers(config map[string]string) {
+	config[tablestream.ServersKey], config["tasks.max"] = strings.Join(pipelinefile.Servers(in.File), ","), "1"
+	config["topics.regex"] = tablestream.TopicPatternOfServers(Prefix(in.File.Name, in.ID))
 }
 
 // withNamespace lets the rules of a hiding also find the streams whose tables have got another namespace.
@@ -163,7 +116,7 @@ func JoinPlans(file api.Pipeline, plans map[string]*tablescan.SourcePlan) *table
 	all := &tablescan.SourcePlan{}
 	for _, server := range slices.Sorted(maps.Keys(plans)) {
 		plan := plans[server]
-		if all.Tables = append(all.Tables, plan.Tables...); pipelinefile.IsCopy(file) {
+		if all.Tables = append(all.Tables, plan.Tables...); pipelinefile.KindOf(file).IsCopy() {
 			all.Databases = append(all.Databases, plan.Databases...)
 		}
 		for _, t := range plan.LeftOut {

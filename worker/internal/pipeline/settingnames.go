@@ -6,8 +6,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/settingname"
+	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
@@ -20,16 +22,14 @@ type namedPart struct {
 
 // findPart returns a target, or the source for pipelinefile.SourceName. It reports false if no plugin takes the part's
 // URL.
-func (in Input) findPart(name string) (_ namedPart, isFound bool) {
-	server, isServer := pipelinefile.ServerOf(in.File, name)
-	source := pipelinefile.ForServer(in.File, server).Source
-	url, config, path, classType := source.URL, source.Config, name, "source"
-	if target := in.File.Targets[name]; !isServer {
-		url, config, path, classType = target.URL, target.Config, "targets."+name, "sink"
-	}
-	e, err := in.findEndpoint(url, classType)
-	if err != nil {
+func findPart(file api.Pipeline, name string, classes []*plugins.ConnectorClass) (_ namedPart, isFound bool) {
+	e := features.FindPart(file, name, classes)
+	if e.Class == nil || e.Reading == pipelinefile.FromConnector {
 		return namedPart{}, false
+	}
+	path, server, config := e.Path, "", e.Target.Config
+	if e.IsSource {
+		server, config = e.Name, e.Source.Config
 	}
 
 	names := settingname.Names{
@@ -53,11 +53,11 @@ func (in Input) findPart(name string) (_ namedPart, isFound bool) {
 		}
 	}
 	for setting := range config {
-		if _, isOfPlugin := e.class.Config.Key(setting); isOfPlugin || names[setting] != "" {
+		if e.HasSetting(setting) || names[setting] != "" {
 			names[setting] = settingname.Config
 		}
 	}
-	return namedPart{path, e.class, names}, true
+	return namedPart{path, e.Class, names}, true
 }
 
 // placeInURL returns the place of a setting whose template in a [connectapi.Endpoint] uses a part of the URL, or else "".
@@ -79,10 +79,10 @@ func placeInURL(template string) string {
 // addSettingNames tells the connectors of a pipeline what their messages should call their settings.
 func (in Input) addSettingNames(configs map[string]map[string]string) {
 	for name, config := range configs {
-		if !pipelinefile.HasServers(in.File) {
+		if !in.HasServers {
 			name, _, _ = strings.Cut(name, ".") // a follower has the names of its target
 		}
-		if part, isFound := in.findPart(name); isFound && config != nil && part.class.Capabilities.NamesSettings {
+		if part, isFound := findPart(in.File, name, in.Classes); isFound && config != nil && part.class.Capabilities.NamesSettings {
 			config[settingname.Key] = part.names.String()
 		}
 	}

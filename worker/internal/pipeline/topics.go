@@ -7,18 +7,19 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/topicspec"
 	"github.com/penstockio/penstock/runtime"
 )
 
 // addTopics adds the settings of a source that reads topics.
-func (in Input) addTopics(config, fixed map[string]string, e endpoint) error {
-	if !pipelinefile.ReadsTopics(in.File) {
+func (in Input) addTopics(config, fixed map[string]string, e *features.Part) error {
+	if !in.ReadsTopics() {
 		return nil
 	}
 	if config[topicspec.PatternsKey] == "" {
-		return errors.New("source.url: it needs the topics to read, as in kafka://broker:9092?topics=shop.*")
+		return errors.New("source.URL: it needs the topics to read, as in kafka://broker:9092?topics=shop.*")
 	}
 
 	source := in.File.Source
@@ -29,10 +30,10 @@ func (in Input) addTopics(config, fixed map[string]string, e endpoint) error {
 		}
 	}
 
-	if e.url.Host == "" {
+	if e.URL.Host == "" {
 		delete(config, topicspec.ServersKey)
 	}
-	if spec.HasConnector = pipelinefile.HasSourceConnector(in.File); spec.HasConnector {
+	if spec.HasConnector = in.HasConnector(); spec.HasConnector {
 		fixed[topicspec.ServersKey] = ""
 	}
 	if placeholder := source.Connector[placeholderKey]; placeholder != "" {

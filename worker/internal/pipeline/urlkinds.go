@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -20,7 +21,7 @@ func URLKinds(file api.Pipeline) (kinds []plugins.URLKind) {
 	}
 
 	for _, server := range pipelinefile.Servers(file) {
-		add("source", pipelinefile.SourceURL(pipelinefile.ForServer(file, server)))
+		add("source", pipelinefile.SourceURL(pipelinefile.ForServer(file, server).Source))
 	}
 	for _, target := range file.Targets {
 		add("sink", target.URL)
@@ -31,8 +32,26 @@ func URLKinds(file api.Pipeline) (kinds []plugins.URLKind) {
 	return kinds
 }
 
-// errNoPlugin returns why no class takes a kind of URL. others are the schemes that classes of its type take.
-func (in Input) errNoPlugin(kind plugins.URLKind, others []string) error {
+// schemesOf returns the schemes that the classes of a type take.
+func (in Input) schemesOf(classType string) (schemes []string) {
+	for _, class := range in.Classes {
+		if class.Type() == classType && class.Capabilities != nil {
+			for _, e := range class.Capabilities.Endpoints {
+				schemes = append(schemes, e.Schemes...)
+			}
+		}
+	}
+	return schemes
+}
+
+// errNoPlugin returns why no class takes the URL of a source or a target.
+func (in Input) errNoPlugin(part *features.Part) error {
+	kind := plugins.URLKind{Type: "sink", Scheme: part.URL.Scheme}
+	if part.IsSource {
+		kind.Type = "source"
+	}
+	others := in.schemesOf(kind.Type)
+
 	if i := slices.IndexFunc(in.Unavailable, func(p plugins.Problem) bool { return p.IsPluginFor(kind) }); i >= 0 {
 		return fmt.Errorf("the plugin for %s:// is installed, but could not be started: %s",
 			kind.Scheme, describeProblem(in.Unavailable[i]))

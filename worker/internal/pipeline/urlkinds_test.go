@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -17,8 +18,8 @@ func TestASlowPluginIsNotCalledMissing(t *testing.T) {
 		"/slow/penstock-connector-file":        false,
 	} {
 		timeout := &host.StartError{Path: path, Reason: host.NoHandshake, Timeout: 30 * time.Second}
-		in := Input{File: api.Pipeline{Name: "shop"}, Unavailable: []plugins.Problem{{Path: path, Err: timeout}}}
-		in.File.Source.URL = "file:///exports"
+		file := api.Pipeline{Name: "shop", Source: api.PipelineSource{URL: "file:///exports"}}
+		in := Input{Pipeline: features.Resolve(file, nil), Unavailable: []plugins.Problem{{Path: path, Err: timeout}}}
 
 		_, err := Compile(in)
 

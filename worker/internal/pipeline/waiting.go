@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -42,11 +43,7 @@ func HasOlderRules(before, after api.Pipeline, source map[string]string) bool {
 // hiding returns what the sinks have to hide in older records. It returns nil if there are none, or if the source's plugin can't
 // tell its records from them.
 func (in Input) hiding() *tablestream.Hiding {
-	source, err := in.findEndpoint(pipelinefile.SourceURL(in.File), pipelinefile.SourceName)
-	if !in.HasOlderRules || err != nil {
-		return nil
-	}
-	if _, marksRecords := source.class.Config.Key(tablestream.HidingIDKey); !marksRecords {
+	if !in.HasOlderRules || !in.Sources[0].HasSetting(tablestream.HidingIDKey) {
 		return nil
 	}
 
@@ -80,12 +77,12 @@ func FormerNames(before, after api.Pipeline, configs map[string]map[string]strin
 
 // addWaitingRules adds what a user has decided about waiting changes to the settings of a target's sink, if that has
 // such settings.
-func (in Input) addWaitingRules(fixed map[string]string, e endpoint, name string) {
-	if _, hasSettings := e.class.Config.Key(tablestream.HidingKey); !hasSettings {
+func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
+	if !sink.HasSetting(tablestream.HidingKey) {
 		return
 	}
 
-	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[name], ""
+	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], ""
 	if h := in.hiding(); h != nil {
 		encoded, _ := json.Marshal(h) // texts always can be
 		fixed[tablestream.HidingKey] = string(encoded)

@@ -18,17 +18,11 @@ import (
 const ownTables = `(.*\.)?_penstock_.*`
 
 // addWayBack adds to the settings of a source what the pipeline into an old database needs.
-func (in Input) addWayBack(fixed map[string]string, e endpoint) error {
-	if !in.File.IsWayBack {
-		return nil
+func (in Input) addWayBack(fixed map[string]string) {
+	if in.File.IsWayBack {
+		fixed[tablestream.OnRequestKey], fixed["table.exclude.list"] = "true", ownTables
+		fixed[tablestream.LoadsKey] = "" // only loads in ranges wait for a request
 	}
-	if _, exists := e.class.Config.Key(tablestream.OnRequestKey); !exists {
-		return fmt.Errorf("way_back: the plugin %s has no setting %s. Upgrade it", e.class.Name, tablestream.OnRequestKey)
-	}
-
-	fixed[tablestream.OnRequestKey], fixed["table.exclude.list"] = "true", ownTables
-	fixed[tablestream.LoadsKey] = "" // only loads in ranges wait for a request
-	return nil
 }
 
 // WithAttaching returns the connectors of a way back, whose sink has the given value of [tablestream.AttachKey].

@@ -5,33 +5,32 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// StartCutover starts the cutover of a pipeline, unless that polls. penstock copy ends with a cutover too, which removes
+// StartCutover starts the cutover of a pipeline. penstock copy ends with a cutover too, which removes
 // Penstock's own tables and columns from its SQL targets.
 func (s *Service) StartCutover(ctx context.Context, name string, request api.CutoverRequest) (api.Cutover, error) {
 	p, err := s.editor.findToDelete(ctx, name)
 	switch {
-	case err == nil && pipelinefile.HasServers(p.File) && !pipelinefile.IsCopy(p.File):
-		return api.Cutover{}, errs.Errorf(errs.Invalid, "Pipeline %s merges several servers, so its tables have other keys "+
-			"than an application expects. For a cutover, give each server a pipeline of its own", name)
-	case err != nil || !pipelinefile.Polls(p.File) || p.Cutover != nil:
-		return s.cutovers.StartCutover(ctx, name, request)
-	case pipelinefile.IsCopy(p.File):
+	case err != nil || p.Cutover != nil:
+	case pipelinefile.KindOf(p.File).IsCopy():
 		return s.cutovers.endCopy(p, request), nil
+	default:
+		err = s.editor.requireFeature(p, features.Cutover)
 	}
-	return api.Cutover{}, errs.Errorf(errs.Invalid, "Pipeline %s polls its source, so it can't prove that its targets have the "+
-		"last change. A cutover needs the binlog or WAL. Without those, stop the application's writes, and run "+
-		"penstock copy --schema full into another target", name)
+	if err != nil {
+		return api.Cutover{}, err
+	}
+	return s.cutovers.StartCutover(ctx, name, request)
 }
 
 // endCopy starts the cutover of a copy.
 func (s *cutovers) endCopy(p topics.Pipeline, request api.CutoverRequest) api.Cutover {
-	report, _ := s.firstReport(p) // it fails if no target has anything to remove
+	report, _ := s.firstReport(p) // a copy is neither paused nor deleted
 	if len(report.Targets) == 0 {
 		report.State = api.CutoverDone
 		return report

@@ -118,10 +118,6 @@ func (s *cutovers) firstReport(p topics.Pipeline) (api.Cutover, error) {
 	if len(p.File.Models) > 0 {
 		report.Warnings = append(report.Warnings, "the columns with vectors stay, but nothing updates them after the cutover")
 	}
-	if len(report.Targets) == 0 {
-		return report, errs.Errorf(errs.Invalid, "Pipeline %s has no target that an application can take over. A cutover needs "+
-			"a SQL database with the mode mirror. To end another pipeline, delete it", name)
-	}
 	return report, nil
 }
 

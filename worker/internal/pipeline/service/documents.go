@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -59,7 +60,7 @@ func (e *editor) pipelineToPreview(ctx context.Context, name string, file *api.P
 	}
 
 	before, _ := e.configs.Pipeline(name)
-	if err := pipelinefile.Check(*file); err != nil {
+	if err := features.CheckFile(*file); err != nil {
 		return before, errs.Errorf(errs.Invalid, "%v", err)
 	}
 	if err := e.checkChange(ctx, before, *file); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -142,7 +143,7 @@ func (e *editor) ApplyPipeline(ctx context.Context, file api.Pipeline) (api.Pipe
 // apply returns ifExists if the pipeline exists, unless that is nil.
 func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: file.Name}
-	if err := pipelinefile.Check(file); err != nil {
+	if err := features.CheckFile(file); err != nil {
 		return result, errs.Errorf(errs.Invalid, "%v", err)
 	}
 	unlock, err := e.lock(ctx, file.Name)
@@ -290,7 +291,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	in.Unavailable = e.runtime.Plugins().Unavailable()
 	configs, err := pipeline.Compile(in)
 	if err != nil {
-		return before, errs.Errorf(errs.Invalid, "%v", err)
+		return before, invalid(err)
 	}
 
 	after := before
@@ -334,7 +335,8 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 
 // inputFor returns what a file is compiled with. The id, the secret and the approvals are those of the stored pipeline, if there is one.
 func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
-	in := pipeline.Input{File: file, ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
+	in := pipeline.Input{ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
+	in.Pipeline = features.Resolve(file, in.Classes)
 	in.Site = pipeline.SiteOf(e.clusterID, e.group)
 	in.Namespace = pipeline.NamespaceOf(file, before.Connectors)
 	in.Claims = pipeline.Claims(before.File, file, before.Connectors, time.Now())
@@ -384,6 +386,7 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 		return nil, errs.Errorf(errs.Invalid, "%s", strings.Join(lines, "\n"))
 	}
 
+	warnings = e.resolve(after.File).Warnings().Texts()
 	for _, warning := range append(found, e.warnOfRemovals(before, after)...) {
 		server, _ := pipelinefile.ServerOf(after.File, warning.Subject) // as the status names it
 		warnings = append(warnings, cmp.Or(server, warning.Subject)+": "+warning.Message)

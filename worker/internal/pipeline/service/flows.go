@@ -186,7 +186,8 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 	f := pipeline.Flow{Prefix: s.herder.Capabilities(source.Config).TopicPrefix(source.Config), Source: s.observeSide(m.source, source)}
 	p, _ := s.configs.Pipeline(m.pipeline)
 	f.Config = runtime.Fingerprint(source.Config)
-	f.ReadsTopics, f.HasConnector = pipelinefile.ReadsTopics(p.File), pipelinefile.HasSourceConnector(p.File)
+	kind := pipelinefile.KindOf(p.File)
+	f.ReadsTopics, f.HasConnector, f.HasServers = kind.ReadsTopics(), kind.HasConnector(), kind.HasServers
 	retainedWAL := pipelinefile.ForServer(p.File, m.server).Source.MaxRetainedWAL
 	f.MaxRetainedBytes, _ = pipelinefile.ParseRetainedWAL(retainedWAL) // it was checked
 
@@ -205,7 +206,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 		f.Targets = append(f.Targets, side)
 	}
 
-	if f.HasServers = pipelinefile.HasServers(p.File); f.HasServers {
+	if f.HasServers {
 		s.focus(&f, m)
 	}
 	return f

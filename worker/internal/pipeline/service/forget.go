@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/calls/erasures"
 	"github.com/penstockio/penstock/internal/calls/tags"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
@@ -39,15 +40,16 @@ func (r *jobRunner) ForgetKeys(ctx context.Context, name string, request api.For
 		return report, err
 	}
 
+	if err := r.requireFeature(p, features.Forget); err != nil {
+		return report, err
+	}
+
 	within, err := parseTime("within", request.Within, defaultWithin)
 	switch {
 	case err != nil:
 		return report, err
 	case len(request.Keys) == 0 || len(request.Keys) > api.MaxForgottenKeys:
 		return report, errs.Errorf(errs.Invalid, "Give from 1 to %d keys at a time", api.MaxForgottenKeys)
-	case pipelinefile.ReadsTopics(p.File) || pipelinefile.HasServers(p.File):
-		return report, errs.Errorf(errs.Invalid, "Pipeline %s does not read one database, so its source can't be asked whether "+
-			"it still has the keys", name)
 	}
 	return r.startJob(ctx, p, report, func(j *job, ctx context.Context) error { return j.forget(ctx, request, within) })
 }

@@ -84,9 +84,6 @@ func (r *jobRunner) findRunning(ctx context.Context, name string, op access.Oper
 	switch {
 	case err != nil:
 		return p, err
-	case pipelinefile.HasServers(p.File):
-		return p, errs.Errorf(errs.Invalid, "Pipeline %s merges several servers, and tag and forget need a single source. "+
-			"To know that its targets have caught up, use penstock pipeline wait", name)
 	case p.Cutover != nil:
 		return p, errCutOver(name)
 	case p.IsDeleting:

@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
@@ -45,9 +45,10 @@ func (p *localPipeline) OpenSource(ctx context.Context) (connectapi.Scanner, err
 
 func (p *localPipeline) OpenTarget(ctx context.Context, name string) (connectapi.Scanner, error) {
 	connector, _ := p.configs.Get(sinkOf(p.members.pipeline, name))
-	switch stored, _ := p.configs.Pipeline(p.members.pipeline); {
-	case pipelinefile.ReadsTopics(stored.File):
-		return nil, fmt.Errorf("%w: its source is a topic, which has no current rows to compare", tablescan.ErrUnsupported)
+	stored, _ := p.configs.Pipeline(p.members.pipeline)
+	switch err := features.ResolveFile(stored.File).Require(features.Verify); {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", tablescan.ErrUnsupported, err)
 	case connector.Config["replica.mode"] == "history":
 		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
 	}

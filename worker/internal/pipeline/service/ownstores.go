@@ -30,7 +30,7 @@ func (j *job) ownStores(ctx context.Context, plan forgetPlan) (stores []string) 
 	if len(j.pipeline.File.Models) > 0 {
 		stores = append(stores, "stored embeddings: until their daily cleanup, and the next compaction of their topic")
 	}
-	if pipelinefile.Polls(j.pipeline.File) {
+	if pipelinefile.KindOf(j.pipeline.File).Polls() {
 		stores = append(stores, "only keys and hashes of rows: the store of polling, until it is compacted")
 	}
 	return append(stores, "only the keys: the status topic and the key indexes of lakes, until they are compacted")

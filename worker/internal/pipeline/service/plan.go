@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -28,7 +29,7 @@ import (
 func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.PipelinePlan, error) {
 	before, exists := e.configs.Pipeline(file.Name)
 	plan := api.PipelinePlan{Name: file.Name, Exists: exists, Tables: []api.PlannedTable{}}
-	if err := pipelinefile.CheckDraft(file); err != nil {
+	if err := features.CheckDraft(file); err != nil {
 		return plan, errs.Errorf(errs.Invalid, "%v", err)
 	}
 
@@ -39,10 +40,10 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	}
 	if err == nil {
 		plan.Problems, plan.Warnings, err = e.examine(ctx, before, after)
-		plan.Warnings = append(plan.Warnings, e.warnOfRemovals(before, after)...)
+		plan.Warnings = slices.Concat(e.resolve(file).Warnings().Messages(), plan.Warnings, e.warnOfRemovals(before, after))
 	}
 	if errs.KindOf(err) == errs.Invalid {
-		plan.Problems = []api.PlanMessage{{Message: err.Error()}}
+		plan.Problems = problemsIn(err)
 		return plan, nil
 	} else if err != nil {
 		return plan, err

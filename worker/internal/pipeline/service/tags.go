@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/calls/tags"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
@@ -67,29 +68,14 @@ func (r *jobRunner) checkTag(p topics.Pipeline, request api.TagRequest) error {
 	name := request.Tag
 	isReserved := name == "main" || strings.HasPrefix(name, "penstock-")
 
-	switch tagged, _ := r.taggedTargets(p); {
-	case len(tagged) == 0:
-		return errs.Errorf(errs.Invalid, "No target of pipeline %s has tags. Use penstock pipeline wait", p.File.Name)
+	switch {
 	case request.Removes && name != "" && len(name) <= maxForeignName:
-		return nil
+		return r.requireFeature(p, features.Untag)
 	case !tagName.MatchString(name) || isReserved:
 		return errs.Errorf(errs.Invalid, "The tag %.150q is not valid. Use up to 128 letters, digits and the signs _ . : + -, "+
 			"as in 2027-01-31. The names main and penstock-* are reserved", name)
-	case !r.hasTransactionLog(p):
-		return errs.Errorf(errs.Invalid, "Pipeline %s does not read one binlog or WAL, so its tables have no common moment "+
-			"between two transactions. Use penstock pipeline wait", p.File.Name)
 	}
-	return nil
-}
-
-// hasTransactionLog reports whether a pipeline reads one log, and its source knows where transactions end.
-func (r *jobRunner) hasTransactionLog(p topics.Pipeline) bool {
-	keys := r.runtime.KeysOf(p.Connectors[sourceOf(p.File.Name)])
-	if keys == nil || p.File.Source.URL == "" || pipelinefile.Polls(p.File) {
-		return false
-	}
-	_, knowsTransactions := keys.Key(tablestream.ConsistencyKey)
-	return knowsTransactions
+	return r.requireFeature(p, features.Tag)
 }
 
 // taggedTargets returns the targets that have tags, and the others.

@@ -22,7 +22,7 @@ func sourceConnectorOf(p topics.Pipeline) string {
 
 // addSourceConnector adds the status of the connector under source.connector to that of the source.
 func (e *editor) addSourceConnector(source *api.PipelineConnector, p topics.Pipeline) {
-	if !pipelinefile.HasSourceConnector(p.File) {
+	if !pipelinefile.KindOf(p.File).HasConnector() {
 		return
 	}
 
@@ -38,7 +38,7 @@ func (e *editor) addSourceConnector(source *api.PipelineConnector, p topics.Pipe
 // mustWait reports whether a connector has to be paused for a target or for the budget. A source connector is paused in
 // the place of the task that reads its topics, since only that task can empty them.
 func (e *editor) mustWait(p topics.Pipeline, connector string) bool {
-	if pipelinefile.HasSourceConnector(p.File) {
+	if pipelinefile.KindOf(p.File).HasConnector() {
 		return connector == sourceConnectorOf(p) && e.flows.isThrottled(sourceOf(p.File.Name))
 	}
 	return e.flows.isThrottled(connector)

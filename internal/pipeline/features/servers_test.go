@@ -1,9 +1,11 @@
-package pipelinefile
+package features
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
 )
 
 func TestFileWithServersIsCheckedAndMasked(t *testing.T) {
@@ -20,18 +22,18 @@ targets: {copy: {url: "sqlite:///copy.db"}}`
 		{`us/shop"`, `us/shop", changes: poll`, "sources.us.changes: all servers"},
 		{`us/shop"`, `us/shop", every: 1m`, "sources.us.every only applies to polling"},
 		{"sources:", "source: {auth: aws-iam}\nsources:", "either source or sources"},
-		{`.db"`, `.db", consistency: transactional`, "targets.copy.consistency can't be used with sources"},
+		{`.db"`, `.db", consistency: transactional`, "targets.copy.consistency: transactional can't be used with sources"},
 		{"sqlite:///copy.db", "kafka://", "targets.copy can't be used with sources"},
 	} {
-		p, err := Parse([]byte(strings.Replace(file, c.old, c.new, 1)))
+		p, err := pipelinefile.Parse([]byte(strings.Replace(file, c.old, c.new, 1)))
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		if got := fmt.Sprint(Check(p)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(CheckFile(p)); !strings.Contains(got, c.want) {
 			t.Errorf("with %q, the check gives %s, want %s", c.new, got, c.want)
 		}
-		if masked := fmt.Sprint(Masked(p, nil)); strings.Contains(masked, "secret") || !strings.Contains(fmt.Sprint(p), "secret") {
+		if masked := fmt.Sprint(pipelinefile.Masked(p, nil)); strings.Contains(masked, "secret") || !strings.Contains(fmt.Sprint(p), "secret") {
 			t.Errorf("%v is masked as %s", p, masked)
 		}
 	}

@@ -1,13 +1,15 @@
-package pipelinefile
+package features
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
 )
 
 func TestKeysWithoutEffectOnEventsAreRefused(t *testing.T) {
 	for target, want := range map[string]string{
-		`{url: "kafka://", mode: history}`:                   "mode can't be used",
+		`{url: "kafka://", mode: history}`:                   "mode: history can't be used",
 		`{url: "kafka://", topic: all}`:                      "must contain {table}",
 		`{url: "kafka://", topic: "__{table}"}`:              "internal topics",
 		`{url: "kafka://", secret: x}`:                       "only for a webhook",
@@ -16,9 +18,9 @@ func TestKeysWithoutEffectOnEventsAreRefused(t *testing.T) {
 		`{connector: {a: b}}`:                                "needs connector.class",
 		`{url: "kafka://", connector: {connector.class: a}}`: "both a url and a connector",
 	} {
-		p, err := Parse([]byte(`{name: p, source: {url: "mysql://a/b"}, targets: {t: ` + target + "}}"))
+		p, err := pipelinefile.Parse([]byte(`{name: p, source: {url: "mysql://a/b"}, targets: {t: ` + target + "}}"))
 		if err == nil {
-			err = Check(p)
+			err = CheckFile(p)
 		}
 
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -36,9 +38,9 @@ func TestTwoTargetsCannotShareTheirTopics(t *testing.T) {
 		`{url: "kafka://", topic: "b.{table}"}`: false,
 		`{url: "kafka://other"}`:                false,
 	} {
-		p, err := Parse([]byte(start + second + "}}"))
+		p, err := pipelinefile.Parse([]byte(start + second + "}}"))
 		if err == nil {
-			err = Check(p)
+			err = CheckFile(p)
 		}
 		if (err != nil) != isRefused {
 			t.Errorf("with %s, the error is %v", second, err)

@@ -1,9 +1,11 @@
-package pipelinefile
+package features
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/pipelinefile"
 )
 
 func TestKeysMustFitTheWayOfGettingChanges(t *testing.T) {
@@ -21,9 +23,9 @@ func TestKeysMustFitTheWayOfGettingChanges(t *testing.T) {
 		{"changes: poll", "", `queries: {q: {sql: ";"}}`, `needs "sql"`},
 	} {
 		const file = `{name: shop, source: {url: "mysql://a@b/c", %s}, targets: {t: {url: "sqlite:///d", %s}}, %s}`
-		p, err := Parse(fmt.Appendf(nil, file, c.source, c.target, c.rest))
+		p, err := pipelinefile.Parse(fmt.Appendf(nil, file, c.source, c.target, c.rest))
 		if err == nil {
-			err = Check(p)
+			err = CheckFile(p)
 		}
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v gives %v", c, err)
