@@ -25,8 +25,12 @@ async function inspectWithAWideFont(name) {
 
 test('the forms offer the installed kinds, and make the URL', async () => {
   await page.getByRole('link', { name: 'Create the first pipeline' }).click();
-  await field('Kind').selectOption('postgres');
-  assert.ok((await kinds()).includes('Files in a folder') && !(await kinds()).includes('mysql'));
+  await field('Kind').selectOption('PostgreSQL');
+  assert.ok((await kinds()).includes('Files in a folder') && !(await kinds()).includes('MySQL'));
+  assert.deepEqual(
+    (await kinds()).filter((name) => /postgres/i.test(name)),
+    ['PostgreSQL'],
+  );
   await field('Host').fill('127.0.0.1');
   await field('Database').fill('shop');
   await field('User').fill('${env:A/B}');
@@ -44,6 +48,13 @@ test('the forms offer the installed kinds, and make the URL', async () => {
   await field('Tables without a key').selectOption('');
 });
 
+test('SQLite as a source is polled', async () => {
+  await field('Kind').selectOption('SQLite');
+  assert.equal(await field('Changes').inputValue(), 'poll');
+  await field('Poll every').fill('5s');
+  await inspectWithAWideFont('form-polled');
+});
+
 test('a pipeline is created with the forms alone', async () => {
   writeFileSync(`${EXPORTS}/orders.csv`, 'id,quantity\n1,5\n');
   writeFileSync(`${EXPORTS}/visits.csv`, 'id,page\n1,home\n');
@@ -55,18 +66,17 @@ test('a pipeline is created with the forms alone', async () => {
   await press('Continue');
 
   await page.getByRole('heading', { name: 'Target 1' }).waitFor();
-  await field('Kind').selectOption('sqlite');
-  assert.ok(!(await kinds()).some((name) => name.includes('iceberg')));
+  await field('Kind').selectOption('SQLite');
+  assert.ok(!(await kinds()).some((name) => name.includes('Iceberg')));
   await field('Path').fill(COPY);
-  await field('Schema').selectOption('full');
-  await field('Consistency').selectOption('transactional');
+  await field('Mode').selectOption('history');
+  assert.equal(await field('Schema').or(field('Consistency')).count(), 0); // files have neither
   await inspectWithAWideFont('form-target');
   await press('Edit as JSON');
   const { targets } = JSON.parse(await page.getByRole('dialog').getByRole('textbox').inputValue());
-  assert.deepEqual(targets, { sqlite: { url: `sqlite://${COPY}`, schema: 'full', consistency: 'transactional' } });
+  assert.deepEqual(targets, { sqlite: { url: `sqlite://${COPY}`, mode: 'history' } });
   await press('Cancel');
-  await field('Schema').selectOption('');
-  await field('Consistency').selectOption('');
+  await field('Mode').selectOption('');
 
   await press('Continue');
   await page.getByText('Create and load').first().waitFor();

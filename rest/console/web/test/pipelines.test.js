@@ -98,7 +98,7 @@ test('a pipeline is created from a source, tables and masks, two targets, and it
   );
   await page.getByRole('link', { name: 'Create the first pipeline' }).click();
   const source = new URL(process.env.SOURCE_URL);
-  await page.getByLabel('Kind').selectOption('postgres');
+  await page.getByLabel('Kind').selectOption('PostgreSQL');
   await page.getByLabel('Host').fill(source.hostname);
   await page.getByLabel('Port').fill(source.port);
   await page.getByLabel('Database').fill(source.pathname.slice(1));

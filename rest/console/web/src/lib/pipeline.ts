@@ -122,7 +122,8 @@ export interface Target {
 
 export interface PipelineFile {
   name: string;
-  source: { url: string; replica_identity?: string };
+  source: { url: string; replica_identity?: string; changes?: string; every?: string };
+  sources?: Record<string, PipelineFile['source']>;
   tables?: Rule[];
   documents?: object;
   targets: Record<string, Target>;

@@ -127,10 +127,12 @@ export interface StateEvent {
 
 export interface PipelineKind {
   schemes: string[];
+  systems: string[]; // one for each scheme
   example?: string;
   parts: string[];
   needs?: string[];
-  options?: ('replica_identity' | 'schema' | 'consistency')[];
+  features?: string[]; // a source without them can only be polled
+  polled_features?: string[];
 }
 
 export interface Plugin {

@@ -5,6 +5,7 @@ import { t, type Text } from '../lib/language';
 import { nameLike, type PipelineFile, type Plan } from '../lib/pipeline';
 import { usePoll } from '../lib/poll';
 import { go, link, setParameters } from '../lib/route';
+import { featuresOf } from '../lib/systems';
 import type { Page, Plugin } from '../lib/types';
 import { Action, Card, Dialog, Input, Loaded, Notice, open, Select, tell, Title } from '../parts/basics';
 import { preview } from './pipeline/actions';
@@ -46,6 +47,8 @@ function Wizard({ stored }: { stored?: PipelineFile }) {
   const kindsOf = (type: string) =>
     plugins.data?.items.flatMap((plugin) => (plugin.type === type && plugin.pipeline_kinds) || []) ?? [];
   const sourceKind = kindOf(kindsOf('source'), file.source.url);
+  const [firstSource] = [...Object.values(file.sources ?? {}), file.source];
+  const ofSource = featuresOf(kindOf(kindsOf('source'), firstSource.url || 'kafka://'), firstSource); // a connector has no URL
 
   function show(step: number) {
     setStep(step);
@@ -105,10 +108,13 @@ function Wizard({ stored }: { stored?: PipelineFile }) {
 
   function setSource(url: string) {
     const followsURL = !stored && file.name === nameIn(file.source.url);
+    const kind = kindOf(kindsOf('source'), url.trim());
+    const changes =
+      stored || kind === sourceKind ? {} : { changes: kind && !kind.features ? 'poll' : undefined, every: undefined };
     setFile({
       ...file,
       name: followsURL ? nameIn(url.trim()) : file.name,
-      source: { ...file.source, url: url.trim() },
+      source: { ...file.source, ...changes, url: url.trim() },
     });
   }
 
@@ -129,7 +135,29 @@ function Wizard({ stored }: { stored?: PipelineFile }) {
           {!stored && (
             <Input label={t('Name')} value={file.name} onChange={(name) => setFile({ ...file, name })} required />
           )}
-          {(file.source.replica_identity || sourceKind?.options?.includes('replica_identity')) && (
+          {sourceKind?.polled_features && (
+            <Select
+              label={t('Changes')}
+              value={file.source.changes === 'poll' ? 'poll' : ''}
+              onChange={(value) =>
+                setFile({ ...file, source: { ...file.source, changes: value || undefined, every: undefined } })
+              }
+              options={[
+                ['', t('log: the binlog or WAL')],
+                ['poll', t('poll: needs only SELECT')],
+              ]}
+              disabled={Boolean(stored) || (!sourceKind.features && file.source.changes === 'poll')}
+            />
+          )}
+          {ofSource.includes('every') && (
+            <Input
+              label={t('Poll every')}
+              placeholder="1m"
+              value={file.source.every ?? ''}
+              onChange={(every) => setFile({ ...file, source: { ...file.source, every: every.trim() || undefined } })}
+            />
+          )}
+          {(file.source.replica_identity || ofSource.includes('replica_identity')) && (
             <Select
               label={t('Tables without a key')}
               value={file.source.replica_identity === 'auto' ? 'auto' : ''}
@@ -173,7 +201,9 @@ function Wizard({ stored }: { stored?: PipelineFile }) {
       <form class="wizard" key={revision} onSubmit={submit}>
         {step === sourceStep && sourceFields}
         {step === tablesStep && <TablesStep file={file} stored={stored} catalog={catalog!} onChange={setFile} />}
-        {step === targetsStep && <TargetsStep file={file} stored={stored} kinds={kindsOf('sink')} onChange={setFile} />}
+        {step === targetsStep && (
+          <TargetsStep file={file} stored={stored} kinds={kindsOf('sink')} ofSource={ofSource} onChange={setFile} />
+        )}
         {step === planStep && <PlanStep plan={plan!} />}
 
         <div class="bar">

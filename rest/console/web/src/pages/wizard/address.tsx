@@ -2,18 +2,13 @@
 import { useState } from 'preact/hooks';
 import { type Address, addressOf, emptyAddress, urlOf } from '../../lib/address';
 import { t } from '../../lib/language';
+import { schemesOf, systemOf, systemsOf } from '../../lib/systems';
 import type { PipelineKind } from '../../lib/types';
 import { Choice, Input, Select, toast } from '../../parts/basics';
 
 /** kindOf returns the kind of a URL, if a plugin for it is installed. */
 export const kindOf = (kinds: PipelineKind[], url: string) =>
   kinds.find(({ schemes }) => schemes.includes(url.split('://')[0].toLowerCase()));
-
-/** optionsFor returns an option for each scheme. */
-function optionsFor(kinds: PipelineKind[]) {
-  const schemes = [...new Set(kinds.flatMap(({ schemes }) => schemes))].sort();
-  return schemes.map((scheme): [string, string] => [scheme, scheme === 'file' ? t('Files in a folder') : scheme]);
-}
 
 /** keptIn returns the parts of an address that a kind has fields for. */
 function keptIn({ parts }: PipelineKind, address: Address): Address {
@@ -48,6 +43,7 @@ export function AddressFields(props: {
   // The fields are state of their own, since a half-filled form gives no valid URL. Without them, the URL is typed.
   const [address, setAddress] = useState(fieldsFor);
   const kind = kindOf(kinds, address ? `${address.scheme}://` : url);
+  const variants = schemesOf(kinds, systemOf(kinds, address?.scheme ?? ''));
 
   function change(changed: Address) {
     setAddress(changed);
@@ -82,12 +78,20 @@ export function AddressFields(props: {
         <div class="row">
           <Select
             label={t('Kind')}
-            value={address.scheme}
-            options={[['', t('Choose…')], ...optionsFor(kinds)]}
-            onChange={setScheme}
+            value={systemOf(kinds, address.scheme)}
+            options={[['', t('Choose…')], ...systemsOf(kinds)]}
+            onChange={(system) => setScheme(schemesOf(kinds, system)[0] ?? '')}
             hint={kind ? undefined : t('Only the kinds whose plugins are installed are listed.')}
             required
           />
+          {variants.length > 1 && (
+            <Select
+              label={t('Variant')}
+              value={address.scheme}
+              options={variants.map((scheme) => [scheme, `${scheme}://`])}
+              onChange={setScheme}
+            />
+          )}
           {kind && <Parts kind={kind} address={address} onChange={change} />}
         </div>
       ) : (

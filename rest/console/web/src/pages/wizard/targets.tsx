@@ -34,6 +34,7 @@ export function TargetsStep(props: {
   file: PipelineFile;
   stored?: PipelineFile;
   kinds: PipelineKind[];
+  ofSource: string[]; // its features
   onChange(file: PipelineFile): void;
 }) {
   const [entries, setEntries] = useState(() => {
@@ -64,6 +65,7 @@ export function TargetsStep(props: {
             entry={entry}
             taken={entries.toSpliced(i, 1).map(({ name }) => name)}
             kinds={props.kinds}
+            ofSource={props.ofSource}
             onChange={(changed) => update(entries.with(i, changed))}
           />
         </Card>
@@ -89,11 +91,13 @@ function Fields({
   entry,
   taken,
   kinds,
+  ofSource,
   onChange,
 }: {
   entry: Entry;
   taken: string[];
   kinds: PipelineKind[];
+  ofSource: string[]; // its features
   onChange(entry: Entry): void;
 }) {
   const { name, target, isStored } = entry;
@@ -101,7 +105,9 @@ function Fields({
     onChange({ ...entry, ...others, target: { ...target, ...keys } });
 
   // A key that is set keeps its field, so that it can be taken back after a change of the kind.
-  const hasField = (key: 'schema' | 'consistency') => target[key] || kindOf(kinds, target.url)?.options?.includes(key);
+  const hasField = (key: keyof Target, ...features: string[]) =>
+    target[key] ||
+    features.some((name) => ofSource.includes(name) && (kindOf(kinds, target.url)?.features ?? []).includes(name));
 
   function setURL(url: string) {
     const followsURL = !isStored && (!name || name === nameFor(target.url, taken));
@@ -125,25 +131,27 @@ function Fields({
           disabled={isStored}
           required
         />
-        <Select
-          label={t('Mode')}
-          value={target.mode ?? ''}
-          onChange={(mode) => set({ mode: mode || undefined })}
-          disabled={isStored}
-          options={[
-            ['', t('Default')],
-            ['mirror', t('mirror: the present rows')],
-            ['soft_delete', t('soft_delete: also deleted rows')],
-            ['history', t('history: a row for each change')],
-          ]}
-        />
+        {hasField('mode', 'mode') && (
+          <Select
+            label={t('Mode')}
+            value={target.mode ?? ''}
+            onChange={(mode) => set({ mode: mode || undefined })}
+            disabled={isStored}
+            options={[
+              ['', t('Default')],
+              ['mirror', t('mirror: the present rows')],
+              ['soft_delete', t('soft_delete: also deleted rows')],
+              ['history', t('history: a row for each change')],
+            ]}
+          />
+        )}
         <Input
           label={t('Only these tables (optional)')}
           value={entry.patterns}
           onChange={setPatterns}
           hint={t('With commas between them.')}
         />
-        {hasField('schema') && (
+        {hasField('schema', 'schema: full', 'schema: full for search') && (
           <Select
             label={t('Schema')}
             value={target.schema === 'full' ? 'full' : ''}
@@ -154,7 +162,7 @@ function Fields({
             ]}
           />
         )}
-        {hasField('consistency') && (
+        {hasField('consistency', 'consistency: transactional') && (
           <Select
             label={t('Consistency')}
             value={target.consistency === 'transactional' ? 'transactional' : ''}
@@ -166,11 +174,13 @@ function Fields({
           />
         )}
       </div>
-      <Check
-        label={t('Replace tables that the target has already')}
-        value={Boolean(target.adopt?.length)}
-        onChange={(adopts) => set({ adopt: adopts ? entry.adoptable : undefined })}
-      />
+      {hasField('adopt', 'adopt') && (
+        <Check
+          label={t('Replace tables that the target has already')}
+          value={Boolean(target.adopt?.length)}
+          onChange={(adopts) => set({ adopt: adopts ? entry.adoptable : undefined })}
+        />
+      )}
     </div>
   );
 }
