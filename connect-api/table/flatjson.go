@@ -130,6 +130,8 @@ func membersOf(v connectapi.Value) (_ map[string]json.RawMessage, isObject bool)
 
 // structOf returns a struct with the members, in the order of their names. The nested ones become structs, too.
 func (r *flatReader) structOf(members map[string]json.RawMessage, nested ...string) (connectapi.Value, error) {
+	nameEmptyMember(members)
+
 	fields, data := make([]connectapi.Field, 0, len(members)), []byte{}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		schema, encoded := jsonValue(members[name])
@@ -154,6 +156,21 @@ func (r *flatReader) structOf(members map[string]json.RawMessage, nested ...stri
 
 	schema, err := r.schemaOf(fields)
 	return connectapi.NewValue(schema, data), err
+}
+
+// nameEmptyMember gives underscores as a name to the member that has none, since each field needs a name.
+func nameEmptyMember(members map[string]json.RawMessage) {
+	value, exists := members[""]
+	if !exists {
+		return
+	}
+
+	name := "_"
+	for members[name] != nil {
+		name += "_"
+	}
+	members[name] = value
+	delete(members, "")
 }
 
 func (r *flatReader) schemaOf(fields []connectapi.Field) (*connectapi.Schema, error) {

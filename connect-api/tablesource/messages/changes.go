@@ -27,8 +27,9 @@ type converter struct {
 	integerKey int  // the index of the key's column if that is one integer, or else -1
 	isNewRow   bool // see IsNewRow
 
-	recall    recall
-	eventPass int // identifies its events in seenEvents; 0: they are not known
+	recall      recall
+	eventPass   int  // identifies its events in seenEvents; 0: they are not known
+	isRepeating bool // the last scattered event was a repeat
 }
 
 // Convert returns the changes for an event that the table has learned, without their positions. They are valid until
@@ -38,6 +39,12 @@ func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 	before, after, err := t.rowsOf(e)
 	if err != nil || before == nil && after == nil {
 		return nil, err
+	}
+
+	if t.HasEvents && !p.HasKey() {
+		if err := t.completeKeyless(e, before, after); err != nil {
+			return nil, err
+		}
 	}
 
 	hasNewKey := before != nil && after != nil && (!p.HasKey() || !p.HaveEqualKeys(before, after))
@@ -109,8 +116,16 @@ func (t *Table) useProjection(p *rules.Projection) {
 // rowsOf returns the row that an event removes or replaces, as far as it is needed, and the row that it writes. Either
 // may be nil.
 func (t *Table) rowsOf(e *Event) (before, after *rules.Row, err error) {
+	if isUsable, err := t.checkOldKey(e); !isUsable {
+		return nil, nil, err
+	}
+
 	hasKey := len(t.Key) > 0
 	switch {
+	case e.isDocument && e.op == table.Update && e.row.IsNull():
+		t.warnf(table.CodeUnavailable, documentColumn, "has skipped an update without its document. That is harmless if the "+
+			"document was deleted right afterwards. Otherwise set capture.mode=change_streams_update_full, %s", snapshotAdvice)
+		return nil, nil, nil
 	case e.op == table.None, t.HasEvents && e.isTombstone() && (!hasKey || e.key.IsNull()):
 		return nil, nil, nil
 	case !hasKey && e.isTombstone():
@@ -134,6 +149,12 @@ func (t *Table) rowsOf(e *Event) (before, after *rules.Row, err error) {
 
 // encodeDeleted encodes what a delete or a tombstone has of its row.
 func (t *Table) encodeDeleted(e *Event) error {
+	if t.HasDocuments && e.isTombstone() {
+		if err := e.readDocumentKey(nil); err != nil {
+			return err
+		}
+	}
+
 	switch hasFields := !e.key.IsNull() && table.HasColumns(e.key.Schema()); {
 	case hasFields && (e.row.IsNull() || len(t.Key) > 0 && len(t.rule.Key) == 0):
 		return t.encode(&t.before, e, e.key)
@@ -165,6 +186,14 @@ const CodeSnapshotRepeated = "snapshot-repeated"
 
 // NoteLater is called with each event that is not the first of its partition.
 func (t *Table) NoteLater(e *Event) {
+	if e.mayBeRepeat {
+		advice := "Compare the table with its database"
+		if e.origin.lacksPos {
+			advice += ", and set binlog_legacy_event_pos=ON in MariaDB, without which its events have no positions"
+		}
+		t.warnf(CodeRepeatUncertain, "", "may have some changes twice, since the events from offset %d in partition %d may be "+
+			"new or repeated. %s", e.Offset, e.Partition, advice)
+	}
 	if e.op != table.Read || !e.origin.beginsSnapshot {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
@@ -22,6 +23,12 @@ type Table struct {
 	Described tablestream.Name `json:"described,omitzero"` // the table that they name
 	EventKey  []string         `json:"event_key,omitempty"`
 
+	HasDocuments bool `json:"documents,omitempty"` // the events are MongoDB's
+
+	// These are explained in oldrows.go.
+	Identity           replicaIdentity `json:"identity,omitzero"`
+	AcceptsPartialRows bool            `json:"accepts_partial_rows,omitempty"`
+
 	// NeedsOldEvents is true if an event has lacked unchanged TOAST values, which compaction would lose.
 	NeedsOldEvents bool `json:"needs_old_events,omitempty"`
 
@@ -34,7 +41,8 @@ type Table struct {
 	settings   *Settings
 	rule       tablestream.Rule
 	report     func(connectapi.Condition)
-	projection *rules.Projection // nil until the stream is defined
+	warnedAt   map[[2]string]time.Time // by code and column
+	projection *rules.Projection       // nil until the stream is defined
 
 	layouts    map[*connectapi.Schema]*layout
 	lastLayout *layout
@@ -68,6 +76,7 @@ const CodeColumnSplit = "column-split"
 // Open prepares a new or a stored table. report gets the conditions of data loss.
 func (t *Table) Open(s *Settings, report func(connectapi.Condition)) {
 	t.settings, t.rule, t.report = s, s.rules.RuleOf(t.Name), report
+	t.warnedAt = map[[2]string]time.Time{}
 	t.forgetLayouts()
 	if t.Key = t.EventKey; len(t.rule.Key) > 0 {
 		t.Key = t.rule.Key
@@ -138,10 +147,10 @@ func (t *Table) Learn(e *Event, canRebuild func() bool) (isChanged bool, err err
 	}
 	rows := [...]connectapi.Value{e.row, e.before}
 	for _, row := range rows {
-		if row.IsNull() || t.hasLearned(row.Schema()) {
+		if row.IsNull() || t.hasLearned(row) {
 			continue
 		}
-		hasGrown, err := t.grow(e, row.Schema(), canRebuild)
+		hasGrown, err := t.grow(e, row, canRebuild)
 		if isChanged = isChanged || hasGrown; err != nil {
 			return isChanged, err
 		}
@@ -189,10 +198,15 @@ type growth struct {
 }
 
 // grow adds and widens columns until they hold the fields of a struct.
-func (t *Table) grow(e *Event, row *connectapi.Schema, canRebuild func() bool) (isChanged bool, _ error) {
+func (t *Table) grow(e *Event, v connectapi.Value, canRebuild func() bool) (isChanged bool, _ error) {
 	g := growth{Table: t, event: e, canRebuild: canRebuild, columns: slices.Clone(t.Columns)}
+	row, in := v.Schema(), v.Reader()
 	for _, f := range row.Fields() {
-		if err := g.add(f); err != nil {
+		err := g.add(f)
+		if isLongInteger(in.Value(f.Schema)) && err == nil {
+			err = g.addLongInteger(f)
+		}
+		if err != nil {
 			return false, err
 		}
 	}
@@ -273,6 +287,36 @@ func (g *growth) addOtherType(field string, column *tablestream.Schema, wanted *
 	return nil
 }
 
+// addLongInteger makes room for an integer that a column of doubles would round. Only such integers go into the new column.
+func (g *growth) addLongInteger(f connectapi.Field) error {
+	own, wanted := g.columnsOf(g.columns, f.Name), columnSchemaOf(table.TypeOf(f.Schema))
+	switch {
+	case table.TypeOf(wanted).Kind != table.Int64, exactColumn(g.columns, own, wanted) >= 0:
+	case g.isInExpression(f.Name):
+		return fmt.Errorf("its field %s has an integer that a float64 would round, and a rule uses that column as float64. "+
+			"Take the column out of where and add", f.Name)
+	case g.isKey(f.Name) && g.canRebuild():
+		g.retype(&g.columns[own[0]].Schema, textSchema)
+	case g.isKey(f.Name):
+		return fmt.Errorf("its field %s has an integer that the table's key would round, since that is a float64", f.Name)
+	default:
+		name := g.addColumn(f.Name+"_int64", f.Name, wanted)
+		g.warn(CodeColumnSplit, f.Name, "has the column %s as float64. The integers that this would round are in the column %s",
+			f.Name, name)
+	}
+	return nil
+}
+
+// exactColumn returns the first of some columns that holds all integers of a type without rounding, or -1.
+func exactColumn(columns []rules.Column, indexes []int, integers *connectapi.Schema) int {
+	for _, i := range indexes {
+		if has := columns[i].Schema.Schema; has.Type() != connectapi.TypeFloat64 && join(has, integers).Equal(has) {
+			return i
+		}
+	}
+	return -1
+}
+
 // isInExpression reports whether where or add may read a field.
 func (t *Table) isInExpression(field string) bool {
 	for _, expression := range t.rule.Add {
@@ -314,6 +358,14 @@ func (t *Table) conditionf(code, column, format string, args ...any) connectapi.
 		Subject:  connectapi.Subject{Table: t.Name.String(), Column: column},
 		Severity: connectapi.SeverityDataLoss,
 		Message:  "table " + t.Name.String() + " " + fmt.Sprintf(format, args...),
+	}
+}
+
+// warnf reports a condition that many events may have, at most once in a second.
+func (t *Table) warnf(code, column, format string, args ...any) {
+	if key := [2]string{code, column}; time.Since(t.warnedAt[key]) >= time.Second {
+		t.warnedAt[key] = time.Now()
+		t.report(t.conditionf(code, column, format, args...))
 	}
 }
 

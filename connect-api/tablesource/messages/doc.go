@@ -5,8 +5,10 @@
 // can't promise it. So this package takes only the rules from the engine, and changes its tables in place:
 //
 //   - A [Table] has the columns of one topic. They only grow (columns.go, types.go), so they also fit each earlier message.
-//   - An [Event] is a parsed message. Its [Stamp] tells repeats, and orders the partitions of a topic (order.go).
-//   - [Table.Convert] applies the rules to an event (changes.go), and finds unchanged TOAST values (recall.go).
+//   - An [Event] is a parsed message. Its [Stamp] orders the partitions of a topic (order.go), and tells repeats
+//     (trail.go, scattered.go). MongoDB's events become rows with two columns (documents.go).
+//   - [Table.Convert] applies the rules to an event (changes.go), and finds unchanged TOAST values (recall.go). It
+//     does not trust old rows that may be partial (oldrows.go), and warns of damaged values (losses.go).
 //   - A [Stream] has the tables that the rules give one name, and their definition.
 //
 // An error is about one message, unless it is an [Obstacle]. Exported fields with JSON tags are stored: see

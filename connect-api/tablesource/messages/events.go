@@ -15,6 +15,7 @@ type Event struct {
 	// The caller sets these. A key or a value without a schema is JSON.
 	connectapi.Record
 	Unavailable []string // see changeevent.UnavailableHeader
+	Partitions  int      // of its topic
 
 	Stamp Stamp
 
@@ -22,6 +23,10 @@ type Event struct {
 	key, before, row, source connectapi.Value
 	origin                   origin
 	isEnvelope, isInferred   bool
+
+	givenKey    connectapi.Value // key, unless the event is a document
+	isDocument  bool             // see documents.go
+	mayBeRepeat bool
 }
 
 // IsTruncation reports whether the event removes all rows.
@@ -46,15 +51,22 @@ func (s *Settings) NewParser() *Parser { return &Parser{settings: s} }
 // Parse completes an event whose Record is set.
 func (p *Parser) Parse(e *Event) error {
 	c, err := p.settings.reader.Read(&e.Record)
-	if err != nil {
+	if err != nil && (c.Form != table.Envelope || c.Op == table.Append) {
 		return err
 	}
 
+	e.givenKey, e.isDocument, e.mayBeRepeat = c.Key, false, false
 	e.op, e.key, e.before, e.row, e.source = c.Op, c.Key, c.Before, c.Row, c.Source
 	e.isEnvelope, e.isInferred, e.Stamp = c.Form == table.Envelope, c.IsInferred, Stamp{Sent: e.Time.UnixMilli()}
 	switch {
 	case e.isEnvelope:
-		return p.sources.read(e)
+		if err := p.sources.read(e); err != nil {
+			return err
+		}
+		if e.hasDocument() { // the reader has refused it, since it expects a struct
+			return e.readDocument()
+		}
+		return err
 	case e.isTombstone(), c.IsMarkedDeleted:
 		e.op = table.Delete
 		return nil
@@ -94,6 +106,7 @@ func (s *Settings) NewTable(topicName string, sample []*Event) (*Table, error) {
 		case e.op == table.None, !e.isEnvelope && isOfDebezium(e.row.Schema()):
 			return nil, ErrNoTable
 		case e.isEnvelope:
+			t.HasDocuments = e.isDocument
 			if t.HasEvents, t.Described = true, e.origin.name(); t.Described.Table != "" {
 				t.Name = tablestream.Name{Namespace: cmp.Or(t.Described.Namespace, t.Name.Namespace), Table: t.Described.Table}
 			}

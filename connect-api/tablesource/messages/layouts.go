@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,6 +15,9 @@ type layout struct {
 	schema    *connectapi.Schema
 	cells     []cell // for the columns from Table.firstField on
 	isLearned bool   // the table has a column for each field that has a type
+
+	// roundsIntegers is true for each field of integers that has only a column of doubles. It ends with the last of them.
+	roundsIntegers []bool
 }
 
 // cell is where a column gets its value.
@@ -21,6 +25,9 @@ type cell struct {
 	field     int              // -1: the column is null
 	convert   table.AppendFunc // nil: the value is copied
 	hasLength bool
+
+	leavesOut func(connectapi.Value) bool // reports whether a value belongs into another column; may be nil
+	check     valueCheck                  // may be nil
 }
 
 func (t *Table) forgetLayouts() { t.layouts, t.lastLayout = map[*connectapi.Schema]*layout{}, nil }
@@ -32,9 +39,20 @@ func (t *Table) knownLayout(schema *connectapi.Schema) *layout {
 	return t.lastLayout
 }
 
-func (t *Table) hasLearned(schema *connectapi.Schema) bool {
-	l := t.knownLayout(schema)
-	return l != nil && l.isLearned
+// hasLearned reports whether the table has columns for all values of a row.
+func (t *Table) hasLearned(row connectapi.Value) bool {
+	l := t.knownLayout(row.Schema())
+	if l == nil || !l.isLearned {
+		return false
+	}
+
+	in := row.Reader()
+	for i, isRounded := range l.roundsIntegers {
+		if v := in.Value(l.schema.Fields()[i].Schema); isRounded && isLongInteger(v) {
+			return false
+		}
+	}
+	return true
 }
 
 // layoutFor returns the layout of a row or of a key. It leaves out the fields for which the table has no column.
@@ -58,11 +76,17 @@ func (t *Table) layoutFor(schema *connectapi.Schema) (*layout, error) {
 			return nil, fmt.Errorf("its field %s has the type %s, which does not fit its column", f.Name, from)
 		}
 
-		c := cell{field: i, hasLength: from.IsText() || f.Schema.Type() == connectapi.TypeBytes}
-		if from.Kind != table.Untyped {
-			c.convert = conversionOf(from, table.TypeOf(t.Columns[own[at]].Schema.Schema))
+		c := t.setCell(l, i, own[at])
+		if from.Kind != table.Int64 || t.Columns[own[at]].Schema.Type() != connectapi.TypeFloat64 {
+			continue
 		}
-		l.cells[own[at]-t.firstField()] = c
+		if exact := exactColumn(t.Columns, own, columnSchemaOf(from)); exact >= 0 {
+			c.leavesOut = isLongInteger
+			t.setCell(l, i, exact).leavesOut = func(v connectapi.Value) bool { return !isLongInteger(v) }
+		} else {
+			l.roundsIntegers = append(l.roundsIntegers, make([]bool, i+1-len(l.roundsIntegers))...)
+			l.roundsIntegers[i] = true
+		}
 	}
 
 	if len(t.layouts) >= maxLayouts {
@@ -70,6 +94,26 @@ func (t *Table) layoutFor(schema *connectapi.Schema) (*layout, error) {
 	}
 	t.layouts[schema] = l
 	return l, nil
+}
+
+// setCell has a column take the values of a field.
+func (t *Table) setCell(l *layout, field, column int) *cell {
+	from, to := table.TypeOf(l.schema.Fields()[field].Schema), table.TypeOf(t.Columns[column].Schema.Schema)
+	c := &l.cells[column-t.firstField()]
+	*c = cell{field: field, hasLength: from.IsText() || from.Schema.Type() == connectapi.TypeBytes}
+	if from.Kind != table.Untyped {
+		c.convert = conversionOf(from, to)
+	}
+	if t.HasEvents && t.isSent(column) {
+		c.check = checkFor(from, to)
+	}
+	return c
+}
+
+// isSent reports whether the targets get the values of a column, or their hashes.
+func (t *Table) isSent(column int) bool {
+	mask := t.settings.rules.MaskOf(&t.Table, column)
+	return mask == "" || mask == "hash"
 }
 
 var noFields = connectapi.NewValue(connectapi.NewStruct("").MustBuild(), []byte{})
@@ -96,18 +140,25 @@ func (t *Table) encode(row *rules.Row, e *Event, v connectapi.Value) error {
 		}
 	}
 
-	data, ends, mayLackValues := row.Data, row.Ends, len(t.Key) > 0 && e.op != table.Read
+	data, ends, mayLackValues := row.Data, row.Ends, t.IsOrdered() && e.op != table.Read
 	for _, c := range l.cells {
+		if c.check != nil {
+			c.check(t, e, fields[c.field].Name, values[c.field])
+		}
+
 		switch {
 		case c.field < 0:
 			data = connectapi.AppendNull(data)
 		case mayLackValues && (t.settings.reader.IsPlaceholder(values[c.field]) ||
 			slices.Contains(e.Unavailable, fields[c.field].Name)):
 			data, row.Unavailable = connectapi.AppendNull(data), append(row.Unavailable, len(ends))
-		case values[c.field].IsNull():
+		case values[c.field].IsNull(), c.leavesOut != nil && c.leavesOut(values[c.field]):
 			data = connectapi.AppendNull(data)
 		case c.convert != nil:
-			if data, err = c.convert(connectapi.AppendNotNull(data), values[c.field]); err != nil { // it may quote the value
+			data, err = c.convert(connectapi.AppendNotNull(data), values[c.field])
+			if errors.Is(err, errRounded) {
+				t.warnOfRounding(len(ends))
+			} else if err != nil { // it may quote the value
 				return fmt.Errorf("the value of its field %s does not fit its column", fields[c.field].Name)
 			}
 		case c.hasLength:

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"hash/crc32"
-	"math"
 	"slices"
 	"strconv"
 
@@ -25,9 +24,12 @@ type Stamp struct {
 	Position [4]uint64 `json:"position,omitzero"` // zero if it is not known; several events may have the same
 	Micros   int64     `json:"us,omitempty"`      // the time in the database
 	Sent     int64     `json:"sent,omitempty"`    // the timestamp of the message, in milliseconds
+
+	// IsOfTransaction is true if Position only numbers the transaction. It then tells repeats, but gives no order.
+	IsOfTransaction bool `json:"of_transaction,omitempty"`
 }
 
-func (s *Stamp) hasPosition() bool { return s.Position != [4]uint64{} }
+func (s *Stamp) hasPosition() bool { return s.Position != [4]uint64{} && !s.IsOfTransaction }
 
 func (s *Stamp) compare(other *Stamp) int { return slices.Compare(s.Position[:], other.Position[:]) }
 
@@ -62,121 +64,40 @@ func (e *Event) ComesBefore(other *Event) bool {
 	return order < 0 || order == 0 && e.op == table.Delete
 }
 
-// Trail is what the earlier events of a partition say about the next one.
-type Trail struct {
-	Last Stamp `json:"last,omitzero"` // of the last change, but with the latest time of all
-
-	// These describe the events with that position: their number, and the checksums of the first and of the last one.
-	Count    int    `json:"count,omitempty"`
-	FirstSum uint32 `json:"first_sum,omitempty"`
-	LastSum  uint32 `json:"last_sum,omitempty"`
-
-	Repeats    int    `json:"repeats,omitempty"`     // how many of them are yet to come again
-	DeletedKey uint32 `json:"deleted_key,omitempty"` // the checksum of the key, if the last event was a delete
-
-	Serial serial `json:"serial,omitzero"` // of the last change
-
-	// Compaction keeps the repeat of an event, and removes its original. So the trail only knows the positions after
-	// Floor, which is that of the first change after the last hole in the offsets. The caller sets IsAfterHole.
-	IsAfterHole bool      `json:"after_hole,omitempty"`
-	Floor       [4]uint64 `json:"floor,omitzero"`
-}
-
-// serial numbers changes in a way that outlasts a failover and a restart of Debezium. It is a GTID, or PostgreSQL's
-// transaction with the LSN of the change. Only the numbers of one series can be compared.
-type serial struct {
-	Series uint32 `json:"series,omitempty"` // 0: it is not known
-	Number uint64 `json:"number,omitempty"`
-}
-
-// orderOf returns -1 if the trail has passed a change, 0 if the change is at the last position, and otherwise 1.
-func (t *Trail) orderOf(e *Event) int {
-	s, own, last := &e.Stamp, e.origin.serial, t.Last.Position
-	switch order := s.compare(&t.Last); {
-	case !s.hasPosition(), s.Micros > t.Last.Micros, t.IsAfterHole:
-		return 1
-	case e.origin.hasUnorderedChanges && slices.Equal(s.Position[:2], last[:2]):
-		return 0
-	case order >= 0:
-		return order
-	case t.isUpToFloor(s):
-		return 1
-	case own.Series == 0 || own.Series != t.Serial.Series:
-		return -1
-	case own.Number == t.Serial.Number && s.Position[0] == last[0] && s.Position[2] == last[2]:
-		return -1 // it is earlier in the same transaction of the same binlog
-	}
-	return cmp.Compare(own.Number, t.Serial.Number)
-}
-
-func (t *Trail) isUpToFloor(s *Stamp) bool { return slices.Compare(s.Position[:], t.Floor[:]) <= 0 }
-
-// restartMillis is the least time that a connector needs to start again.
-const restartMillis = 1000
-
-// Follow adds an event to the trail, and reports whether the table has it already.
-func (t *Trail) Follow(e *Event) (isRepeat bool) {
-	deletedKey := t.DeletedKey
-	if t.DeletedKey = 0; e.op == table.Delete {
-		t.DeletedKey = checksum(e.key) | 1
-	}
-
-	s := &e.Stamp
-	switch {
-	case e.isTombstone():
-		return deletedKey == t.DeletedKey
-	case !e.isEnvelope || e.op == table.Read:
-		return false
-	}
-
-	order, sum := t.orderOf(e), checksum(e.before, e.row)+uint32(e.op)+uint32(e.origin.row)<<8+uint32(s.Position[3])<<4
-
-	// One statement can insert equal rows at one position, if their table has no key.
-	isUnique := t.Count == 1 && (!e.key.IsNull() || e.origin.hasRow)
-	if order < 0 || order == 0 && t.Repeats == 0 && sum == t.FirstSum && (isUnique || s.Sent-t.Last.Sent >= restartMillis) {
-		t.Repeats = t.Count
-	}
-
-	switch {
-	case order < 0:
-		return true
-	case order > 0:
-		t.Count, t.FirstSum, t.Repeats = 0, sum, 0
-	case t.Repeats > 0:
-		if t.Repeats--; sum == t.LastSum && sum != t.FirstSum {
-			t.Repeats = 0
-		}
-		return true
-	}
-
-	if t.IsAfterHole || order > 0 && t.isUpToFloor(s) {
-		if t.IsAfterHole, t.Floor = false, s.Position; e.origin.hasUnorderedChanges {
-			t.Floor[2] = math.MaxUint64 // any change of the transaction may be missing
-		}
-	}
-	t.Last, t.LastSum, t.Serial = Stamp{s.Position, max(s.Micros, t.Last.Micros), s.Sent}, sum, e.origin.serial
-	t.Count++
-	return false
-}
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func checksum(values ...connectapi.Value) (sum uint32) {
-	for _, v := range values {
-		sum = crc32.Update(sum, castagnoli, v.Encoded())
-	}
-	return sum
-}
-
 // origin is what the field source of an envelope says besides the stamp.
 type origin struct {
-	namespace, table []byte
-	row              int64 // within an event of the binlog
-	hasRow           bool
-	beginsSnapshot   bool
-	serial           serial
+	connector, database, namespace, table, collection []byte
+
+	row            int64 // within an event of the binlog
+	hasRow         bool
+	beginsSnapshot bool
+	serial         serial
 
 	hasUnorderedChanges bool // positions may go back within a transaction
+	lacksPos            bool // see dropPosition
+	listsUnavailable    bool // it is a pipeline's change event, which names the values that it lacks
+}
+
+// These are the names of Debezium's connectors in their events.
+const (
+	postgreSQL = "postgresql"
+	sqlServer  = "sqlserver"
+	oracle     = "oracle"
+	mongoDB    = "mongodb"
+)
+
+func (e *Event) isFrom(connector string) bool {
+	return e.isEnvelope && string(e.origin.connector) == connector
+}
+
+// dropPosition forgets a position that is none. Since 11.4, MariaDB writes 0 as the end of the events within a
+// transaction, and Debezium before 3.3.2 subtracts their lengths from that. The GTID takes its place if the event has a
+// key. Without a key, two equal inserts of one transaction would look like a repeat.
+func (e *Event) dropPosition() {
+	e.Stamp.Position = [4]uint64{}
+	if gtid := e.origin.serial; gtid.Series != 0 && !e.key.IsNull() {
+		e.Stamp.Position[2], e.Stamp.IsOfTransaction = gtid.Number, true
+	}
 }
 
 func (o *origin) name() tablestream.Name {
@@ -185,8 +106,11 @@ func (o *origin) name() tablestream.Name {
 
 // sourceFields has the functions that read the fields of Debezium's source block. They may be called in any order.
 var sourceFields = map[string]func(*Event, connectapi.Value){
-	"table": func(e *Event, v connectapi.Value) { e.origin.table = v.Encoded() },
+	"connector":  func(e *Event, v connectapi.Value) { e.origin.connector = v.Encoded() },
+	"collection": func(e *Event, v connectapi.Value) { e.origin.collection = v.Encoded() },
+	"table":      func(e *Event, v connectapi.Value) { e.origin.table = v.Encoded() },
 	"db": func(e *Event, v connectapi.Value) {
+		e.origin.database = v.Encoded()
 		if e.origin.namespace == nil {
 			e.origin.namespace = v.Encoded()
 		}
@@ -202,7 +126,10 @@ var sourceFields = map[string]func(*Event, connectapi.Value){
 	"file": func(e *Event, v connectapi.Value) {
 		e.Stamp.Position[0] = digitsIn(v.Encoded()[bytes.LastIndexByte(v.Encoded(), '.')+1:])
 	},
-	"pos": func(e *Event, v connectapi.Value) { e.Stamp.Position[1] = uint64(numberOf(v)) },
+	"pos": func(e *Event, v connectapi.Value) {
+		pos := numberOf(v)
+		e.Stamp.Position[1], e.origin.lacksPos = uint64(pos), pos <= 0
+	},
 	"row": func(e *Event, v connectapi.Value) { e.origin.row, e.origin.hasRow = numberOf(v), true },
 	"gtid": func(e *Event, v connectapi.Value) { // UUID:NUMBER, or DOMAIN-SERVER-NUMBER
 		text := v.Encoded()
@@ -257,6 +184,8 @@ func parseLSN(text []byte) (file, within uint64) {
 type sourceReader struct {
 	schema *connectapi.Schema
 	fields []func(*Event, connectapi.Value)
+
+	listsUnavailable bool
 }
 
 func (r *sourceReader) read(e *Event) error {
@@ -267,6 +196,7 @@ func (r *sourceReader) read(e *Event) error {
 	fields := e.source.Schema().Fields()
 	if r.schema != e.source.Schema() {
 		r.schema, r.fields = e.source.Schema(), r.fields[:0]
+		r.listsUnavailable = r.schema.FieldIndex("unavailable") >= 0
 		for _, f := range fields {
 			r.fields = append(r.fields, sourceFields[f.Name])
 		}
@@ -277,6 +207,11 @@ func (r *sourceReader) read(e *Event) error {
 		if v := in.Value(fields[i].Schema); read != nil && len(v.Encoded()) > 0 {
 			read(e, v)
 		}
+	}
+
+	e.origin.listsUnavailable = r.listsUnavailable
+	if e.origin.lacksPos {
+		e.dropPosition()
 	}
 	return in.Err()
 }

@@ -107,13 +107,27 @@ func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) erro
 
 	if needsValues && len(after.Unavailable) > 0 {
 		column := t.Columns[after.Unavailable[0]].Name
-		t.report(t.conditionf(table.CodeUnavailable, column, "may lack unchanged TOAST values in the column %s, which no recent "+
-			"event has. Set REPLICA IDENTITY FULL, and have Debezium take a snapshot of the table", column))
+		t.warnOfUnavailable(e, column)
 		if isNew {
 			after.Unavailable = after.Unavailable[:0]
 		}
 	}
 	return nil
+}
+
+const snapshotAdvice = "and have Debezium take a snapshot of the table"
+
+func (t *Table) warnOfUnavailable(e *Event, column string) {
+	values, advice := "large values", "Have Debezium take a snapshot of the table"
+	switch string(e.origin.connector) {
+	case postgreSQL, "":
+		values, advice = "unchanged TOAST values", "Set REPLICA IDENTITY FULL, "+snapshotAdvice
+	case oracle:
+		advice = "Set lob.enabled=true, " + snapshotAdvice
+	case "mysql", "mariadb":
+		advice = "Set binlog_row_image=FULL, " + snapshotAdvice
+	}
+	t.warnf(table.CodeUnavailable, column, "may lack %s in the column %s, which no recent event has. %s", values, column, advice)
 }
 
 // fillIn replaces the unavailable values of a row by those that an earlier row has.

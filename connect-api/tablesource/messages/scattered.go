@@ -2,6 +2,7 @@ package messages
 
 import (
 	"hash/maphash"
+	"iter"
 
 	"github.com/penstockio/penstock/connect-api/table"
 )
@@ -40,18 +41,39 @@ func (t *Table) ClearEvents() {
 	t.eventPass = t.settings.seen.lastPass
 }
 
-// HasSeen remembers a scattered event, and reports whether another message has had it.
-func (t *Table) HasSeen(e *Event) bool {
-	hash := maphash.Comparable(eventSeed, [2][4]uint64{e.Stamp.Position, {
+// lookUp returns the hash of a scattered event, and the message that has had it.
+func (t *Table) lookUp(e *Event) (hash uint64, first sighting, isSeen bool) {
+	hash = maphash.Comparable(eventSeed, [2][4]uint64{e.Stamp.Position, {
 		uint64(t.eventPass)<<32 | uint64(e.origin.row)<<8 | uint64(e.op), uint64(e.Stamp.Micros),
 		maphash.Bytes(eventSeed, e.before.Encoded()), maphash.Bytes(eventSeed, e.row.Encoded()),
 	}})
 
-	s, own := &t.settings.seen, sighting{e.Stamp.Sent, e.Offset, e.Partition}
-	first, isSeen := s.newer[hash]
+	first, isSeen = t.settings.seen.newer[hash]
 	if !isSeen {
-		first, isSeen = s.older[hash]
+		first, isSeen = t.settings.seen.older[hash]
 	}
+	return hash, first, isSeen
+}
+
+// ConfirmRepeat reports whether an event for which HasSeen is true is a repeat. If it would be the only one, and new rows
+// follow at its position, it may as well be an equal row of a statement whose producer has stalled.
+func (t *Table) ConfirmRepeat(e *Event, following iter.Seq[*Event]) bool {
+	if !t.isRepeating && !e.origin.hasRow {
+		for next := range following {
+			_, _, isSeen := t.lookUp(next)
+			e.mayBeRepeat = !isSeen && next.Stamp.Position == e.Stamp.Position
+			break
+		}
+	}
+	t.isRepeating = !e.mayBeRepeat
+	return t.isRepeating
+}
+
+// HasSeen remembers a scattered event, and reports whether another message has had it.
+func (t *Table) HasSeen(e *Event) bool {
+	s, own := &t.settings.seen, sighting{e.Stamp.Sent, e.Offset, e.Partition}
+	hash, first, isSeen := t.lookUp(e)
+	e.mayBeRepeat = false
 
 	// One statement can insert equal rows at one position. They are sent together.
 	if isSeen && first != own && (e.origin.hasRow || max(own.sent-first.sent, first.sent-own.sent) >= restartMillis) {
@@ -61,6 +83,6 @@ func (t *Table) HasSeen(e *Event) bool {
 	if s.newer == nil || len(s.newer) >= RememberedEvents {
 		s.newer, s.older = map[uint64]sighting{}, s.newer
 	}
-	s.newer[hash] = own
+	s.newer[hash], t.isRepeating = own, false
 	return false
 }

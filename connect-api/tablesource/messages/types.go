@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"math"
@@ -97,7 +98,10 @@ func widensInPlace(from, to *connectapi.Schema) bool {
 	return x.Kind == table.String && y.Kind == table.String || from.AsOptional().Equal(to.AsOptional())
 }
 
-var errMisfit = errors.New("the value does not fit")
+var (
+	errMisfit  = errors.New("the value does not fit")
+	errRounded = errors.New("the value was appended, but has lost digits")
+)
 
 // conversionOf returns the function that appends a value of one type as a field of another, which join has returned. It
 // returns nil if both types have the same encoding.
@@ -112,6 +116,9 @@ func conversionOf(from, to *table.Type) table.AppendFunc {
 	case to.Kind == table.Float64 && from.Schema.Type() != connectapi.TypeFloat64:
 		return throughText(from, func(dst, text []byte) ([]byte, error) {
 			f, err := strconv.ParseFloat(string(text), 64)
+			if err == nil && !hasDigitsOf(f, text) {
+				err = errRounded
+			}
 			return connectapi.AppendFloat64(dst, f), err
 		})
 	case to.HasScale && (!from.HasScale || from.Scale != to.Scale):
@@ -146,8 +153,40 @@ func throughText(from *table.Type, write func(dst, text []byte) ([]byte, error))
 	}
 }
 
+// hasDigitsOf reports whether a double gives a number back, if it is printed with as many digits.
+func hasDigitsOf(f float64, number []byte) bool {
+	const safeLength = 15 // a double keeps so many digits
+	if len(number) <= safeLength && !bytes.ContainsAny(number, "eE") {
+		return true
+	}
+
+	digits := significantDigits(number)
+	isPrintedWith := func(precision int) bool {
+		return bytes.Equal(digits, significantDigits(strconv.AppendFloat(nil, f, 'e', precision, 64)))
+	}
+	return isPrintedWith(-1) || isPrintedWith(len(digits)-1)
+}
+
+func significantDigits(number []byte) []byte {
+	if exponent := bytes.IndexAny(number, "eE"); exponent >= 0 {
+		number = number[:exponent]
+	}
+	return bytes.Trim(bytes.Replace(number, []byte("."), nil, 1), "-0")
+}
+
+// maxExact is the integer up to which a double holds all others.
+const maxExact = 1 << 53
+
+// isLongInteger reports whether a value is an integer that a double may round.
+func isLongInteger(v connectapi.Value) bool {
+	if v.IsNull() || v.Schema().Type() != connectapi.TypeInt64 {
+		return false
+	}
+	n := numberOf(v)
+	return n > maxExact || n < -maxExact
+}
+
 func appendIntegerAsFloat(dst []byte, v connectapi.Value) ([]byte, error) {
-	const maxExact = 1 << 53
 	n, err := v.Int64()
 	if err != nil || n > maxExact || n < -maxExact {
 		return dst, errMisfit

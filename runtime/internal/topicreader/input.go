@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
@@ -271,10 +272,10 @@ func (in *input) decodeHead(ctx context.Context, p *partition) error {
 
 func (in *input) isScattered(m *message) bool { return len(in.partitions) > 1 && m.IsScattered() }
 
-// isObsolete reports whether an event is a repeat, or came before the last truncation. It adds the event to its
-// partition's trail.
-func (in *input) isObsolete(m *message, trail *messages.Trail) bool {
-	t := in.Truncation
+// isObsolete reports whether the head of a partition is a repeat, or came before the last truncation. It adds the event
+// to trail, which is a copy of the partition's.
+func (in *input) isObsolete(ctx context.Context, p *partition, trail *messages.Trail) bool {
+	m, t := &p.head, in.Truncation
 	if t != nil && m.Partition == t.Partition && m.Offset <= t.Offset {
 		return true
 	}
@@ -284,9 +285,32 @@ func (in *input) isObsolete(m *message, trail *messages.Trail) bool {
 		return isUndone || in.stream.replay != nil
 	}
 
+	m.Partitions = len(in.partitions)
 	isRepeat := trail.Follow(&m.Event)
-	if in.isScattered(m) {
-		isRepeat = in.table.HasSeen(&m.Event)
+	switch {
+	case in.isScattered(m):
+		isRepeat = in.table.HasSeen(&m.Event) && in.table.ConfirmRepeat(&m.Event, in.following(ctx, p))
+	case m.MayBeRepeat():
+		if earlier := p.cursor.Trail; earlier.ConfirmRepeat(&m.Event, in.following(ctx, p)) {
+			*trail, isRepeat = earlier, true
+		}
 	}
 	return isRepeat || isUndone
+}
+
+// following yields the fetched events after the head of a partition, without tombstones, as far as they can be read.
+func (in *input) following(ctx context.Context, p *partition) iter.Seq[*messages.Event] {
+	return func(yield func(*messages.Event) bool) {
+		var m message
+		for _, f := range p.queue {
+			for _, r := range f.records {
+				if r == p.head.record || r.Attrs.IsControl() || r.Value == nil {
+					continue
+				}
+				if in.stream.task.decode(ctx, in.parser, r, &m) != nil || m.problem != nil || !yield(&m.Event) {
+					return
+				}
+			}
+		}
+	}
 }

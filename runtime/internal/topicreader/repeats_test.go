@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -74,4 +75,74 @@ func TestARepeatIsAppliedIfCompactionHasRemovedItsOriginal(t *testing.T) {
 	w.expect("id:1", "id:2", "id:3")
 	w.catchUp(resync)
 	w.expect("id:1", "id:2", "id:3")
+}
+
+func TestEventsAtOnePositionAreSkippedOnlyIfTheyHaveComeBefore(t *testing.T) {
+	const lsn, binlog = `"sequence":"[\"50\",\"61\"]","txId":7`, `"file":"a.000001","pos":9,"row":N`
+	for name, c := range map[string]struct {
+		position, key string // N stands for the row's value
+		first, later  string // the values before and after a stall
+		want          string
+		isUncertain   bool
+		isScattered   bool
+	}{
+		"an equal row":             {position: lsn, first: "01234", later: "06789", want: "0012346789", isUncertain: true},
+		"an equal row, scattered":  {position: lsn, first: "01", later: "06", want: "0016", isUncertain: true, isScattered: true},
+		"only equal rows":          {position: lsn, first: "00", later: "00", want: "0000", isUncertain: true},
+		"a whole repeat":           {position: lsn, first: "012", later: "01203", want: "00123"},
+		"a repeat, scattered":      {position: lsn, first: "012", later: "0123", want: "0123", isScattered: true},
+		"a single row":             {position: lsn, first: "0", later: "0", want: "0"},
+		"from the middle":          {position: lsn, first: "0123", later: "234", want: "01234"},
+		"from the middle, by key":  {position: lsn, key: `{"n":N}`, first: "0123", later: "34", want: "01234"},
+		"from the middle, by row":  {position: binlog, first: "0123", later: "34", want: "01234"},
+		"new rows within a repeat": {position: binlog, first: "012", later: "05", want: "0125", isUncertain: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			partitions := int32(1)
+			if c.isScattered {
+				partitions = 2
+			}
+			w := newWorld(t, partitions, "")
+			w.sent = time.Now()
+
+			for _, values := range []string{c.first, c.later} {
+				for _, n := range values {
+					fill := strings.NewReplacer("N", string(n)).Replace
+					w.put(0, fill(c.key), fill(`{"op":"c","after":{"n":N},"source":{"ts_ms":1000,`+c.position+`}}`))
+				}
+				w.restart()
+				w.catchUp()
+				w.sent = w.sent.Add(1500 * time.Millisecond)
+			}
+
+			var want []string
+			for _, n := range c.want {
+				want = append(want, "n:"+string(n))
+			}
+			w.expect(want...)
+			w.expectCondition("repeat-uncertain", c.isUncertain)
+			if got := w.replicaOf("a").changes; got != len(want) {
+				t.Errorf("a history would have %d rows, want %d", got, len(want))
+			}
+		})
+	}
+}
+
+func TestNegativePositionsOfMariaDBLoseNoEvent(t *testing.T) {
+	for key, want := range map[string][]string{`{"n":N}`: {"n:1", "n:2", "n:3"}, "": {"n:1", "n:2", "n:3", "n:2", "n:3"}} {
+		t.Run(key, func(t *testing.T) {
+			w := newWorld(t, 1, "")
+
+			for _, n := range []int{1, 2, 3, 2, 3} {
+				w.put(0, strings.ReplaceAll(key, "N", fmt.Sprint(n)), fmt.Sprintf(`{"op":"c","after":{"n":%d},"source":{"ts_ms":1000,`+
+					`"file":"a.000001","pos":%d,"row":0,"gtid":"0-1-%d"}}`, n, -40-10*n, 9+n/3))
+			}
+
+			w.expect(want...)
+			w.expectCondition("repeat-uncertain", key == "")
+			if got := w.replicaOf("a").changes; got != len(want) {
+				t.Errorf("a history would have %d rows, want %d", got, len(want))
+			}
+		})
+	}
 }

@@ -42,6 +42,18 @@ type checkpoint struct {
 	Inputs map[string]inputState `json:"topics"`
 }
 
+// storedBytes returns about how long the checkpoint's JSON is.
+func (c checkpoint) storedBytes() (size int) {
+	const bytesOfTopic, bytesOfOffset = 200, 20
+	for _, in := range c.Inputs {
+		size += bytesOfTopic
+		for i := range in.Cursors {
+			size += bytesOfOffset + in.Cursors[i].StoredBytes()
+		}
+	}
+	return size
+}
+
 // loss is the stored form of a condition of data loss.
 type loss struct {
 	Code    string `json:"code"`

@@ -31,6 +31,10 @@ const (
 	flushBytes      = 8 << 20
 	maxFlushRecords = 32 // of one stream, since its state has a checkpoint for each
 
+	// safeBatchBytes is half of what a topic takes by default. A stream whose topics have many partitions is flushed
+	// before its checkpoints exceed it.
+	safeBatchBytes = 512 << 10
+
 	lossTime = 30 * time.Second // after which the runtime has stored a condition
 )
 
@@ -292,8 +296,9 @@ func (w *store) commit(ctx context.Context, records ...*kgo.Record) error {
 	}
 
 	err := w.transactional.BeginTransaction()
-	if err == nil {
-		err = w.produce(ctx, w.transactional, records...)
+	for rest := records; len(rest) > 0 && err == nil; {
+		count := countForBatch(rest)
+		err, rest = w.produce(ctx, w.transactional, rest[:count]...), rest[count:]
 	}
 	if err == nil {
 		err = kafka.CommitTransaction(ctx, w.transactional, kafka.TopicsOf(records)...)
@@ -302,6 +307,18 @@ func (w *store) commit(ctx context.Context, records ...*kgo.Record) error {
 		return fmt.Errorf("storing how far the topics are read: %w", err)
 	}
 	return nil
+}
+
+// countForBatch returns how many of some records are sent together. The producer would make a larger batch of the states
+// of many streams, or of many dead letters, than their topic takes.
+func countForBatch(records []*kgo.Record) int {
+	size := 0
+	for i, r := range records {
+		if size += sizeOf(r); i > 0 && size > safeBatchBytes {
+			return i
+		}
+	}
+	return len(records)
 }
 
 // produce writes records once the worker is sure that no other worker runs the task.

@@ -149,7 +149,7 @@ func (s *stream) drain(ctx context.Context, in *input) error {
 		if p == nil {
 			return err
 		}
-		s.take(in, p)
+		s.take(ctx, in, p)
 
 		if len(s.data) >= tablestream.BlockBytes {
 			s.cut()
@@ -164,7 +164,7 @@ func (s *stream) drain(ctx context.Context, in *input) error {
 }
 
 // take handles the head of a partition. The head stays if something else has to happen first.
-func (s *stream) take(in *input, p *partition) {
+func (s *stream) take(ctx context.Context, in *input, p *partition) {
 	m, trail := &p.head, p.cursor.Trail
 	if s.isDirty = true; m.problem != nil {
 		s.refuse(in, p, m.problem)
@@ -174,7 +174,7 @@ func (s *stream) take(in *input, p *partition) {
 		s.beginReplay(replay{last: messages.RememberedEvents})
 		return
 	}
-	if in.table.HasEvents && in.isObsolete(m, &trail) {
+	if in.table.HasEvents && in.isObsolete(ctx, p, &trail) {
 		p.cursor.Trail = trail
 		p.pop()
 		return
@@ -340,9 +340,10 @@ func (s *stream) send(header tablestream.Header) {
 
 func (s *stream) addRecord(header tablestream.Header, data []byte) {
 	s.records = append(s.records, s.encode(header, data))
-	s.Checkpoints, s.isDirty = append(s.Checkpoints, s.checkpoint()), true
+	last := s.checkpoint()
+	s.Checkpoints, s.isDirty = append(s.Checkpoints, last), true
 	s.task.store.pendingBytes += s.Definition.Size()
-	if len(s.records) >= maxFlushRecords {
+	if len(s.records) >= maxFlushRecords || (len(s.Checkpoints)+1)*last.storedBytes() > safeBatchBytes {
 		s.task.store.pendingBytes += flushBytes
 	}
 }

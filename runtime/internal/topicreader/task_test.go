@@ -39,7 +39,7 @@ func (w *world) crash(random *rand.Rand) {
 	must(w.t, w.consumer.poll(ctx))
 	for in := s.inputs[0]; s.takesMessages() && random.IntN(12) > 0; s.cut() {
 		if p, _ := in.next(ctx, w.refreshAt); p != nil {
-			s.take(in, p)
+			s.take(ctx, in, p)
 		}
 	}
 

@@ -37,6 +37,7 @@ type world struct {
 	adm    *kadm.Client
 
 	signalCount int64
+	sent        time.Time // the timestamp of new messages; zero: now
 }
 
 func must(t testing.TB, err error) {
@@ -105,6 +106,7 @@ func (w *world) put(partition int32, key string, values ...string) {
 		r := &kgo.Record{
 			Topic:     orders,
 			Partition: partition,
+			Timestamp: w.sent,
 			Key:       append([]byte(nil), key...),
 			Value:     append([]byte(nil), value...),
 		}
@@ -240,4 +242,12 @@ func (w *world) expectStatus(text string) {
 func event(pos int, op, before, after string) string {
 	return fmt.Sprintf(`{"before":%s,"after":%s,"op":%q,"source":{"connector":"mysql","db":"shop","table":"orders","ts_ms":%d,`+
 		`"file":"bin.000001","pos":%d,"row":0}}`, before, after, op, 1000*(1+pos/5), pos)
+}
+
+func (w *world) expectCondition(code string, isWanted bool) {
+	w.t.Helper()
+	conditions := w.status.Conditions()
+	if slices.ContainsFunc(conditions, func(c connectapi.Condition) bool { return c.Code == code }) != isWanted {
+		w.t.Fatalf("the condition %s is wanted: %t. The conditions are %+v", code, isWanted, conditions)
+	}
 }
