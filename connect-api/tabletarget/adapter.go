@@ -183,7 +183,12 @@ func (a *adapter) Stage(ctx context.Context, s *replica.Step) error {
 }
 
 func (a *adapter) Truncate(ctx context.Context, s *replica.Step) error {
-	return a.change(ctx, s, func(rows rowStore) error { return a.makeEmpty(ctx, rows.described) })
+	return a.change(ctx, s, func(rows rowStore) error {
+		if truncater, ok := a.target.(Truncater); ok {
+			return truncater.Truncate(ctx, rows.described)
+		}
+		return a.makeEmpty(ctx, rows.described)
+	})
 }
 
 func (a *adapter) Swap(ctx context.Context, s *replica.Step) error {

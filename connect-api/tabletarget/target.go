@@ -41,6 +41,12 @@ type Swapper interface {
 	Swap(ctx context.Context, staging Table, name string) error
 }
 
+// Truncater is a [Target] that can empty a table in place. The engine then neither swaps nor drops a table to truncate it.
+type Truncater interface {
+	// Truncate removes all rows of a table, which exists.
+	Truncate(ctx context.Context, t Table) error
+}
+
 // Alterer is a [Target] that can follow some schema changes without a resync.
 type Alterer interface {
 	// Alter changes the columns of a table to those of t. It may be repeated after a crash. If it returns [errors.ErrUnsupported],

@@ -71,6 +71,9 @@ func (c *client) write(ctx context.Context, method, path string, body any) error
 		return err
 	case ended.Status == "succeeded":
 		return nil
+	case ended.Error != nil && ended.Error.Code == "invalid_document_fields":
+		return fmt.Errorf("task %d of Meilisearch has failed: %w. Let the documentTemplate of each embedder name only the table's "+
+			"columns", ended.UID, ended.Error)
 	case ended.Error != nil:
 		return rejectIfPermanent(fmt.Errorf("task %d of Meilisearch has failed: %w", ended.UID, ended.Error))
 	default:

@@ -12,6 +12,9 @@ import (
 type Config struct {
 	URL    string              `connect:"url,required,affects=connection" doc:"Address of the server, such as http://localhost:7700."`
 	APIKey connectapi.Password `connect:"api.key,default=,affects=connection" doc:"API key, if the server has a master key."`
+
+	EmbedderKeys connectapi.Password `connect:"embedder.api.keys,default=" doc:"API keys of the embedders, which a resync needs, as EMBEDDER=KEY or INDEX/EMBEDDER=KEY with commas between."`
+
 	tlsconfig.Settings
 }
 
@@ -40,6 +43,10 @@ func endpoint(protocol, defaultPort string) connectapi.Endpoint {
 }
 
 func open(ctx context.Context, cfg Config) (tabletarget.Target, error) {
+	keys, err := parseEmbedderKeys(cfg.EmbedderKeys)
+	if err != nil {
+		return nil, err
+	}
 	c, err := newClient(cfg)
 	if err != nil {
 		return nil, err
@@ -50,5 +57,5 @@ func open(ctx context.Context, cfg Config) (tabletarget.Target, error) {
 		c.close()
 		return nil, err
 	}
-	return target{c}, nil
+	return target{c, keys}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tabletarget"
 )
 
@@ -19,7 +20,8 @@ const (
 
 	// exactField has the originals of the values that Meilisearch may round. It parses all numbers but 64-bit integers as
 	// doubles, and not always as the nearest ones. As strings they could not be sorted or filtered by range, so they stay
-	// numbers. Without the originals, verify would report such rows forever.
+	// numbers. Without the originals, verify would report such rows forever. An empty original marks the NULL of a
+	// JSON column, which could also hold the value null.
 	exactField = "penstock_exact"
 )
 
@@ -65,8 +67,9 @@ func idOf(key string) string {
 	return fmt.Sprintf("_%x", sha256.Sum256([]byte(key)))
 }
 
-// documentOf returns the document for a row, and its approximate size in bytes.
-func documentOf(row tabletarget.Row) (document map[string]any, size int) {
+// documentOf returns the document for a row, and its approximate size in bytes. It has a field for each column, since
+// a missing one fails the template of an embedder, and does not match the filter IS NULL.
+func documentOf(columns []tabletarget.Column, row tabletarget.Row) (document map[string]any, size int) {
 	id := idOf(row.Key)
 	document, size = map[string]any{idField: id}, len(id)
 
@@ -77,6 +80,16 @@ func documentOf(row tabletarget.Row) (document map[string]any, size int) {
 		if mayBeRounded(value) {
 			originals[name] = hexBytes(value)
 			size += len(name) + len(value)*2
+		}
+	}
+	for _, c := range columns {
+		if row.Fields[c.Name] != nil {
+			continue
+		}
+		document[c.Name] = nil
+		size += len(c.Name) + len(`"":null,`)
+		if c.Type.Kind == table.JSON {
+			originals[c.Name] = hexBytes{}
 		}
 	}
 	if len(originals) > 0 {
@@ -100,6 +113,11 @@ func fieldsOf(document tabletarget.Fields) tabletarget.Fields {
 	_ = json.Unmarshal(document[exactField], &originals) // without valid originals, the visible values count
 
 	for name, original := range originals {
+		if len(original) == 0 && string(document[name]) == "null" {
+			delete(document, name)
+			continue
+		}
+
 		var written, visible any
 		areValid := json.Unmarshal(original, &written) == nil && json.Unmarshal(document[name], &visible) == nil
 		if areValid && areAlmostEqual(written, visible) {

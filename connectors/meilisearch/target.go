@@ -2,7 +2,6 @@ package meilisearch
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,12 +19,16 @@ const (
 	concurrentReads = 8
 )
 
-type target struct{ client *client }
+type target struct {
+	client       *client
+	embedderKeys map[string]string
+}
 
 var (
-	_ tabletarget.Reader  = target{}
-	_ tabletarget.Swapper = target{}
-	_ tabletarget.Alterer = target{}
+	_ tabletarget.Reader    = target{}
+	_ tabletarget.Swapper   = target{}
+	_ tabletarget.Truncater = target{}
+	_ tabletarget.Alterer   = target{}
 )
 
 func (t target) Exists(ctx context.Context, name string) (bool, error) {
@@ -44,12 +47,9 @@ func (t target) Create(ctx context.Context, table tabletarget.Table) error {
 	return t.copySettings(ctx, table.FormerName, table.Name)
 }
 
-func (t target) copySettings(ctx context.Context, from, to string) error {
-	var settings json.RawMessage
-	if err := t.client.get(ctx, "/indexes/"+from+"/settings", &settings); err != nil {
-		return err
-	}
-	return t.client.write(ctx, http.MethodPatch, "/indexes/"+to+"/settings", settings)
+// Truncate keeps the index, and so the API keys of its embedders.
+func (t target) Truncate(ctx context.Context, table tabletarget.Table) error {
+	return t.client.write(ctx, http.MethodDelete, documentsPath(table.Name), nil)
 }
 
 // Drop looks for the index first, since deleting a missing one would leave a failed task in the server's history.
@@ -79,7 +79,7 @@ func (t target) Put(ctx context.Context, table tabletarget.Table, rows []tableta
 	for len(rows) > 0 {
 		var batch []map[string]any
 		for total := 0; len(rows) > 0 && total < batchBytes; rows = rows[1:] {
-			document, size := documentOf(rows[0])
+			document, size := documentOf(table.Columns, rows[0])
 			batch, total = append(batch, document), total+size
 		}
 		if err := t.replace(ctx, table.Name, batch); err != nil {

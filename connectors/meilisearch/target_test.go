@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tabletarget"
 	"github.com/penstockio/penstock/connect-api/tabletarget/targettest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -97,7 +98,7 @@ func TestScanReturnsExactNumbersFromAllPages(t *testing.T) {
 }
 
 func TestOriginalDoesNotHideAChangedValue(t *testing.T) {
-	document, _ := documentOf(rowOf("1", "0.12345678901234567890"))
+	document, _ := documentOf(nil, rowOf("1", "0.12345678901234567890"))
 	originals, _ := json.Marshal(document[exactField])
 
 	for _, changed := range []string{"0.123456789", `"text"`, "[]", ""} {
@@ -105,6 +106,26 @@ func TestOriginalDoesNotHideAChangedValue(t *testing.T) {
 		if string(row["value"]) != changed {
 			t.Errorf("%s is read as %s", changed, row["value"])
 		}
+	}
+}
+
+func TestANullIsAFieldOfItsDocument(t *testing.T) {
+	tier.In(t, tier.Full)
+	notes := tabletarget.Table{Name: "notes", Columns: []tabletarget.Column{
+		{Name: "value", Type: &table.Type{Kind: table.JSON}}, {Name: "text", Type: &table.Type{Kind: table.String}},
+	}}
+	target, cfg := startTarget(t, notes)
+	must(t, target.client.write(t.Context(), http.MethodPut, "/indexes/notes/settings/filterable-attributes", []string{"value", "text"}))
+
+	must(t, target.Put(t.Context(), notes, []tabletarget.Row{{Key: "sql"}, rowOf("json", "null")}))
+
+	var found struct{ Hits []any }
+	if read(t, cfg, "/indexes/notes/search?filter="+url.PathEscape("text IS NULL AND value IS NULL"), &found); len(found.Hits) != 2 {
+		t.Errorf("the filter finds %v", found.Hits)
+	}
+	rows, err := target.Get(t.Context(), notes, []string{"sql", "json"})
+	if err != nil || rows["sql"]["value"] != nil || string(rows["json"]["value"]) != "null" {
+		t.Errorf("the two kinds of null are read as %s: %v", rows, err)
 	}
 }
 
