@@ -225,6 +225,7 @@ func TestTLS(t *testing.T) {
 		"sslmode=verify-full hostname=0.0.0.0 sslrootcert=" + authority.File:     "certificate 0.0.0.0",
 		"sslmode=verify-ca sslrootcert=" + stranger.File:                         "unknown authority database.sslrootcert",
 		"sslmode=verify-full sslrootcert=" + stranger.File:                       "unknown authority",
+		"sslmode=verify-full sslrootcert=system":                                 "unknown authority",
 		"sslmode=disable channelBinding=require":                                 "channel binding",
 		"sslmode=disable user=by_certificate":                                    "pg_hba.conf",
 		"sslmode=require user=by_certificate":                                    "client certificate",

@@ -123,7 +123,7 @@ func nameTargets(urls []string, stored map[string]api.PipelineTarget) (map[strin
 
 		names := pipelinefile.TargetNames(api.Pipeline{Targets: stored})
 		isSame := func(name string) bool {
-			return logins.WithoutReference(stored[name].URL) == pipelinefile.MaskedURL(text) && targets[name].URL == ""
+			return pipelinefile.DifferOnlyInTLS(logins.WithoutReference(stored[name].URL), text) && targets[name].URL == ""
 		}
 		if at := slices.IndexFunc(names, isSame); at >= 0 {
 			targets[names[at]] = api.PipelineTarget{URL: text}

@@ -45,6 +45,7 @@ func TestSourcesMeanWhatTheyLookLike(t *testing.T) {
 		"mysql+pymysql://a:${env:P}@db/shop?charset=utf8mb4":     "mysql://a:${env:P}@db/shop",
 		"jdbc:postgresql://db/shop?user=a&password=b@c&ssl=true": "postgresql://a:b%40c@db/shop?sslmode=verify-full",
 		"jdbc:mysql://db:1/shop?user=a&useSSL=false":             "mysql://a@db:1/shop?ssl-mode=disabled",
+		"jdbc:mariadb://db/x?user=a&useSSL=true":                 "mariadb://a@db/x?ssl-mode=required&ssl-verify-server-cert=true",
 		`host=::1 dbname='my shop' user=o\'b`:                    "postgres://o%27b@[::1]/my%20shop",
 	} {
 		got, err := Source(given)

@@ -95,9 +95,16 @@ func withSourceParameters(text string) string {
 		}
 		if strings.HasPrefix(u.Scheme, "postgres") {
 			rename("ssl", "sslmode", map[string]string{"true": "verify-full", "false": "disable"})
+			rename("channelBinding", "channel_binding", nil)
 			return
 		}
+
 		rename("sslMode", "ssl-mode", nil)
+		rename("serverSslCert", "ssl-ca", nil)
+		isTrusted := take(u, "trustServerCertificate") == "true"
+		if u.Scheme == "mariadb" && u.Query["useSSL"] == "true" && u.Query["ssl-mode"] == "" && !isTrusted {
+			u.Query[pipelinefile.VerifyParameter] = "true" // MariaDB's driver verifies the server, unlike MySQL's
+		}
 		rename("useSSL", "ssl-mode", map[string]string{"true": "required", "false": "disabled"})
 		rename("ssl_ca", "ssl-ca", nil)
 	})

@@ -92,7 +92,7 @@ type Finder struct {
 }
 
 // Complete fills in a URL that lacks its host, its user or PostgreSQL's database, or that names a service. It never adds the
-// password, and returns any other text as it is.
+// password. Any other text stays as it is, unless ~/.my.cnf asks to verify its server.
 func (f *Finder) Complete(text string) (string, error) {
 	l := Parse(text)
 	if l == nil {
@@ -100,7 +100,7 @@ func (f *Finder) Complete(text string) (string, error) {
 	}
 	hasDatabase := l.Database() != "" || !l.IsPostgreSQL()
 	if l.Host != "" && l.User+l.Query["user"] != "" && hasDatabase && l.Query["service"] == "" {
-		return text, nil
+		return f.withClientTLS(l, text), nil
 	}
 
 	if !l.IsPostgreSQL() {
@@ -108,7 +108,16 @@ func (f *Finder) Complete(text string) (string, error) {
 	} else if err := f.completePostgreSQL(l); err != nil {
 		return "", err
 	}
-	return l.Encode(), nil
+	return f.withClientTLS(l, l.Encode()), nil
+}
+
+// withClientTLS returns the text of a complete login. It applies or reports what else would make the client verify the server.
+func (f *Finder) withClientTLS(l *Login, text string) string {
+	if l.IsPostgreSQL() {
+		f.warnOfUnusedTLS(l)
+		return text
+	}
+	return f.withMariaDBVerification(l, text)
 }
 
 // fill sets the parts that a URL lacks. lookUp returns the client's value for host, port, user and each parameter.

@@ -59,3 +59,32 @@ func TestAPasswordFileThatOthersCanReadIsIgnored(t *testing.T) {
 		t.Errorf("got %q with the warnings %q", password, f.Warnings)
 	}
 }
+
+func TestTheOptionFileCanAskToVerifyTheServer(t *testing.T) {
+	const url, verified = "mysql://a@db/shop", "?ssl-ca=ca.pem&ssl-verify-server-cert=true"
+	for options, want := range map[string]string{
+		"ssl-verify-server-cert":                              url + verified,
+		"loose_ssl_verify_server_cert = ON # why":             url + verified,
+		"ssl-verify-server-cert=0":                            url,
+		"ssl-verify-server-cert\nskip-ssl-verify-server-cert": url,
+		"ssl-verify-server-cert\nhost=other":                  url,
+	} {
+		useHome(t, map[string]string{".my.cnf": "[client]\nssl-ca=ca.pem\n" + options})
+
+		if got, err := new(Finder).Complete(url); got != want || err != nil {
+			t.Errorf("%q gives %s (%v), want %s", options, got, err, want)
+		}
+	}
+}
+
+func TestARootCertificateThatOnlyPsqlWouldUseIsReported(t *testing.T) {
+	useHome(t, map[string]string{"ca.pem": ""})
+	t.Setenv("PGSSLROOTCERT", inHome("ca.pem"))
+
+	for url, want := range map[string]int{"postgres://a@db/shop?sslmode=require": 1, "postgres:///shop?sslmode=require": 0} {
+		var f Finder
+		if _, err := f.Complete(url); err != nil || len(f.Warnings) != want {
+			t.Errorf("%s gives %v and the warnings %q", url, err, f.Warnings)
+		}
+	}
+}

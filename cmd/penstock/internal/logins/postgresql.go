@@ -44,6 +44,9 @@ func (f *Finder) completePostgreSQL(l *Login) error {
 	lookUp := func(name string) string { return cmp.Or(service[name], os.Getenv("PG"+strings.ToUpper(name))) }
 	l.SetHost(cmp.Or(l.Host, lookUp("host"), lookUp("hostaddr")))
 	l.fill(lookUp, "sslmode", "sslrootcert", "sslcert", "sslkey")
+	if l.Query["channel_binding"] == "" && cmp.Or(service["channel_binding"], os.Getenv("PGCHANNELBINDING")) == "require" {
+		f.Warnings = append(f.Warnings, "channel binding is only required if the URL of "+l.Host+" has channel_binding=require")
+	}
 	l.Path = "/" + cmp.Or(l.Database(), service["dbname"], os.Getenv("PGDATABASE"), l.User)
 
 	if f.ofServices == nil {
@@ -51,6 +54,26 @@ func (f *Finder) completePostgreSQL(l *Login) error {
 	}
 	f.ofServices[l.Variable()] = service["password"]
 	return nil
+}
+
+// warnOfUnusedTLS warns if psql would verify a server because of something outside its URL. That is not applied, since
+// the variables may be meant for only one of a pipeline's servers.
+func (f *Finder) warnOfUnusedTLS(l *Login) {
+	mode := cmp.Or(l.Query["sslmode"], os.Getenv("PGSSLMODE"))
+	root := cmp.Or(os.Getenv("PGSSLROOTCERT"), inHome(".postgresql/root.crt"))
+	_, rootErr := os.Stat(root)
+
+	var unused string
+	switch {
+	case l.Query["sslmode"] == "" && strings.HasPrefix(mode, "verify-"):
+		unused = "PGSSLMODE"
+	case l.Query["sslrootcert"] == "" && mode == "require" && rootErr == nil:
+		unused = root
+	default:
+		return
+	}
+	f.Warnings = append(f.Warnings, fmt.Sprintf("psql would verify the server %s because of %s, which Penstock does not use here. "+
+		"To verify it, put sslmode=verify-full and sslrootcert into its URL", l.Host, unused))
 }
 
 func (f *Finder) postgreSQLPassword(l *Login, usesVariable bool) (password, origin string) {

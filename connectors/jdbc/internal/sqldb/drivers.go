@@ -43,6 +43,9 @@ func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 		"sslkey":      {""},
 		"passfile":    {os.DevNull},
 	}
+	if binding := u.take("channel_binding", "channelBinding"); binding != "" {
+		settings.Set("channel_binding", binding)
+	}
 	switch u.take("targetServerType") {
 	case "primary", "master":
 		settings.Set("target_session_attrs", "read-write")

@@ -147,7 +147,8 @@ func TestTLSOfPostgreSQL(t *testing.T) {
 		"ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory": "true",
 		"sslmode=verify-full&sslrootcert=" + authority.File:           "true",
 		"sslmode=verify-ca&sslrootcert=" + other.File:                 "certificate",
-		"sslmode=require&sslcert=" + client + "&sslkey=" + client:     "true/CN=client",
+		"sslrootcert=system": "certificate",
+		"sslmode=require&sslcert=" + client + "&sslkey=" + client: "true/CN=client",
 	} {
 		var got string
 		query := "SELECT ssl::text || COALESCE(client_dn, '') FROM pg_stat_ssl WHERE pid = pg_backend_pid()"
@@ -160,6 +161,23 @@ func TestTLSOfPostgreSQL(t *testing.T) {
 
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", properties, got, want)
+		}
+	}
+}
+
+func TestRequiredChannelBindingRefusesAConnectionWithoutTLS(t *testing.T) {
+	err := connect(t, postgresURL(t)+"&sslmode=disable&channel_binding=require").Ping()
+
+	if !strings.Contains(fmt.Sprint(err), "channel binding") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAnAuthorityThatVerifiesNothingIsReported(t *testing.T) {
+	file := testenv.NewAuthority(t).File
+	for _, url := range []string{"jdbc:postgresql://127.0.0.1/a?sslmode=require&sslrootcert=", "jdbc:mysql://127.0.0.1/a?ssl-ca="} {
+		if warnings := connect(t, url+file).Warnings(); !strings.Contains(fmt.Sprint(warnings), "not verified") {
+			t.Errorf("%s has the warnings %v", url, warnings)
 		}
 	}
 }

@@ -51,7 +51,13 @@ func postgreSQLSecurity(u *jdbcURL) (*security, error) {
 	if certificate := u.take("sslcert"); !strings.HasSuffix(own.Path, ".p12") {
 		own.CertificatePath = certificate
 	}
-	return s, s.read(tlsconfig.Store{Path: u.take("sslrootcert")}, own)
+
+	root := u.take("sslrootcert")
+	if root == "system" { // as in libpq, it also asks for the server's name
+		root, s.mode = "", tlsVerifyName
+	}
+	u.ignoresAuthorities = root != "" && s.mode < tlsVerifyAuthority
+	return s, s.read(tlsconfig.Store{Path: root}, own)
 }
 
 func mySQLSecurity(u *jdbcURL) (*security, error) {
@@ -78,6 +84,7 @@ func mySQLSecurity(u *jdbcURL) (*security, error) {
 		Path:     u.take("trustCertificateKeyStoreUrl", "trustStore", "serverSslCert", "ssl-ca"),
 		Password: connectapi.Password(u.take("trustCertificateKeyStorePassword", "trustStorePassword")),
 	}
+	u.ignoresAuthorities = authorities.Path != "" && s.mode < tlsVerifyAuthority
 	if strings.HasPrefix(authorities.Path, "-----BEGIN ") {
 		authorities.Path, authorities.PEM = "", authorities.Path
 	}

@@ -183,6 +183,10 @@ func (t *Target) tlsOptions() tlsconfig.Options {
 	if t.SSLMode == "verify-ca" {
 		options.Verify = tlsconfig.VerifyCA
 	}
+	if t.SSLRootCert == "system" { // as in libpq, it also asks for the server's name
+		options.Verify = tlsconfig.VerifyFull
+		return options
+	}
 	options.Authorities = []tlsconfig.Store{{Path: t.SSLRootCert, Setting: "database.sslrootcert"}}
 	return options
 }

@@ -284,7 +284,8 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	defer cancel()
 	e.runtime.Plugins().AwaitURLs(waitCtx, pipeline.URLKinds(file))
 
-	in, err := e.inputFor(before, file)
+	file = pipelinefile.WithImpliedTLS(file, before.File)
+	in, err := e.inputFor(before, pipelinefile.WithoutVerifyParameter(file))
 	if err != nil {
 		return before, err
 	}
@@ -422,6 +423,7 @@ func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (pr
 		return nil, nil, err
 	}
 
+	warnings = pipelinefile.UnverifiedWarnings(after.File)
 	for i, result := range results {
 		if result == nil {
 			continue
