@@ -21,6 +21,7 @@ type Table struct {
 
 	HasEvents bool             `json:"events,omitempty"`   // its messages are Debezium's envelopes
 	Described tablestream.Name `json:"described,omitzero"` // the table that they name
+	Database  string           `json:"database,omitempty"` // if they name it beside a schema
 	EventKey  []string         `json:"event_key,omitempty"`
 
 	HasDocuments bool `json:"documents,omitempty"` // the events are MongoDB's
@@ -142,6 +143,7 @@ func (t *Table) Learn(e *Event, canRebuild func() bool) (isChanged bool, err err
 		return false, nil
 	}
 
+	t.noteDatabase(e)
 	if err := t.checkKey(e); err != nil {
 		return false, err
 	}

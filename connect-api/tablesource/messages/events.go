@@ -110,6 +110,10 @@ func (s *Settings) NewTable(topicName string, sample []*Event) (*Table, error) {
 			if t.HasEvents, t.Described = true, e.origin.name(); t.Described.Table != "" {
 				t.Name = tablestream.Name{Namespace: cmp.Or(t.Described.Namespace, t.Name.Namespace), Table: t.Described.Table}
 			}
+			t.noteDatabase(e)
+			if long := t.NameWithDatabase(); s.rules.NamesDatabase(t.Name, long) {
+				t.Name = long
+			}
 			return t, nil
 		}
 	}

@@ -69,6 +69,7 @@ type origin struct {
 	connector, database, namespace, table, collection []byte
 
 	row            int64 // within an event of the binlog
+	hasSchema      bool
 	hasRow         bool
 	beginsSnapshot bool
 	serial         serial
@@ -115,7 +116,7 @@ var sourceFields = map[string]func(*Event, connectapi.Value){
 			e.origin.namespace = v.Encoded()
 		}
 	},
-	"schema": func(e *Event, v connectapi.Value) { e.origin.namespace = v.Encoded() },
+	"schema": func(e *Event, v connectapi.Value) { e.origin.namespace, e.origin.hasSchema = v.Encoded(), true },
 	"snapshot": func(e *Event, v connectapi.Value) {
 		e.origin.beginsSnapshot = bytes.HasPrefix(v.Encoded(), []byte("first"))
 	},

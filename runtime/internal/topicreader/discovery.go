@@ -235,8 +235,7 @@ func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 	}
 	for _, other := range k.inputs {
 		if other.table.Name == t.Name {
-			u.reason = fmt.Sprintf("topic %s has the table %s too. Read one of the two in another pipeline", other.table.Topic,
-				t.Name)
+			u.reason = explainCollision(t, other.table)
 			u.name, u.isPaused = tablestream.Name{Namespace: "topics", Table: t.ShownTopic}, true
 			return
 		}
@@ -246,6 +245,16 @@ func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 	known := slices.IndexFunc(k.streams, func(other *stream) bool { return other.Name == name })
 	if known >= 0 {
 		s = k.streams[known]
+	}
+
+	for _, in := range s.inputs {
+		if in.table.Topic == t.Topic { // the rules have known it by another name
+			s.Rename(in.table, t.Name)
+			k.inputs[t.Topic], s.isUndefined = in, true
+			in.follow(&u.listing)
+			delete(k.unused, t.Topic)
+			return
+		}
 	}
 
 	t.MayBeCopy = k.own.HasBegun && !k.Spec.HasConnector
@@ -278,6 +287,16 @@ func (k *Task) adopt(t *messages.Table, sample []*messages.Event, u *leftOut) {
 	if why := k.inputs[t.Topic].whyPartial(); why != "" && s.Definition != nil {
 		s.noteGap(why)
 	}
+}
+
+// explainCollision returns why a new table is paused whose name another topic has.
+func explainCollision(t, other *messages.Table) string {
+	advice := "Read one of the two in another pipeline"
+	if t.Database != "" && t.Database != other.Database {
+		advice = fmt.Sprintf(`Begin the pipeline's tables with a rule that names the database, such as {match: %q, to: %q}`,
+			t.NameWithDatabase(), t.Database+"."+t.Name.Table)
+	}
+	return fmt.Sprintf("topic %s has the table %s too. %s", other.Topic, t.Name, advice)
 }
 
 var errEnough = errors.New("the sample is complete")
@@ -347,6 +366,9 @@ func (k *Task) warnOfTopics(listings map[string]*listing) {
 	}
 	if tables := k.tables(); len(tables) > 0 {
 		for _, err := range k.Settings.Unmatched(tables) {
+			unmatched = append(unmatched, err.Error())
+		}
+		for _, err := range k.Settings.WarnOfShortNames(tables) {
 			unmatched = append(unmatched, err.Error())
 		}
 	}
