@@ -69,6 +69,13 @@ func checkMethods(t *testing.T, system System, target tabletarget.Target) {
 		f.expectRows("Swap")
 	}
 
+	if truncater, canTruncate := target.(tabletarget.Truncater); canTruncate {
+		must(t, truncater.Truncate(ctx, f.table))
+		clear(f.want)
+		f.expectRows("Truncate")
+		f.put("3", "later")
+	}
+
 	must(t, target.Drop(ctx, f.table.Name))
 	f.create(f.table.Name)
 	f.expectRows("Drop and Create")
