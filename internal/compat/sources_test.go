@@ -128,9 +128,10 @@ var firstFiles = map[string]string{
 	"some/other.csv":        "id,name\n7,kept\n",
 }
 
-// writeInbox writes files with a fixed time. A source tells changes by that time, which an archive does not keep.
+// writeInbox writes files that have not changed for an hour. An archive keeps neither times nor inodes, so the source
+// loads its tables once more after an upgrade.
 func writeInbox(t *testing.T, w workspace, files map[string]string) {
-	modified := time.Date(2024, 2, 1, 0, 0, 0, 0, time.UTC)
+	modified := time.Now().Add(-time.Hour)
 	for name, content := range files {
 		path, draft := w.path("inbox/"+name), w.path("draft")
 		check(t, os.MkdirAll(filepath.Dir(path), 0o700))
