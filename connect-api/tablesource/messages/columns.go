@@ -24,6 +24,9 @@ type Table struct {
 	Database  string           `json:"database,omitempty"` // if they name it beside a schema
 	EventKey  []string         `json:"event_key,omitempty"`
 
+	// LacksEventKey is true if a rule has named the key from the start, and no longer does. The next event then sets it.
+	LacksEventKey bool `json:"lacks_event_key,omitempty"`
+
 	HasDocuments bool `json:"documents,omitempty"` // the events are MongoDB's
 
 	// These are explained in oldrows.go.
@@ -79,6 +82,9 @@ func (t *Table) Open(s *Settings, report func(connectapi.Condition)) {
 	t.settings, t.rule, t.report = s, s.rules.RuleOf(t.Name), report
 	t.warnedAt = map[[2]string]time.Time{}
 	t.forgetLayouts()
+	if t.HasEvents && len(t.Key) > 0 && len(t.EventKey)+len(t.rule.Key) == 0 {
+		t.LacksEventKey = true
+	}
 	if t.Key = t.EventKey; len(t.rule.Key) > 0 {
 		t.Key = t.rule.Key
 	}
@@ -144,9 +150,12 @@ func (t *Table) Learn(e *Event, canRebuild func() bool) (isChanged bool, err err
 	}
 
 	t.noteDatabase(e)
+	keyColumns := len(t.Key)
 	if err := t.checkKey(e); err != nil {
 		return false, err
 	}
+	isChanged = len(t.Key) != keyColumns
+
 	rows := [...]connectapi.Value{e.row, e.before}
 	for _, row := range rows {
 		if row.IsNull() || t.hasLearned(row) {
@@ -178,8 +187,8 @@ func (t *Table) checkKey(e *Event) error {
 		}
 	}
 
-	if len(t.Columns) == 0 {
-		t.Key, t.EventKey = names, names
+	if len(t.Columns) == 0 || t.LacksEventKey {
+		t.Key, t.EventKey, t.LacksEventKey = names, names, false
 	}
 	if len(names) != len(t.Key) || slices.ContainsFunc(names, func(name string) bool { return !t.isKey(name) }) {
 		return obstaclef(nil, "it has the key %q, but the table has the key %q. %s", names, t.Key, advice)
