@@ -100,7 +100,10 @@ func newClasses() (source, sink *plugins.ConnectorClass) {
 	sink.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,
 		CutsOver:    true,
-		Endpoints:   []connectapi.Endpoint{{Schemes: []string{"sql"}, Settings: map[string]string{"host": "{host}"}}},
+		Endpoints: []connectapi.Endpoint{
+			{Schemes: []string{"sql"}, Settings: map[string]string{"host": "{host}"}},
+			{Schemes: []string{"postgres"}, Settings: map[string]string{"host": "{host}?{query}"}},
+		},
 	}
 	return source, sink
 }
