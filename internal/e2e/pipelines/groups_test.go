@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 const groupedTables = 6
@@ -123,4 +124,22 @@ func TestALockedTableInMySQLGetsItsChangesWhenItIsFree(t *testing.T) {
 
 	must(t, lock.Rollback())
 	target.awaitCount("SELECT n FROM @t4", 2)
+}
+
+// MySQL shows triggers only to users with the privilege TRIGGER.
+func TestAHiddenTriggerInMySQLSeesEachRowOfAGroupOnce(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, into, user := newDatabase(t, postgres), newDatabase(t, mySQL), newName()
+	db.exec(forEachTable(0, "CREATE TABLE # (id int PRIMARY KEY, n int); INSERT INTO # VALUES (1, 0)", ";"))
+	into.exec("CREATE USER "+user, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP, INDEX ON "+into.name+".* TO "+user)
+	s := startServer(db)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: strings.Replace(into.url, "root", user, 1), Consistency: "transactional"}
+	s.apply()
+	s.awaitBarrier()
+	into.exec("CREATE TABLE audit (n int)", "CREATE TRIGGER seen AFTER UPDATE ON t3 FOR EACH ROW INSERT INTO audit VALUES (NEW.n)")
+
+	db.exec(forEachTable(0, "UPDATE # SET n = 1", ";"))
+	s.awaitValue(into.DB, "SELECT n FROM t3", 1)
+
+	expectRows(t, into.DB, "SELECT n FROM audit", "1")
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // MySQL takes a round trip to prepare a statement, and another to run it. A connection that writes a few rows into each of many
-// tables saves the first if it keeps its statements. Their text depends on the number of rows, so that is rounded up by
-// repeating the last row, which changes nothing in an upsert or a delete.
+// tables saves the first if it keeps its statements. Their text depends on the number of rows. A delete rounds that up by
+// repeating its last key. An upsert must not, since a trigger would fire again, and our user may be unable to see the trigger.
 
 const (
 	maxKeptStatements = 512 // a server allows 16,382 for all its sessions
@@ -49,14 +49,14 @@ func (k *KeptStatements) Clear() {
 }
 
 func (k *KeptStatements) exec(ctx context.Context, text string, args []driver.NamedValue) error {
-	if k.IsEmpty() || k.byText[text] == nil && len(k.byText) >= maxKeptStatements {
-		k.Clear()
+	if k.byText == nil {
 		k.byText = map[string]driver.Stmt{}
 	}
 
 	return k.Conn.Raw(func(conn any) (err error) {
 		prepared := k.byText[text]
 		if prepared == nil {
+			k.makeRoom()
 			prepared, err = conn.(driver.ConnPrepareContext).PrepareContext(ctx, text)
 		}
 		if err == nil {
@@ -70,23 +70,38 @@ func (k *KeptStatements) exec(ctx context.Context, text string, args []driver.Na
 	})
 }
 
-func roundRows(rows []*Change) int {
+// makeRoom closes a random statement if no other can be kept.
+func (k *KeptStatements) makeRoom() {
+	for text, s := range k.byText {
+		if len(k.byText) < maxKeptStatements {
+			return
+		}
+		_ = s.Close() // the next statement finds out if the connection is broken
+		delete(k.byText, text)
+	}
+}
+
+// roundRows returns how many rows the kept statement for some rows has.
+func roundRows(s statements.Statement, rows []*Change) int {
+	if s.Verb != statements.Remove {
+		return len(rows)
+	}
 	return (len(rows) + keptRowsStep - 1) / keptRowsStep * keptRowsStep
 }
 
 // mayKeep reports whether some rows can be written by a kept statement.
 func mayKeep(s statements.Statement, rows []*Change) bool {
-	isRepeatable := (s.Verb == statements.Upsert || s.Verb == statements.Remove) && countLenient(s.Shape) == 0
-	isSmall := len(rows) <= 4*keptRowsStep && roundRows(rows)*len(s.Columns) <= maxKeptCells
-	return isRepeatable && isSmall && !slices.ContainsFunc(rows, func(c *Change) bool { return c.size > maxKeptRowBytes })
+	isPlain := (s.Verb == statements.Upsert || s.Verb == statements.Remove) && countLenient(s.Shape) == 0
+	isSmall := len(rows) <= 4*keptRowsStep && roundRows(s, rows)*len(s.Columns) <= maxKeptCells
+	return isPlain && isSmall && !slices.ContainsFunc(rows, func(c *Change) bool { return c.size > maxKeptRowBytes })
 }
 
 func (b *Batch) runKept(ctx context.Context, kept *KeptStatements, s statements.Statement, rows []*Change) error {
 	var args []driver.NamedValue
-	for i := range roundRows(rows) {
+	for i := range roundRows(s, rows) {
 		for _, value := range b.appendArguments(nil, s, rows[min(i, len(rows)-1)]) {
 			args = append(args, driver.NamedValue{Ordinal: len(args) + 1, Value: value})
 		}
 	}
-	return kept.exec(ctx, s.SQL(b.db.Dialect, roundRows(rows)), args)
+	return kept.exec(ctx, s.SQL(b.db.Dialect, roundRows(s, rows)), args)
 }

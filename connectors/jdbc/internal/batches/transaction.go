@@ -31,7 +31,7 @@ type Transaction struct {
 	Conn    *sql.Conn
 	Attempt Attempt
 	Loader  *DataLoader     // nil unless it writes a load into MySQL
-	Kept    *KeptStatements // nil unless it writes a group of tables without triggers into MySQL
+	Kept    *KeptStatements // nil unless it writes a group of tables into MySQL
 
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt

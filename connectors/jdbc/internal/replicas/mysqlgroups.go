@@ -9,7 +9,6 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/transactions"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 // MySQL has no batches of statements with parameters, and whole transactions have one connection. A group still brings the write of
@@ -55,8 +54,6 @@ func (r *Target) writeGroupInMySQL(ctx context.Context, tx *batches.Transaction,
 func (r *Target) writeAllInMySQL(
 	ctx context.Context, tx *batches.Transaction, group []*replica.Call,
 ) (failed *replica.Call, _ error) {
-	const ofTriggers = "FROM information_schema.triggers WHERE event_object_schema = COALESCE(NULLIF(?, ''), DATABASE())"
-	kept := transactions.KeptStatementsOf(ctx)
 	for rest := group; len(rest) > 0; { // the calls are ordered by namespace
 		count := 1
 		for count < len(rest) && rest[count].Step.Table.Name.Namespace == rest[0].Step.Table.Name.Namespace {
@@ -65,21 +62,12 @@ func (r *Target) writeAllInMySQL(
 		if err := r.storeStatesInMySQL(ctx, tx, rest[:count]); err != nil {
 			return nil, err
 		}
-
-		triggers, err := sqldb.Texts(ctx, tx, "SELECT 'found' "+ofTriggers+" LIMIT 1", rest[0].Step.Table.Name.Namespace)
-		if err != nil {
-			return nil, err
-		}
-		if rest = rest[count:]; len(triggers) > 0 { // they would see the repeated rows
-			kept = nil
-		}
+		rest = rest[count:]
 	}
 
+	tx.Kept = transactions.KeptStatementsOf(ctx)
 	defer func() { tx.Kept = nil }()
 	for _, call := range group {
-		if tx.Kept = nil; !call.Step.Table.IsPrepared { // it may have triggers that are hidden from this user
-			tx.Kept = kept
-		}
 		if err := r.writeBatches(ctx, tx, call.Step.Table, call.Batches); err != nil {
 			return call, err
 		}
