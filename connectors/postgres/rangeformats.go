@@ -41,8 +41,7 @@ func (s *rangeScan) ReadNative(
 	}
 
 	defer context.AfterFunc(ctx, s.conn.Disconnect)()
-	if err := s.prepareFor(c); err != nil {
-		return err
-	}
-	return s.explain(s.conn.CopyOut(s.chunker.Query(names, server.Range{After: c.After, Last: c.Last, Kind: c.Kind}), emit))
+	return s.readChunk(c, func(c cdc.Chunk) error {
+		return s.conn.CopyOut(s.chunker.Query(names, server.Range{After: c.After, Last: c.Last, Kind: c.Kind}), emit)
+	})
 }

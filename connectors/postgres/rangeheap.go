@@ -101,11 +101,33 @@ func (s *rangeScan) SampleKeys(after []string) (none cdc.KeySample, _ error) {
 	return cdc.KeySample{Keys: keys, Rows: rows, Bytes: heap.Bytes / max(heap.Rows, 1) * rows}, nil
 }
 
+// readChunk runs the query of a chunk. Targets only prefer sorted rows, so after a sort for which the server had no room, this
+// chunk and the later ones are read as they lie.
+func (s *rangeScan) readChunk(c cdc.Chunk, query func(cdc.Chunk) error) error {
+	if err := s.prepareFor(c); err != nil {
+		return err
+	}
+	if c.Kind != cdc.SortedKeyRange {
+		return s.explain(query(c))
+	}
+
+	if !s.lacksRoomToSort {
+		if hadRoom, err := s.conn.TrySort(func() error { return query(c) }); hadRoom || err != nil {
+			return s.explain(err)
+		}
+	}
+	s.lacksRoomToSort, c.Kind = true, cdc.UnorderedKeyRange
+	return s.explain(query(c))
+}
+
 // prepareFor is called in the transaction of a chunk, before its query.
 func (s *rangeScan) prepareFor(c cdc.Chunk) error {
 	hasCondition := c.After != nil || c.Last != nil || s.prefilter != ""
 	if c.Kind == cdc.SortedKeyRange || c.Kind == cdc.UnorderedKeyRange && hasCondition {
 		return s.conn.PreferPageOrder()
+	}
+	if c.Kind == cdc.KeyRange && s.heap != nil && s.heap.stored.HasTempFileLimit {
+		return s.conn.AvoidSorts()
 	}
 	return nil
 }

@@ -290,6 +290,8 @@ type rangeScan struct {
 	heap      *measuredHeap // nil until it is needed
 	plannedIn string        // the last shared snapshot
 
+	lacksRoomToSort bool // see readChunk
+
 	translate func(error) error // may explain an error first; nil unless the table is polled
 }
 
@@ -440,10 +442,7 @@ func (s *rangeScan) explainProbe(err error) error {
 
 func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
 	defer context.AfterFunc(ctx, s.conn.Disconnect)()
-	if err := s.prepareFor(c); err != nil {
-		return err
-	}
-	return s.explain(s.selectRows(s.conn, c, emit, s.conn.Abort))
+	return s.readChunk(c, func(c cdc.Chunk) error { return s.selectRows(s.conn, c, emit, s.conn.Abort) })
 }
 
 // AwaitLockRequest implements [cdc.LockWatcher].
@@ -467,6 +466,8 @@ func (s *rangeScan) explain(err error) error {
 		return &cdc.RangeError{Err: err, Detail: detail}
 	case server.Code(err) == server.CodeNoPrivilege:
 		return &cdc.RangeError{Err: err, Statement: failure(s.session.settings, cdc.Job{Table: s.table.ID}, err).Statement}
+	case server.Code(err) == server.CodeLimitExceeded:
+		return fmt.Errorf("%w. Raise temp_file_limit or work_mem for the user with ALTER ROLE", err)
 	case server.Code(err) == server.CodeLockTimeout:
 		if err := s.session.End(); err != nil {
 			return err

@@ -34,3 +34,16 @@ func TestARangeWhoseLastTuplesAreRefusedIsRepeatedAsRows(t *testing.T) {
 	p.expectOutput("native rows have failed, so a load goes on with rows")
 	targets[0].expectRows("SELECT count(*), sum(length(note)) FROM @t", "6000,4800000")
 }
+
+func TestALoadGetsPastTheLimitOnTemporaryFiles(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TABLE u (id UUID PRIMARY KEY, s TEXT);
+		INSERT INTO u SELECT gen_random_uuid(), repeat('x', 1000) FROM generate_series(1, 12000); ANALYZE u`,
+		"ALTER DATABASE "+db.name+" SET temp_file_limit = '256kB'", "ALTER DATABASE "+db.name+" SET work_mem = '256kB'")
+	p := newPipeline(db, sqlite)
+
+	p.copy(0, "Copied 1 table")
+
+	expectEqual(db, p.targets...)
+}

@@ -28,8 +28,9 @@ const (
 	CodeNoPrivilege        = "42501"
 	CodeUndefinedObject    = "42704"
 	CodeTooManyConnections = "53300"
-	CodeLimitExceeded      = "53400" // such as max_replication_slots
+	CodeLimitExceeded      = "53400" // such as max_replication_slots or temp_file_limit
 
+	codeDiskFull          = "53100"
 	codeProtocolViolation = "08P01" // also of all errors of PgBouncer
 )
 
@@ -54,7 +55,7 @@ var transientCodes = []string{
 	"25P03", // idle_in_transaction_session_timeout
 	"40001", // a conflict with the recovery of a standby
 	"40P01", // a deadlock
-	"53000", "53100", "53200", CodeTooManyConnections,
+	"53000", codeDiskFull, "53200", CodeTooManyConnections,
 	CodeInUse, CodeLockTimeout,
 	"57014",                                     // a statement was canceled
 	"57P01", "57P02", CodeShuttingDown, "57P05", // the session was ended

@@ -16,10 +16,12 @@ type Heap struct {
 	Bytes        int64 // with TOAST values; 0 unless all its rows lie on ordinary pages
 	Pages        int64
 	LargestPages int64 // of one partition
+
+	HasTempFileLimit bool // the session has a temp_file_limit
 }
 
 const heapQuery = `
-SELECT greatest(sum(pg_table_size(c.oid)), 1), sum(pages), max(pages)
+SELECT greatest(sum(pg_table_size(c.oid)), 1), sum(pages), max(pages), current_setting('temp_file_limit') <> '-1'
 FROM pg_class c LEFT JOIN pg_am a ON a.oid = c.relam,
 	LATERAL (SELECT pg_relation_size(c.oid) / current_setting('block_size')::int) AS size (pages)
 WHERE c.oid IN (SELECT %[1]d::oid UNION SELECT relid FROM pg_partition_tree(%[1]d)) AND c.relkind <> 'p'
@@ -36,7 +38,7 @@ func (c *Conn) MeasureHeap(t *Table) (Heap, error) {
 		return Heap{}, err
 	}
 	f := fields(rows[0])
-	return Heap{Bytes: f.number(), Pages: f.number(), LargestPages: f.number()}, err
+	return Heap{Bytes: f.number(), Pages: f.number(), LargestPages: f.number(), HasTempFileLimit: f.flag()}, err
 }
 
 var plannedRows = regexp.MustCompile(`\(cost=\S+ rows=(\d+) width=\d+\)$`)
@@ -96,6 +98,21 @@ func (k *Chunker) JumpsPerRow(c *Conn, h Heap, sample [][]string) (float64, erro
 // PreferPageOrder leaves the rest of a transaction only the plans that read pages in sequence, in the session's own process.
 func (c *Conn) PreferPageOrder() error {
 	return c.Exec("SET LOCAL enable_indexscan = off; SET LOCAL max_parallel_workers_per_gather = 0")
+}
+
+// AvoidSorts has the rest of a transaction follow an index wherever that spares it a sort.
+func (c *Conn) AvoidSorts() error { return c.Exec("SET LOCAL enable_sort = off") }
+
+// TrySort runs a query that sorts. It reports false, and the transaction goes on, if the server has no room for the temporary
+// files. The query has returned no row then, since a sort writes all its files before that.
+func (c *Conn) TrySort(query func() error) (hadRoom bool, _ error) {
+	if err := c.Exec("SAVEPOINT before_sort"); err != nil {
+		return false, err
+	}
+	if err := query(); Code(err) != CodeLimitExceeded && Code(err) != codeDiskFull {
+		return true, err
+	}
+	return false, c.Exec("ROLLBACK TO before_sort")
 }
 
 // ShareSnapshot returns the name under which other sessions can import the snapshot of the open transaction.
