@@ -242,6 +242,7 @@ func (t *task) applyLook(l *look) {
 	t.replicas.DropUnless(func(_ cdc.TableID, oid uint32) bool { return l.present[oid] || slices.Contains(l.overtaken, oid) })
 	maps.DeleteFunc(t.looked, func(oid uint32, _ lookedMark) bool { return !l.present[oid] })
 	maps.DeleteFunc(t.openWhenPublished, func(oid uint32, _ []uint32) bool { return !l.present[oid] })
+	maps.DeleteFunc(t.truncations, func(oid uint32, _ versions.Truncation) bool { return !l.present[oid] })
 
 	for _, table := range l.changed {
 		id, oid := table.Table.ID, table.Table.OID
@@ -253,6 +254,7 @@ func (t *task) applyLook(l *look) {
 		known, _ := t.replicas.Known(id, oid)
 		v := cdc.Version{ID: id, Number: oid, Note: known.Note, Problem: fmt.Sprintf("table %s has no column to send", id)}
 		if table.capture != nil {
+			table.Truncation = t.truncations[oid]
 			v = table.Next(table.relation, known)
 			v.Table = table.capture.Events
 			addFills(v, known, &table.Catalog, table.capture)
@@ -522,14 +524,21 @@ func (s *sender) replicateRow(ctx context.Context, table *streamedTable, m *pgou
 	if isRepeated { // its Relation message may be older than the table's version
 		return nil
 	}
+	if oid := table.Relation.OID; s.truncations[oid] == (versions.Truncation{XID: s.tx.XID}) {
+		s.truncations[oid] = versions.Truncation{XID: s.tx.XID, IsRefilled: true}
+	}
 	if isSent, err := s.prepareReplica(ctx, table); !isSent {
 		return err
 	}
 
+	arranged := m
 	if table.arrangement != nil {
-		m = table.arrangement.apply(m)
+		arranged = table.arrangement.apply(m)
 	}
-	change, err := s.readChange(ctx, table, m)
+	change, err := s.readChange(ctx, table, arranged)
+	if errors.Is(err, errNewLabel) { // at most once in a transaction
+		return s.replicateRow(ctx, table, m, isRepeated)
+	}
 	if err != nil {
 		return s.skipReplicaRow(table, err)
 	}

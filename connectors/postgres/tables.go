@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -187,10 +188,14 @@ func (s *stream) afterCommit(ctx context.Context, xid uint32, read func() error)
 	return isVisible, ctx.Err()
 }
 
+// errNewLabel means that a table of a pipeline needs a new version before a row is read again. A target that has the enum can't
+// move a label later, so it has to know the label's place when it gets the first row with it.
+var errNewLabel = errors.New("an enum has a new label")
+
 // readLabelsAgain gives a table a new capture after a value of an enum was not among its labels. It does not if the
 // catalog was read after the transaction, since the label was renamed then.
 func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) (isNew bool, err error) {
-	if tx.Commit < table.readEnd || s.replicas != nil { // the next look has the label
+	if tx.Commit < table.readEnd {
 		return false, nil
 	}
 	if table.readEnd, err = s.conn.LogEnd(); err != nil {
@@ -198,6 +203,10 @@ func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) 
 	}
 
 	s.factory.ForgetTypes()
+	if s.replicas != nil {
+		table.capture = nil
+		return false, errNewLabel
+	}
 	return true, s.buildCapture(table)
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 	"github.com/penstockio/penstock/connectors/postgres/internal/validation"
+	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
 )
 
 // task captures the changes of one database. It is the [cdc.Database] of its driver, to whose goroutine its
@@ -68,6 +69,7 @@ type task struct {
 	looked              map[uint32]lookedMark            // by the OIDs of the tables
 	seamless            map[uint32]publications.Seamless // by the OIDs of the leaves
 	openWhenPublished   map[uint32][]uint32              // by the OIDs of the tables; see earlierWritersOf
+	truncations         map[uint32]versions.Truncation   // by the OIDs of the tables
 	logName             logName
 	hasPublishingFailed bool
 
@@ -125,6 +127,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}
 	t.seamless, t.openWhenPublished = map[uint32]publications.Seamless{}, map[uint32][]uint32{}
+	t.truncations = map[uint32]versions.Truncation{}
 	t.out.UseMessages(t.source.schema, s.BinaryMode.Schema())
 	t.factory = captures.NewFactory(s, t.source.schema, t.status)
 	t.monitor = slots.NewMonitor(s, t.status, &t.acks)

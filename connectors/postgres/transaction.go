@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
+	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
 )
 
 // sender turns the messages of a transaction into events.
@@ -349,6 +350,7 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 			var isSent bool
 			if isSent, err = s.prepareReplica(ctx, table); isSent {
 				tables = append(tables, table)
+				s.truncations[oid] = versions.Truncation{XID: s.tx.XID}
 			}
 		} else if err == nil && table.isCaptured {
 			tables = append(tables, table)

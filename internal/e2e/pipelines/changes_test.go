@@ -240,3 +240,19 @@ func TestSakilaStaysEqual(t *testing.T) {
 	p.once()
 	expectEqual(db, p.targets...)
 }
+
+func TestATruncationHidesNoRewrite(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(forEachTable(3, "CREATE TABLE # (id INT PRIMARY KEY, v INT)", ";"))
+	p := newPipeline(db, sqlite)
+	p.once()
+
+	db.exec("TRUNCATE t3", "INSERT INTO t3 VALUES (1, 1)", "ALTER TABLE t3 ALTER v TYPE INT USING v + 1",
+		"TRUNCATE t4; INSERT INTO t4 VALUES (1, 1); ALTER TABLE t4 ALTER v TYPE INT USING v + 1",
+		`BEGIN; TRUNCATE t5; INSERT INTO t5 VALUES (1, 1); SAVEPOINT s; ALTER TABLE t5 ALTER v TYPE INT USING v + 1; RELEASE s;
+		GRANT SELECT ON t5 TO PUBLIC; COMMIT`)
+	p.once()
+
+	expectEqual(db, p.targets...)
+}

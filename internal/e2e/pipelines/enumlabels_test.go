@@ -35,3 +35,20 @@ func TestAValueThatIsNoLabelOfAChosenEnumNamesItsRow(t *testing.T) {
 	db.exec("INSERT INTO streamed VALUES (7, 'odd')")
 	awaitRefusal("streamed")
 }
+
+func TestANewLabelThatARowUsesAtOnceGetsItsPlace(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, into := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.exec("CREATE TYPE size AS ENUM ('s', 'l'); CREATE TABLE t (id INT PRIMARY KEY, one size, many size[])")
+	s := startServer(db)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: into.url, Schema: "full"}
+	s.apply()
+	s.awaitBarrier()
+
+	db.exec("INSERT INTO t VALUES (1, 's')",
+		"ALTER TYPE size ADD VALUE 'm, or so' BEFORE 'l'", "INSERT INTO t VALUES (2, 'm, or so')",
+		"ALTER TYPE size ADD VALUE 'xs' BEFORE 's'", "INSERT INTO t VALUES (3, NULL, '{xs}')")
+	s.awaitIDs(into.DB, "t", 3, 1+2+3)
+
+	expectRows(t, into.DB, "SELECT enum_range(NULL::size)::text", `{xs,s,"m, or so",l}`)
+}

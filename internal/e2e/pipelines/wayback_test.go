@@ -41,6 +41,7 @@ func TestTheWayBackWritesTheOldTablesAsTheyAre(t *testing.T) {
 	old.exec(`CREATE TABLE users (id SERIAL PRIMARY KEY, name TEXT UNIQUE, score NUMERIC, tags INT[], paid MONEY);
 		CREATE TABLE visits (user_id INT REFERENCES users ON DELETE CASCADE, page JSON, at TIMESTAMPTZ);
 		ALTER TABLE visits REPLICA IDENTITY FULL;
+		CREATE TABLE notes (id INT PRIMARY KEY, v INT); INSERT INTO notes VALUES (1, 1);
 		INSERT INTO users (name) VALUES ('a'), ('b'), ('c'), ('untouched');
 		INSERT INTO visits VALUES (1, '{}', now()), (1, '{}', now()), (1, '{ }', now()), (3, NULL, NULL);
 		CREATE FUNCTION greet() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO visits VALUES (NEW.id); RETURN NULL; END';
@@ -68,6 +69,11 @@ func TestTheWayBackWritesTheOldTablesAsTheyAre(t *testing.T) {
 	expectSameRows(moved, old, "users", "visits", "later")
 	expectRows(t, old.DB, untouched, before[0]["xmin"])
 	p.expect(0, []string{"verify", moved.url, old.url})
+
+	// A renamed column and a new file look like a rewrite, unless the file is that of a truncation.
+	moved.exec("ALTER TABLE notes RENAME v TO w", "TRUNCATE notes", "INSERT INTO notes VALUES (3, 3)")
+	p.expect(0, runBack)
+	expectRows(t, old.DB, "SELECT id, w FROM notes", "3,3")
 
 	// The slot is lost, and with it a change. The old tables wait for the user.
 	moved.dropSlots()

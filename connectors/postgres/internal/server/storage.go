@@ -9,6 +9,7 @@ import (
 // without the WAL saying so.
 type Storage struct {
 	File       uint32 // changes when the table is rewritten or truncated; 0 for a partitioned one
+	Writer     uint32 // the transaction that has last changed its row in pg_class, as each new File does
 	LastColumn int64  // the highest number that a column has had
 	Indexes    string // the OIDs of its unique indexes
 
@@ -39,7 +40,7 @@ type MissingValue struct {
 // The row for ctid in pg_attribute is written with the table, and never again. Attaching a partition writes those of its
 // other columns.
 const storageQuery = `
-SELECT c.oid, c.relfilenode, c.relnatts,
+SELECT c.oid, c.relfilenode, c.xmin, c.relnatts,
 	(SELECT string_agg(indexrelid::text, ' ' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid),
 	(SELECT min(xmin::text) FROM pg_inherits WHERE inhrelid = c.oid),
 	c.relispartition AND EXISTS (
@@ -88,6 +89,7 @@ func (c *Conn) StorageOf(oids ...uint32) (map[uint32]*Storage, error) {
 			table := f.oid()
 			storage[table] = &Storage{
 				File:       f.oid(),
+				Writer:     f.xid(),
 				LastColumn: f.number(),
 				Indexes:    f.text(),
 				Attachment: f.text(),

@@ -60,6 +60,14 @@ type Catalog struct {
 	// If the table is published by its leaves, Leaves has the OID of each one's place in the publication. Otherwise it is nil.
 	Leaves   map[uint32]uint32
 	Seamless map[uint32]publications.Seamless
+
+	Truncation Truncation // the last that the stream has sent; zero if none is known
+}
+
+// Truncation is a TRUNCATE in the stream.
+type Truncation struct {
+	XID        uint32
+	IsRefilled bool // its transaction has written rows afterwards
 }
 
 // ComputesGenerated reports whether the next version of a table has the generated columns that the stream lacks. mode is
@@ -321,11 +329,21 @@ func (c *Catalog) hasLeftPublication(before, now Note) bool {
 // To rewrite values, ALTER TABLE has to alter their column. And a member of a publication can't be unlogged for a while.
 func (c *Catalog) isOnlyMoved(before, now Note) bool {
 	for number, writer := range before.Writers {
-		if present, exists := now.Writers[number]; exists && present != writer {
+		if present, exists := now.Writers[number]; exists && present != writer && c.mayHaveRewrittenRows(present) {
 			return false
 		}
 	}
 	return c.Publication != nil && c.Publication.Members[c.Table.OID].OID != 0
+}
+
+// mayHaveRewrittenRows reports whether a transaction that has altered a column may have rewritten the table's present rows.
+//
+// If the table has its file from the transaction of a TRUNCATE, no later transaction has rewritten it, and the rows of earlier
+// ones are gone. That leaves the same transaction and its subtransactions, whose IDs are higher, if they had rows to rewrite.
+func (c *Catalog) mayHaveRewrittenRows(writer uint32) bool {
+	t := c.Truncation
+	isEarlier := int32(writer-t.XID) < 0
+	return t.XID == 0 || c.Storage.Writer != t.XID || t.IsRefilled && !isEarlier
 }
 
 // hasOtherPartitions reports whether a partition was attached, detached, dropped, truncated or rewritten.

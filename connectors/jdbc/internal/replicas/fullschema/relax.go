@@ -217,15 +217,14 @@ func (m *Manager) relaxTypeInPostgreSQL(ctx context.Context, v *violation) (isRe
 	d := m.DB.Dialect
 	domain := "ALTER DOMAIN " + ddl.QuoteName(d, replica.Name{Namespace: e.SchemaName, Table: e.DataTypeName})
 
-	statement, transact := "", m.InDDLTransaction
+	var statement string
 	switch label := unknownLabel.FindStringSubmatch(e.Message); {
 	case e.DataTypeName != "" && e.ConstraintName != "":
 		statement = domain + " DROP CONSTRAINT IF EXISTS " + d.Quote(e.ConstraintName)
 	case e.DataTypeName != "":
 		statement = domain + " DROP NOT NULL"
 	case label != nil:
-		transact = m.InSeparateTransaction
-		statement = "ALTER TYPE " + label[1] + " ADD VALUE IF NOT EXISTS " + ddl.QuoteText(d, label[2])
+		return m.addLabelOfRow(ctx, v.table, label[1], label[2])
 	default:
 		return m.revertColumns(ctx, v, func(c replica.Column, present *presentSchema) bool {
 			actual, _ := present.of(ddl.Object{Kind: ddl.Type, Name: c.Name})
@@ -239,7 +238,7 @@ func (m *Manager) relaxTypeInPostgreSQL(ctx context.Context, v *violation) (isRe
 		})
 	}
 
-	cause, err := store.Attempt(ctx, transact, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statement) })
+	cause, err := store.Attempt(ctx, m.InDDLTransaction, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statement) })
 	return cause == nil && err == nil, err
 }
 

@@ -164,9 +164,46 @@ func prepareType(ctx context.Context, tx *batches.Transaction, was, u tablestrea
 	return difference, tx.ExecAll(ctx, statements...)
 }
 
+const labelsQuery = "SELECT enumlabel FROM pg_enum WHERE enumtypid = $1::regtype ORDER BY enumsortorder"
+
+// addLabelOfRow gives an enum a label that a row of a table has before any structure has it, and reports whether it could.
+func (m *Manager) addLabelOfRow(ctx context.Context, t *replica.Table, enum, label string) (isAdded bool, _ error) {
+	cause, err := store.Attempt(ctx, m.InSeparateTransaction, func(tx *batches.Transaction) error {
+		rows, err := sqldb.Texts(ctx, tx, labelsQuery, enum)
+		if err != nil {
+			return err
+		}
+
+		statement := "ALTER TYPE " + enum + " ADD VALUE IF NOT EXISTS " + ddl.QuoteText(sqldb.PostgreSQL, label)
+		if later := labelsAfter(t, slices.Concat(rows...), label); len(later) > 0 {
+			statement += " BEFORE " + ddl.QuoteText(sqldb.PostgreSQL, later[0])
+		}
+		return tx.ExecAll(ctx, statement)
+	})
+	return cause == nil && err == nil, err
+}
+
+// labelsAfter returns those labels of an enum that follow a new one in the source. The schemas of the columns list the labels,
+// but do not name their types. So the column counts that has the new label, and most of the others.
+func labelsAfter(t *replica.Table, labels []string, added string) (later []string) {
+	among := func(list string) []string {
+		return slices.DeleteFunc(slices.Clone(labels), func(label string) bool { return !strings.Contains(list, ","+label+",") })
+	}
+
+	mostShared := 0
+	for _, c := range t.Columns {
+		list, _ := cmp.Or(c.Type.Elem, c.Type).Schema.Parameter("allowed")
+		list = "," + list + ","
+		if _, rest, isListed := strings.Cut(list, ","+added+","); isListed && len(among(list)) > mostShared {
+			mostShared, later = len(among(list)), among(","+rest)
+		}
+	}
+	return later
+}
+
 // addLabels returns the statements that give an enum the labels that it lacks, and how it then differs from the wanted one.
 func addLabels(ctx context.Context, tx *batches.Transaction, name string, wanted []string) (statements []string, difference, _ error) {
-	rows, err := sqldb.Texts(ctx, tx, "SELECT enumlabel FROM pg_enum WHERE enumtypid = $1::regtype ORDER BY enumsortorder", name)
+	rows, err := sqldb.Texts(ctx, tx, labelsQuery, name)
 	labels := slices.Concat(rows...)
 
 	for i, label := range slices.Backward(wanted) {
