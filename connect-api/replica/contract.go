@@ -138,6 +138,9 @@ type (
 	// Step is one change of a table.
 	Step = contract.Step
 
+	// Replacer is a [Target] whose tables keep constraints of their own when a one-off copy replaces them.
+	Replacer = contract.Replacer
+
 	// Survey describes a table that a user may have prepared.
 	Survey = contract.Survey
 

@@ -299,6 +299,9 @@ func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress i
 	var problems []string
 	goal, shown := newCatchUpGoal(), newProgress(progress, &s.causes)
 	shown.isOfCopy = true
+	if progress == io.Discard {
+		shown.warnings = s.stderr
+	}
 	_, err = s.followWith(ctx, file.Name, shown, func(status api.PipelineStatus) (isOver bool, _ error) {
 		report.note(status, time.Now())
 		if goal.barrier == 0 && status.Source.HasListed {

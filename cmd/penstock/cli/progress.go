@@ -33,6 +33,8 @@ type progress struct {
 	out  io.Writer
 	bars *mpb.Progress // nil without a terminal
 
+	warnings io.Writer // nil if they go to out
+
 	width int // of the terminal
 
 	isOfCopy bool // a table that has all its rows is "loaded"
@@ -158,7 +160,7 @@ func warningsOf(status api.PipelineStatus) (warnings []string) {
 
 func (p *progress) warn(warnings []string) {
 	for _, warning := range warnings {
-		fmt.Fprintln(p.out, "Warning: "+printable(warning))
+		fmt.Fprintln(cmp.Or(p.warnings, p.out), "Warning: "+printable(warning))
 	}
 }
 

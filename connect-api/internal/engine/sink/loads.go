@@ -95,8 +95,7 @@ func (ld *loader) finishLoad(ctx context.Context) error {
 		return err
 	}
 	if ld.catalog.holdsSwaps() && ld.table.state.Copy == tablestate.CopyReplacing {
-		ld.holdSwap()
-		return nil
+		return ld.holdSwap(ctx)
 	}
 	if ld.table.staysInStep() {
 		return ld.leaveSwapToCommit(ctx)

@@ -51,6 +51,10 @@ func (r *Target) IdentifyDatabase(ctx context.Context, namespace string) (identi
 
 // clearForCopy prepares the swap of a one-off copy. The table loses the columns that the source no longer has.
 func (s *swap) clearForCopy(ctx context.Context, present *catalog.Table) error {
+	if err := s.takeKeptConstraints(ctx); err != nil {
+		return err
+	}
+
 	for _, old := range present.Description.Columns {
 		isKept := func(c replica.Column) bool {
 			return present.Description.Column(c.Name) == present.Description.Column(old.Name)

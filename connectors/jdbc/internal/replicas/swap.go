@@ -27,6 +27,8 @@ type swap struct {
 
 	// alterations are those of the step whose old columns exist.
 	alterations []replica.Alteration
+
+	keptNotNull []string // the columns besides the key that stay NOT NULL, see keptconstraints.go
 }
 
 func (r *Target) Swap(ctx context.Context, step *replica.Step) error {
@@ -106,7 +108,16 @@ func (s swap) replaceRows(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	return s.copyRows(ctx, found)
+	if err := s.copyRows(ctx, found); err != nil || found.inUse == nil {
+		return err
+	}
+
+	for _, name := range s.keptNotNull { // the rows have stayed, with null in the columns that have got other types
+		if err := s.tx.ExecAll(ctx, "ALTER TABLE "+s.live+" ALTER COLUMN "+s.DB.Dialect.Quote(name)+" SET NOT NULL"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // alterInPostgreSQL gives the table the columns and the key of its staging table. It has no rows unless others refer to them.
@@ -234,7 +245,8 @@ func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, 
 	}
 
 	for _, c := range present.Description.Columns {
-		if !c.IsNullable && !c.IsAutoIncrement && !slices.Contains(staged.Description.Key, c.Name) {
+		stays := slices.Contains(staged.Description.Key, c.Name) || slices.Contains(s.keptNotNull, c.Name) && found.inUse == nil
+		if !c.IsNullable && !c.IsAutoIncrement && !stays {
 			statements = append(statements, alter+"ALTER COLUMN "+quote(c.Name)+" DROP NOT NULL")
 		}
 	}
@@ -411,9 +423,14 @@ func (s swap) renameInSQLite(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = s.tx.ExecAll(ctx, "DROP TABLE "+s.live, "PRAGMA legacy_alter_table = ON", "ALTER TABLE "+s.staged+" RENAME TO "+s.live)
-	if offErr := s.tx.ExecAll(ctx, "PRAGMA legacy_alter_table = OFF"); err != nil || offErr != nil {
-		return errors.Join(err, offErr)
+	if err := replaceInSQLite(ctx, s.tx, s.live, s.staged); err != nil {
+		return err
 	}
 	return s.restore(ctx, slices.Concat(objects...))
+}
+
+// replaceInSQLite drops a table, and gives its name to another, without a change to any view. Both names are in quotes.
+func replaceInSQLite(ctx context.Context, tx *batches.Transaction, dropped, renamed string) error {
+	err := tx.ExecAll(ctx, "DROP TABLE "+dropped, "PRAGMA legacy_alter_table = ON", "ALTER TABLE "+renamed+" RENAME TO "+dropped)
+	return errors.Join(err, tx.ExecAll(ctx, "PRAGMA legacy_alter_table = OFF"))
 }

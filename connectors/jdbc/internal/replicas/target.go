@@ -55,6 +55,7 @@ var _ interface {
 	replica.CutoverMarker
 	replica.CaseFolder
 	replica.Identifier
+	replica.Replacer
 } = (*Target)(nil)
 
 // New returns a target. It does not connect yet.

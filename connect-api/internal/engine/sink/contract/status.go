@@ -5,6 +5,12 @@ import connectapi "github.com/penstockio/penstock/connect-api"
 // CodeArchived is that of the condition which names the table that has the past rows of another.
 const CodeArchived = "table-archived"
 
+// CodeShardRemoved is that of the condition which names the merged tables whose rows a table loses.
+const CodeShardRemoved = "shard-removed"
+
+// CodeRedefined is that of the condition which names what a copy has dropped or changed in a table that it has replaced.
+const CodeRedefined = "table-redefined"
+
 // CodeContinued is that of the condition which says that an adopted table keeps its past rows.
 const CodeContinued = "table-continued"
 
