@@ -156,6 +156,9 @@ type Definition struct {
 	// them, so that a target which is filled again gets the same names. They stay for as long as the table has its name.
 	Namesakes []Name `json:"namesakes,omitempty"`
 
+	// Departures says which of the merged tables have left. Each departure changes the epoch.
+	Departures Departures `json:"departures,omitzero"`
+
 	// SecretID is the same for the same secret of the mask "hash", and does not reveal it. It is empty if no column is hashed.
 	SecretID string `json:"hash_key_id,omitempty"`
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -19,6 +20,7 @@ type Stream struct {
 	RuleIDs    map[string]string       `json:"rules,omitempty"`      // digests of the rules that have made its rows, by topic
 
 	isEditApproved bool
+	warnings       rules.ShownWarnings
 }
 
 // Define applies the rules to the tables. If the targets can't follow in place, it returns why they need a load. If
@@ -73,6 +75,17 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 		t.useProjection(result.Projections[i])
 	}
 	return whyLoad, nil
+}
+
+// ShowWarnings brings the warnings about the expressions of the stream's rules up to date in a status.
+func (s *Stream) ShowWarnings(status *connectapi.Status) {
+	var warnings []connectapi.Condition
+	for _, t := range s.Tables {
+		if t.projection != nil {
+			warnings = append(warnings, t.projection.Warnings...)
+		}
+	}
+	s.warnings.Show(status, warnings)
 }
 
 // whyRebuild returns why a table can't get another definition in place, or "". old is nil for a new table.

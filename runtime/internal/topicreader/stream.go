@@ -86,6 +86,7 @@ func (s *stream) define() {
 	} else if whyLoad != "" {
 		s.requestLoad(nil, whyLoad)
 	}
+	s.ShowWarnings(s.task.status)
 }
 
 func (s *stream) pause(cause error) {

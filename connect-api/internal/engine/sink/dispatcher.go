@@ -179,7 +179,8 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 	}
 
 	isNew := !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset
-	if isNew && followsRename(origin, r) {
+	mayHaveSkippedRename := len(d.cfg.Tables) > 0 && r.Definition.FormerTopic != ""
+	if isNew && (followsRename(origin, r) || mayHaveSkippedRename) {
 		if d.transactions.mustWait(t) {
 			return d.transactions.admit(t, r)
 		}

@@ -53,6 +53,7 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	if err := ld.table.awaitApproval(r.Definition); err != nil {
 		return next, err
 	}
+	ld.table.warnOfDepartures(r.Definition)
 	if err := ld.writer.flushRows(ctx); err != nil {
 		return next, err
 	}

@@ -42,6 +42,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		if err := sc.table.awaitApproval(d); err != nil {
 			return err
 		}
+		sc.table.warnOfDepartures(d)
 		if err := sc.writer.flushRows(ctx); err != nil {
 			return err
 		}
@@ -66,15 +67,26 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 }
 
 // approvalError is the obstacle of a table that waits for a user to approve a schema change.
-type approvalError struct{ approval string }
+type approvalError struct{ change, approval string }
 
 func (e approvalError) Error() string {
-	return "the source has changed its columns, and schema changes need approval. Resume the table to accept that (" + e.approval + ")"
+	return e.change + ", and schema changes need approval. Resume the table to accept that (" + e.approval + ")"
 }
 
 // awaitApproval returns an error if a definition is a schema change that a user has to approve first.
 func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
-	if t.cfg.SchemaChanges != contract.Pause || t.state.Live == nil || t.state.Live.HasColumnsOf(d) {
+	if t.cfg.SchemaChanges != contract.Pause || t.state.Live == nil {
+		return nil
+	}
+
+	var changes []string
+	if departed := t.state.Live.DepartedIn(d); departed != "" {
+		changes = append(changes, "it would lose the rows of "+departed+", which the source no longer merges into it")
+	}
+	if !t.state.Live.HasColumnsOf(d) {
+		changes = append(changes, "the source has changed its columns")
+	}
+	if len(changes) == 0 {
 		return nil
 	}
 
@@ -84,9 +96,28 @@ func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
 	}
 	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), approval), ",")}
 	return &contract.BlockedError{
-		Err:    approvalError{approval},
+		Err:    approvalError{strings.Join(changes, ", "), approval},
 		Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings},
 	}
+}
+
+// warnOfDepartures names the merged tables whose rows the table loses with a definition.
+func (t *storedTable) warnOfDepartures(d *tablestream.Definition) {
+	departed := t.state.Live.DepartedIn(d)
+	if departed == "" {
+		return
+	}
+
+	effect := "removes those rows"
+	if t.state.KeepsPastRows() {
+		effect = "keeps those rows only as past rows"
+	}
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeShardRemoved,
+		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Message: fmt.Sprintf("table %s has had the rows of %s, which the source has dropped or renamed, or which no rule merges "+
+			"any more. Its resync %s. With schema_changes: pause, it waits for your approval first", t.name, departed, effect),
+	})
 }
 
 // alter gives the table the columns of a definition. If that is not possible, a mirror waits for a load, and any other table
@@ -213,6 +244,9 @@ var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it wait
 
 // takeOver renames the table of a former name, if it has all changes up to the rename. It is called for the first record after
 // that. Otherwise the table stays, and the new name is loaded.
+//
+// If replica.tables has had only one of the two names at a time, the task has skipped records. The table is then renamed and
+// resynced.
 func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
 	for _, name := range sc.designer.TableNames(d.FormerName) {
 		former, err := sc.catalog.inspect(ctx, name)
@@ -225,9 +259,12 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		case s.MovedTo == sc.table.state.Topic:
 		case s.IsDropped || s.Live.Epoch != d.Epoch:
 			continue
+		case sc.catalog.ignores(d.FormerName):
+		case origin.Offset > 0:
+			continue
 		case mayWait:
 			return errRenamePending
-		case s.KeepsPastRows() && !sc.catalog.ignores(d.FormerName): // a new table would lack the changes until its load (I7)
+		case s.KeepsPastRows(): // a new table would lack the changes until its load (I7)
 			return holdChanges(fmt.Errorf("it waits for the last changes under its former name %s", d.FormerName))
 		default:
 			continue
@@ -238,6 +275,12 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		}
 		if s.IsApplying() {
 			s.NeedLoad("the table was renamed during its load")
+		}
+		if s.MovedTo == "" || origin.Offset > 0 {
+			const cause = "it was renamed while the target's list of tables had only one of its names"
+			if s.NeedLoad(cause); s.KeepsPastRows() {
+				s.AddGap(cause)
+			}
 		}
 		s.Topic, s.History, s.Offset, s.Barrier = sc.table.state.Topic, origin.History, origin.Offset, 0
 		s.IsDropped, s.MovedTo, s.Staged = false, "", nil
@@ -251,6 +294,7 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		}
 
 		sc.table.state, sc.table.stored, sc.table.revision, sc.table.exists = s, s, former.revision, true
+		sc.table.warnOfGap()
 		return sc.table.useShape()
 	}
 	return nil

@@ -231,6 +231,25 @@ func TestAStateWithAFormerKeyIsRead(t *testing.T) {
 	}
 }
 
+func TestAStateKnowsWhichDeparturesAreNew(t *testing.T) {
+	stored, err := os.ReadFile("testdata/state-v1-departures.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, err := tablestate.Decode(stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	d := &tablestream.Definition{Epoch: "other"}
+	for i, want := range []string{"", "", "c", "c, d", "c, d, e", "c, d, e, f", "c, d, e, f, g", "d, e, f, g, h and 1 more"} {
+		d.Departures = d.Departures.With(tablestream.Name{Table: string(rune('a' + i))})
+		if got := state.Live.DepartedIn(d); got != want {
+			t.Errorf("after %d departures, the new ones are %q, want %q", i+1, got, want)
+		}
+	}
+}
+
 func TestTheStateOfVersion3(t *testing.T) {
 	const path = "testdata/state-v3.json"
 	want := tablestate.State{

@@ -70,6 +70,12 @@ type sourceTable struct {
 
 	Namesakes []tablestream.Name `json:"namesakes,omitempty"` // those of its stream
 
+	Departures tablestream.Departures `json:"departures,omitzero"` // of its stream; another table may have later ones
+
+	// These are for filterwarnings.go.
+	RulesVersion    int   `json:"rules_version,omitempty"`
+	CorrectedMillis int64 `json:"corrected_ms,omitempty"`
+
 	Suspension string `json:"suspension,omitempty"` // see [Catalog.Suspend]
 
 	IsStale bool `json:"stale,omitempty"` // it needs a load, which is not queued yet
@@ -200,7 +206,7 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 
 func (c *Catalog) add(name tablestream.Name, number uint32) *sourceTable {
 	c.serial++
-	t := &sourceTable{Serial: c.serial, Number: number, IsStale: true}
+	t := &sourceTable{Serial: c.serial, Number: number, IsStale: true, RulesVersion: rulesVersion}
 	t.Name, t.Epoch, t.MayBeCopy = name, rand.Text()[:16], c.state.HasBegun
 
 	c.bySerial[t.Serial] = t

@@ -53,6 +53,7 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ 
 		return nil, err
 	}
 	e.Statuses.showUnmatchedRules()
+	e.Statuses.showFilterWarnings()
 
 	plan := run.describe()
 	run.sampleVectors(ctx, plan)

@@ -63,6 +63,7 @@ func (e *Engine) Open(ctx context.Context) error {
 	}
 
 	e.streams.restore()
+	e.Tables.upgradeRules()
 	if err := e.documents.open(); err != nil {
 		return err
 	}

@@ -36,6 +36,7 @@ type StatusTable struct {
 	shownAt         time.Time
 	areRulesChecked bool
 	loadsWaitFor    string
+	filterWarnings  rules.ShownWarnings
 
 	replacement           string // why the database looks restored or replaced; empty if it does not
 	isReplacementAccepted bool
@@ -98,6 +99,7 @@ func (st *StatusTable) Publish() {
 	}
 
 	st.showUnmatchedRules()
+	st.showFilterWarnings()
 	st.status.SetTables(tables)
 }
 

@@ -69,6 +69,9 @@ type tableStream struct {
 	isMerged   bool
 	isSilent   bool // see silentSuffix
 
+	shards     []tablestream.Name // see departures.go
+	departures tablestream.Departures
+
 	obstacle obstacle // why no rows are sent; zero if there is none
 	failure  failure
 	load     loadState
@@ -161,6 +164,7 @@ func (set *Streams) settle() {
 	// A sink should learn that a table has moved before it gets the records under its new name.
 	slices.SortStableFunc(set.changed, func(a, b *tableStream) int { return min(len(a.members), 1) - min(len(b.members), 1) })
 	for _, s := range set.changed {
+		set.noteDepartures(s)
 		if s.isDropped() {
 			set.drop(s)
 		} else if s.document == nil {
@@ -186,7 +190,7 @@ func (set *Streams) assign(t *sourceTable) bool {
 	from, to := t.stream, (*tableStream)(nil)
 	if !t.IsGone {
 		to = set.streamFor(set.targetOf(t.Name))
-		t.Stream, t.Namesakes = to.name, to.namesakes
+		t.Stream, t.Namesakes, t.Departures = to.name, to.namesakes, to.departures
 		set.touch(to)
 	}
 	if from == to {
@@ -293,7 +297,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 		t.projection = p.Projections[i]
 	}
 
-	p.Definition.Namesakes = s.namesakes
+	p.Definition.Namesakes, p.Definition.Departures = s.namesakes, s.departures
 	if former := s.members[0].FormerStream; former != (tablestream.Name{}) && !s.isMerged {
 		p.Definition.FormerName, p.Definition.FormerTopic = former, set.topicOf(former)
 	}
@@ -392,8 +396,10 @@ func (set *Streams) restore() {
 		s.isSent = definition != nil
 	}
 
+	set.restoreDepartures()
 	for _, s := range set.byTopic {
 		restore(s)
+		s.shards = s.memberNames()
 	}
 	for _, t := range set.tables.byName {
 		if t.IsGone && t.Stream.Table != "" && len(t.Columns) > 0 && set.byTopic[set.topicOf(t.Stream)] == nil {
@@ -403,6 +409,7 @@ func (set *Streams) restore() {
 			s.members = nil
 		}
 	}
+	set.restoreDepartures() // now also for the dropped streams
 }
 
 // Wants reports whether the changes of a table are sent. The source need not read the others, since a load follows.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/internal/load"
 )
 
@@ -48,5 +49,29 @@ func TestStoredLoadsAreReadWhole(t *testing.T) {
 func TestStoredTablesOfLaterVersionAreRefused(t *testing.T) {
 	if err := applyStored(nil, nil, []byte(`{"version": 3}`)); err == nil || !strings.Contains(err.Error(), "newer version") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAnUpgradeNotesOnceWhichRulesItHasCorrected(t *testing.T) {
+	stored, err := os.ReadFile("testdata/replica-state-v1-corrected.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &Catalog{bySerial: map[int64]*sourceTable{}, store: &tableStore{changed: map[int64]*sourceTable{}}}
+	if err := applyStored(c.bySerial, nil, stored); err != nil {
+		t.Fatal(err)
+	}
+	earlier, corrected, plain := c.bySerial[1], c.bySerial[2], c.bySerial[3]
+	for _, table := range c.bySerial {
+		table.projection = &rules.Projection{ConvertsBooleans: table != plain}
+	}
+
+	c.upgradeRules()
+
+	if earlier.CorrectedMillis == 0 || plain.CorrectedMillis != 0 || len(c.store.changed) != 2 {
+		t.Errorf("the tables of an earlier release are %+v and %+v, and %d are stored", earlier, plain, len(c.store.changed))
+	}
+	if corrected.CorrectedMillis != 5 || corrected.Departures.After(0) != "a" {
+		t.Errorf("the table that was corrected before is %+v", corrected)
 	}
 }

@@ -61,8 +61,12 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 	e := evolution{Next: &Shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID, IsCompact: old.IsCompact}}
 	e.Next.SecretID, e.Next.IsFull, e.Next.Layout = d.SecretID, ds.WantsFullSchema(), old.Layout
 	e.Next.KnowsCounters, e.Next.FormerKeyUntil = old.KnowsCounters, old.FormerKeyUntil
+	e.Next.Departures = d.Departures.Count
 	if old.IsFull != e.Next.IsFull {
 		e.needLoad("%s", CauseOfSwitch(e.Next.IsFull))
+	}
+	if departed := old.DepartedIn(d); departed != "" {
+		e.needLoad("it loses the rows of %s, which the source no longer merges into it", departed)
 	}
 	if old.Epoch != d.Epoch {
 		e.needLoad("the source's table was replaced or rewritten, or its rule was edited")

@@ -23,6 +23,8 @@ type Shape struct {
 
 	KnowsCounters bool `json:"counters,omitempty"` // see Lineage.IsCounted
 
+	Departures int `json:"departures,omitempty"` // the count in tablestream.Departures
+
 	// FormerKeyUntil is the last _row_number that a history had when its source's key changed, or 0.
 	FormerKeyUntil int64 `json:"former_key_until,omitempty"`
 }
@@ -105,6 +107,14 @@ func (s *Shape) Key() []int {
 // HasOtherSecretThan reports whether a definition has hashed columns, and the shape has no hashes of the same secret.
 func (s *Shape) HasOtherSecretThan(d *tablestream.Definition) bool {
 	return d.SecretID != "" && s.SecretID != d.SecretID
+}
+
+// DepartedIn lists the merged tables whose rows a table with the shape has, and a definition lacks. The shape may be nil.
+func (s *Shape) DepartedIn(d *tablestream.Definition) string {
+	if s == nil || s.Epoch == d.Epoch {
+		return ""
+	}
+	return d.Departures.After(s.Departures)
 }
 
 // HasSyncedAt reports whether a shape, which may be nil, has the column _synced_at.

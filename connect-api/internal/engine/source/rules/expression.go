@@ -22,27 +22,31 @@ import (
 const rowVariable = "row"
 
 var environment = sync.OnceValues(func() (*cel.Env, error) {
-	return cellimits.NewEnv(cel.Variable(rowVariable, cel.MapType(cel.StringType, cel.DynType)))
+	return cellimits.NewEnv(cel.Variable(rowVariable, cel.MapType(cel.StringType, cel.DynType)),
+		conversionFunction(toBoolean, booleanOf), conversionFunction(toNumber, numberOf))
 })
 
 // expression is a compiled expression over a row.
 type expression struct {
 	text    string
 	program cel.Program
-	tree    ast.Expr
+	tree    *ast.AST
 	result  *cel.Type
+
+	isCondition bool
 
 	columns      []string // that it names
 	required     []string // those of them that it does not test for with has
 	usesWholeRow bool     // it also uses the row in other ways, such as with a computed name
 }
 
-func check(env *cel.Env, text string) (*cel.Ast, error) {
+func check(env *cel.Env, text string, converted conversions) (*cel.Ast, error) {
 	parsed, issues := env.Parse(text)
 	if issues.Err() == nil {
 		if err := cellimits.Prepare(parsed); err != nil {
 			return nil, err
 		}
+		converted.applyTo(parsed.NativeRep())
 		parsed, issues = env.Check(parsed)
 	}
 	if issues.Err() == nil {
@@ -58,17 +62,19 @@ func check(env *cel.Env, text string) (*cel.Ast, error) {
 	return nil, fmt.Errorf("at character %d of %q: %s", issue.Location.Column()+1, text, message)
 }
 
-func compile(text string) (*expression, error) {
+func compile(text string) (*expression, error) { return compileWith(text, nil) }
+
+func compileWith(text string, converted conversions) (*expression, error) {
 	env, err := environment()
 	if err != nil {
 		return nil, err
 	}
-	checked, err := check(env, text)
+	checked, err := check(env, text, converted)
 	if err != nil {
 		return nil, err
 	}
 
-	e := &expression{text: text, tree: checked.NativeRep().Expr(), result: checked.OutputType()}
+	e := &expression{text: text, tree: checked.NativeRep(), result: checked.OutputType()}
 	e.findColumns(checked)
 	e.program, err = cellimits.Program(env, checked)
 	return e, err
@@ -76,10 +82,15 @@ func compile(text string) (*expression, error) {
 
 func compileCondition(text string) (*expression, error) {
 	e, err := compile(text)
-	if err == nil && !e.result.IsAssignableType(cel.BoolType) {
+	if err != nil {
+		return nil, err
+	}
+	if !e.result.IsAssignableType(cel.BoolType) {
 		return nil, fmt.Errorf("%q has the type %s, but must be true or false", text, e.result)
 	}
-	return e, err
+
+	e.isCondition = true
+	return e, nil
 }
 
 func (e *expression) findColumns(checked *cel.Ast) {
@@ -259,7 +270,7 @@ func (v *evaluator) resultSchema() *connectapi.Schema {
 	result := v.result
 	env, _ := environment() // it has compiled the expression
 	if typed, err := env.Extend(variables...); err == nil {
-		if checked, err := check(typed, v.text); err == nil {
+		if checked, err := check(typed, v.text, nil); err == nil {
 			result = checked.OutputType()
 		}
 	}

@@ -34,7 +34,7 @@ func (p *Projection) Prefilter(t *Table, dialect string) string {
 	if p.where == nil || dialect != tablestream.PostgreSQL && dialect != tablestream.MySQL {
 		return ""
 	}
-	return translator{t, dialect == tablestream.PostgreSQL}.condition(p.where.tree, true)
+	return translator{t, dialect == tablestream.PostgreSQL}.condition(p.where.tree.Expr(), true)
 }
 
 // translator turns a filter into SQL. In its results, "" stands for all rows.

@@ -3,6 +3,7 @@ package rules
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"hash"
 	"slices"
@@ -35,6 +36,9 @@ type Projection struct {
 	// Failures counts the rows on which an expression has failed, by its column. That of where has no name. The caller may
 	// clear it.
 	Failures map[string]int64
+
+	Warnings         []connectapi.Condition // about its expressions, whatever the rows are
+	ConvertsBooleans bool                   // an expression uses MySQL's BOOLEAN as a boolean
 
 	outputs []output
 	key     []int // indexes of outputs
@@ -307,7 +311,12 @@ func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err
 // appendText appends the text of a field that is not null, or the hash of that.
 func (p *Projection) appendText(dst []byte, o *output, field []byte) (_ []byte, err error) {
 	reader := connectapi.NewReader(field)
-	if p.text, err = o.from.AppendText(p.text[:0], reader.Value(o.from.Schema)); err != nil {
+	value := reader.Value(o.from.Schema)
+	if p.text, err = o.from.AppendText(p.text[:0], value); errors.Is(err, table.ErrNotFinite) {
+		options := table.JSONOptions{EmbedsJSON: true, Override: quoteUnlessFinite}
+		p.text, err = table.NewJSONEncoder(o.from, options).Append(p.text[:0], value)
+	}
+	if err != nil {
 		return dst, fmt.Errorf("a value of column %s has no text", o.Name) // the error may quote it
 	}
 
@@ -315,6 +324,22 @@ func (p *Projection) appendText(dst []byte, o *output, field []byte) (_ []byte, 
 		return p.appendHash(dst), nil
 	}
 	return connectapi.AppendBytes(dst, p.text), nil
+}
+
+// quoteUnlessFinite writes NaN and the infinities within an array as strings, since JSON has no such numbers.
+func quoteUnlessFinite(_ string, t *table.Type) table.AppendFunc {
+	if t.Kind != table.Float32 && t.Kind != table.Float64 {
+		return nil
+	}
+
+	usual := table.NewJSONEncoder(t, table.JSONOptions{})
+	return func(dst []byte, v connectapi.Value) ([]byte, error) {
+		if f, _ := v.Float64(); table.IsFinite(f) {
+			return usual.Append(dst, v)
+		}
+		dst, err := t.AppendText(append(dst, '"'), v)
+		return append(dst, '"'), err
+	}
 }
 
 // appendHash appends the hash of p.text.

@@ -141,8 +141,7 @@ func textForm(t *table.Type) string {
 
 func (p *Result) addExpressions(projection *Projection, r *rule, t *Table) {
 	if r.where != nil {
-		projection.where = r.where.bind(t)
-		p.identity = append(p.identity, projection.where.describeInputs(t))
+		projection.where = p.bind(projection, r.where, t, "")
 		if column := projection.where.missing; column != "" {
 			p.note(fmt.Errorf("table %s lacks the column %s, which where uses. Correct the rule", t.Name, column))
 		}
@@ -154,11 +153,44 @@ func (p *Result) addExpressions(projection *Projection, r *rule, t *Table) {
 			continue
 		}
 
-		o := output{computed: r.added[name].bind(t)}
+		o := output{computed: p.bind(projection, r.added[name], t, name)}
 		o.ID, o.Name, o.IsBackfilled, o.Schema.Schema = "+"+name, name, true, o.computed.resultSchema()
-		p.identity = append(p.identity, o.computed.describeInputs(t))
 		projection.outputs = append(projection.outputs, o)
 	}
+}
+
+// bind returns the evaluator of an expression for a table. column is the one that it computes, or empty for the filter.
+func (p *Result) bind(projection *Projection, e *expression, t *Table, column string) *evaluator {
+	found, v := e.review(t), e.bind(t)
+	p.identity = append(p.identity, v.describeInputs(t))
+
+	subject := "where"
+	if column != "" {
+		subject = "the expression of column " + column
+	}
+	for i, m := range found.mismatches {
+		if e.isCondition && m.letsRowsThrough {
+			p.note(fmt.Errorf("table %s: where may let rows through by mistake. It compares %s", t.Name, m.text))
+		} else if i == 0 {
+			projection.Warnings = append(projection.Warnings, connectapi.Condition{
+				Code:     CodeNeverEqual,
+				Subject:  connectapi.Subject{Table: t.Name.String(), Column: column},
+				Severity: connectapi.SeverityWarning,
+				Message:  fmt.Sprintf("table %s: %s compares %s", t.Name, subject, m.text),
+			})
+		}
+	}
+	if len(found.conversions) == 0 {
+		return v
+	}
+
+	p.identity, projection.ConvertsBooleans = append(p.identity, "booleans", len(found.conversions)), true
+	if converted, err := compileWith(e.text, found.conversions); err == nil {
+		v.expression = converted
+	} else {
+		p.note(fmt.Errorf("table %s: %s: %w. Compare its BOOLEAN columns with 0 or 1", t.Name, subject, err))
+	}
+	return v
 }
 
 func (p *Projection) indexOf(name string) int {
