@@ -236,6 +236,13 @@ func TestRowsOfAbsentServersAreKept(t *testing.T) {
 		return status.Sources[0].LagMillis == 0 && status.Sources[1].LagMillis > 0
 	})
 
+	t.Log("Its part stays in the status after a restart.")
+	must(t, s.Stop())
+	s.Start(t)
+	s.await("the part of us has failed", func(status api.PipelineStatus) bool {
+		return strings.Contains(stateOf(status, "orders@us", "copy").Cause, "server us is down")
+	})
+
 	t.Log("A rebuild waits for it.")
 	eu.exec("ALTER TABLE orders ALTER extra TYPE TEXT")
 	awaitState(api.TableResyncing, "waits for us")

@@ -155,6 +155,33 @@ func (f Flow) matches(pattern string, table connectapi.TableStatus) bool {
 	return tablestream.Matches(pattern, f.NameOf(table))
 }
 
+// UnlistedTables returns the tables that nobody reports, since their server has been down since its task started. The topics
+// that the server's connector has written tell their names.
+func UnlistedTables(f Flow, source api.PipelineConnector, topics []string) (tables []api.PipelineTable) {
+	if source.HasListed || !source.IsDown() {
+		return nil
+	}
+
+	reported := f.AllTables()
+	for _, topic := range topics {
+		server, rest := tablestream.CutServer(topic)
+		if _, isReported := reported[topic]; isReported || !strings.HasPrefix(rest, "table.") {
+			continue
+		}
+
+		unlisted := connectapi.TableStatus{Topic: topic}
+		table := api.PipelineTable{Name: f.ShownName(unlisted), Topic: topic, Server: server, Targets: map[string]api.TableState{}}
+		for _, target := range f.Targets {
+			if f.Keeps(target, unlisted) {
+				cause := "server " + server + " is down. Its rows stay, and it goes on when the server is back"
+				table.Targets[target.Name] = api.TableState{State: api.TableFailed, Cause: cause, LagMillis: source.LagMillis}
+			}
+		}
+		tables = append(tables, table)
+	}
+	return tables
+}
+
 // AddServer adds the status of one of several servers to that of its pipeline. The pipeline's Source then sums all
 // servers up, for the clients that know only one.
 func AddServer(all *api.PipelineStatus, server string, own api.PipelineStatus) {

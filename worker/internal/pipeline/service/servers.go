@@ -106,7 +106,10 @@ func (e *editor) describeServers(p topics.Pipeline, flow pipeline.Flow) (status 
 	}
 
 	for _, server := range pipelinefile.Servers(p.File) {
-		pipeline.AddServer(&status, server, e.describeServer(p, server, e.flows.observe(e.flows.membersOf(p).on(server))))
+		ofServer := e.flows.observe(e.flows.membersOf(p).on(server))
+		own, written := e.describeServer(p, server, ofServer), e.statuses.ActiveTopics(ofServer.Source.Connector)
+		own.Tables = append(own.Tables, pipeline.UnlistedTables(ofServer, own.Source, written)...)
+		pipeline.AddServer(&status, server, own)
 	}
 	slices.SortStableFunc(status.Tables, func(a, b api.PipelineTable) int { return cmp.Compare(a.Name, b.Name) })
 	return status
