@@ -18,6 +18,7 @@ const (
 	CodeNotTimeOfDay   = "not-time-of-day"
 	CodeTooManyDigits  = "too-many-digits"
 	CodeShapeChanged   = "shape-changed"
+	CodeJSONChanged    = "json-changed"
 
 	CodeTableSuspended = "table-suspended"   // it makes no progress, see [Options.IsolatesTables] and [Task.SuspendKeyless]
 	CodeTargetLost     = "target-lost"       // it was dropped, emptied or restored, and lacks earlier rows

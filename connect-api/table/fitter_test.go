@@ -105,3 +105,28 @@ func TestValuesThatATargetRoundsAreReported(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONThatATargetCannotParseIsReplaced(t *testing.T) {
+	document := connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").MustBuild()
+	limits := Limits{JSON: JSONLimits{MaxDepth: 2, NoLoneSurrogates: true, NoRepeatedKeys: true, OnlyDoubles: true}}
+	const usual = `{"a": {"a": "[[\"a\":"}, "b": {"a": "\ud83d\uDE00 \\ud800"}}`
+
+	for _, c := range []struct {
+		value string
+		want  any
+		code  string
+	}{
+		{usual, usual, ""},
+		{`]}"\`, `]}"\`, ""},
+		{`[{"a": []}]`, nil, CodeJSONChanged},
+		{`["\ud800\ud83d\ude00", "\uDC00"]`, `["\ufffd\ud83d\ude00", "\ufffd"]`, CodeJSONChanged},
+		{`{"a": 1, "b": {}, "\u0061": 2}`, `{"a": 1, "b": {}, "\u0061": 2}`, CodeJSONChanged},
+		{`["\ud800", 1e400]`, nil, CodeTooManyDigits},
+	} {
+		v, code := fitOne(t, limits, document, c.value)
+
+		if got, _ := v.Decode(); got != c.want || code != c.code {
+			t.Errorf("%s becomes %v, with the condition %q", c.value, got, code)
+		}
+	}
+}

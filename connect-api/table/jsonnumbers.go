@@ -18,11 +18,7 @@ func (l Limits) replacementOfJSONNumbers(t *Type, v connectapi.Value) (*excess, 
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '"':
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
+			i = endOfString(text, i) - 1
 		case c == '-' || '0' <= c && c <= '9':
 			number := text[i : len(text)-len(bytes.TrimLeft(text[i:], "0123456789+-.eE"))]
 			isKept, isFinite := l.survivesInJSON(number)

@@ -31,6 +31,8 @@ type Limits struct {
 	// Curves, surfaces and empty shapes other than collections become null.
 	OnlyPlainShapes bool
 
+	JSON JSONLimits `json:",omitzero"`
+
 	// The rest leave the values as they are, and only have a [Fitter] report those that the target changes.
 	OnlyShowsYears      bool // dates outside MinYear and MaxYear are stored, but shown as others
 	OnlyMicroseconds    bool // finer fractions of a second are lost
@@ -99,6 +101,8 @@ func (l Limits) concerns(t *Type) bool {
 	switch {
 	case l.mayNull(t), l.NoNULCharacters && t.IsText(), l.OnlyMicroseconds && t.Unit == time.Nanosecond:
 		return true
+	case t.Kind == JSON:
+		return l.JSON != JSONLimits{}
 	case t.Kind == Float64:
 		return l.MisreadsJSONNumbers
 	case t.Kind == Geometry:
@@ -119,7 +123,7 @@ func (l Limits) mayNull(t *Type) bool {
 	case Decimal:
 		return l.MaxWholeDigits > 0 || l.RoundsJSONNumbers
 	case JSON:
-		return l.RoundsJSONNumbers
+		return l.RoundsJSONNumbers || l.JSON.OnlyDoubles || l.JSON.MaxDepth > 0
 	case Geometry:
 		return l.OnlyPlainShapes && !t.IsPoint
 	}
@@ -136,7 +140,9 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 		return l.replacementOfTime(t, v)
 	case k == Geometry:
 		return l.replacementOfShape(t, v)
-	case l.RoundsJSONNumbers && (k == JSON || k == Decimal), l.MisreadsJSONNumbers && k == Float64 && isFiniteFloat(v):
+	case k == JSON:
+		return l.replacementOfJSON(t, v)
+	case l.RoundsJSONNumbers && k == Decimal, l.MisreadsJSONNumbers && k == Float64 && isFiniteFloat(v):
 		return l.replacementOfJSONNumbers(t, v)
 	case k == Time && l.OnlyTimesOfDay:
 		if n, unit, err := t.Ticks(v); err == nil && !IsTimeOfDay(n, unit) {
@@ -156,7 +162,7 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 			return tooManyDigits, nil
 		}
 	case t.IsText() && l.NoNULCharacters:
-		if text := withoutNUL(v.Encoded(), k == JSON); text != nil {
+		if text := withoutNUL(v.Encoded(), false); text != nil {
 			return nulCharacter, text
 		}
 	}

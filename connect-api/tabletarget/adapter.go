@@ -69,7 +69,10 @@ func (a *adapter) ColumnName(source string) string {
 
 func (a *adapter) ColumnType(c replica.Column) (string, table.Limits) {
 	limits := a.traits.Limits
-	limits.OnlyFiniteNumbers = true // JSON has no others
+	limits.OnlyFiniteNumbers = true                        // JSON has no others
+	if !a.traits.EmbedsJSON || c.Type.Kind != table.JSON { // the target gets strings
+		limits.JSON = table.JSONLimits{}
+	}
 	return c.Type.String(), limits
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tabletarget"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 )
@@ -26,9 +27,12 @@ var Sink = tabletarget.Connector[Config]{
 		Doc:     "Keeps each table of a pipeline as a Meilisearch index.",
 	},
 	Endpoints: []connectapi.Endpoint{endpoint("http", "7700"), endpoint("https", "443")},
-	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true, ReadsUnchanged: true},
+	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true, ReadsUnchanged: true, Limits: limits},
 	Open:      open,
 }
+
+// limits are those of Meilisearch's parser, which refuses 128 levels. A request and its document take two of them.
+var limits = table.Limits{JSON: table.JSONLimits{MaxDepth: 125, NoLoneSurrogates: true, NoRepeatedKeys: true, OnlyDoubles: true}}
 
 func endpoint(protocol, defaultPort string) connectapi.Endpoint {
 	return connectapi.Endpoint{

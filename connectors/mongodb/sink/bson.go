@@ -201,10 +201,14 @@ func (e encoder) appendJSON(dst []byte, v gjson.Result, depth int) (_ []byte, ki
 	if kind, fits = bsoncore.TypeEmbeddedDocument, depth < maxDepth; v.IsArray() {
 		kind = bsoncore.TypeArray
 	}
+	hasName := map[string]bool{}
 	v.ForEach(func(key, member gjson.Result) bool {
 		name, header := key.Str, len(dst)
 		if kind == bsoncore.TypeArray {
 			name = strconv.Itoa(int(key.Num))
+		} else if e.isExact { // readers would see only one of two members with the same name
+			fits = fits && !hasName[name]
+			hasName[name] = true
 		}
 		if fits = fits && strings.IndexByte(name, 0) < 0; fits {
 			var memberKind bsoncore.Type

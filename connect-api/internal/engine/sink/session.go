@@ -9,7 +9,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
 	"github.com/penstockio/penstock/connect-api/internal/engine/sink/rowbuffer"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/calls"
@@ -109,7 +108,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 			}
 		}
 		for i, c := range l.Shape.SourceColumns() {
-			_, limits := s.target.ColumnType(contract.Column{Name: c.Name, Type: table.TypeOf(c.Schema.Schema), IsKey: c.IsKey})
+			limits := rowbuffer.LimitsOf(s.target, l.Table, c.Column())
 			limits.Forms, limits.NormalForm = string(columns[i].Forms), string(columns[i].NormalForm)
 			result.Limits = append(result.Limits, limits)
 		}

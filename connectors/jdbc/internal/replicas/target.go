@@ -174,6 +174,9 @@ func (r *Target) ColumnType(c replica.Column) (string, table.Limits) {
 	}
 
 	limits := cells.ReplicaLimits(d, c.Type, native)
+	if c.Type.Kind == table.JSON && native == "JSON" {
+		limits.JSON = r.MySQL.JSON
+	}
 	if server := r.SchemaServer(); r.HasFullSchema {
 		native = server.Native(c, native)
 		limits.NoReferenceSystems = limits.NoReferenceSystems && !server.HoldsInPostGIS(c.Type)

@@ -46,8 +46,7 @@ func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*En
 	for i, stored := range s.Columns {
 		c := stored.Column()
 		c.IsCompact = s.IsCompact
-		_, limits := target.ColumnType(contract.Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
-		fitter, err := limits.NewFitter(t.Name.String(), c.Name, c.Type, c.IsKey)
+		fitter, err := LimitsOf(target, t, c).NewFitter(t.Name.String(), c.Name, c.Type, c.IsKey)
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.Name, err)
 		}
@@ -68,6 +67,15 @@ func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*En
 	}
 	enc.Schema = all.Schema
 	return enc, nil
+}
+
+// LimitsOf returns which values a column of a table can't hold.
+func LimitsOf(target contract.Target, t *contract.Table, c contract.Column) table.Limits {
+	_, limits := target.ColumnType(contract.Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
+	if t.IsPrepared || c.Conversion.To != "" { // the user's type may be a text, which holds any JSON
+		limits.JSON = table.JSONLimits{}
+	}
+	return limits
 }
 
 // part returns an empty batch with all columns but some.

@@ -47,7 +47,7 @@ func conditionOfLoss(name contract.Name, c *contract.Column, loss tablestream.Lo
 		Message:  fmt.Sprintf("column %s of %s %s", c.Name, name, loss.Clause()),
 	}
 	if loss == tablestream.LossOfZero { // null is what a zero date means
-		condition.Severity = connectapi.SeverityInfo
+		condition.Severity = connectapi.SeverityWarning
 	}
 	return condition
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
@@ -22,7 +23,8 @@ type mySQLServer struct {
 	IsMariaDB  bool   // a URL with mysql:// may lead to it
 	foldsNames bool   // it has lower_case_table_names
 
-	MisreadsNumbers bool // see table.Limits.MisreadsJSONNumbers
+	MisreadsNumbers bool             // see table.Limits.MisreadsJSONNumbers
+	JSON            table.JSONLimits // of the type JSON
 }
 
 // ReadServer reads and caches the server's version and features. It is called before a table is inspected or defined.
@@ -39,10 +41,12 @@ func (s *Store) ReadServer(ctx context.Context) error {
 	}
 
 	const number = "913.7018079871985" // MySQL 8 changes its last digit
-	const query = "SELECT VERSION(), @@lower_case_table_names, CONCAT(JSON_EXTRACT('[" + number + "]', '$[0]'))"
+	const query = "SELECT VERSION(), @@lower_case_table_names, CONCAT(JSON_EXTRACT('[" + number + "]', '$[0]')), " +
+		"JSON_VALID(CONCAT(REPEAT('[', 32), REPEAT(']', 32)))"
 	var version, stored string
 	var lowerCaseNames int
-	if err := s.DB.QueryRowContext(ctx, query).Scan(&version, &lowerCaseNames, &stored); err != nil {
+	var takes32Levels bool
+	if err := s.DB.QueryRowContext(ctx, query).Scan(&version, &lowerCaseNames, &stored, &takes32Levels); err != nil {
 		return s.Explain(fmt.Errorf("reading the version of the server: %w", err))
 	}
 
@@ -53,7 +57,19 @@ func (s *Store) ReadServer(ctx context.Context) error {
 		foldsNames:      lowerCaseNames != 0,
 		MisreadsNumbers: stored != number,
 	}
+	s.MySQL.JSON = jsonLimitsOf(s.MySQL.IsMariaDB, takes32Levels)
 	return s.Explain(err)
+}
+
+// jsonLimitsOf returns what the type JSON can't hold. MariaDB only checks the text, while MySQL stores what it has parsed.
+func jsonLimitsOf(isMariaDB, takes32Levels bool) table.JSONLimits {
+	switch {
+	case !isMariaDB:
+		return table.JSONLimits{MaxDepth: 100, NoLoneSurrogates: true, NoRepeatedKeys: true}
+	case takes32Levels:
+		return table.JSONLimits{NoLoneSurrogates: true}
+	}
+	return table.JSONLimits{MaxDepth: 31, NoLoneSurrogates: true}
 }
 
 // FoldsTableNames implements [replica.CaseFolder].
