@@ -2,7 +2,7 @@
 
 import decimal, glob, importlib, json, os, sys, time
 
-import duckdb
+import duckdb, pyarrow
 
 db = duckdb.connect()
 db.execute("SET enable_progress_bar = false")  # a slow query or LOAD would draw it among the answers
@@ -31,6 +31,14 @@ def text(value):
     return str(value)
 
 
+def values(column):
+    """Returns the values of a column. DuckDB prints them if Python has no such dates."""
+    try:
+        return column.to_pylist()
+    except OverflowError:
+        return [row[0] for row in db.from_arrow(pyarrow.table({"v": column})).project("v::VARCHAR").fetchall()]
+
+
 def read(request):
     if "sql" in request:
         return db.execute(request["sql"]).to_arrow_table()
@@ -56,7 +64,7 @@ for line in sys.stdin:
         start, cpu = time.time(), time.process_time()
         result = read(json.loads(line))
         answer = {"seconds": time.time() - start, "cpu": time.process_time() - cpu, "columns": result.column_names}
-        answer["rows"] = list(zip(*([text(v) for v in column.to_pylist()] for column in result.columns)))
+        answer["rows"] = list(zip(*([text(v) for v in values(column)] for column in result.columns)))
     except Exception as e:
         answer = {"error": "%s: %s" % (type(e).__name__, e)}
     print(json.dumps(answer), flush=True)

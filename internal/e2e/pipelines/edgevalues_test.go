@@ -65,6 +65,7 @@ var edgeValues = map[string][]edgeValue{
 func TestEdgeValuesAreKeptOrReplacedWithAWarning(t *testing.T) {
 	tier.In(t, tier.Full)
 	testEdgeValues(t, postgres, mariaDB, sqlite)
+	testEdgeValues(t, mariaDB, sqlite)
 }
 
 func TestEdgeValuesAreKeptOrReplacedWithAWarningInAllTargets(t *testing.T) {

@@ -90,6 +90,9 @@ func (c *column) infinityError() error {
 	return c.beyond(table.Limits{OnlyFiniteDates: true}, "the date is infinite")
 }
 
+// JSONLimits are those of Parquet's type JSON. DuckDB can't read a column in which one value has a lone surrogate.
+var JSONLimits = table.JSONLimits{NoLoneSurrogates: true}
+
 // Microseconds since 1970 count all of these years in 64 bits.
 const FirstYear, LastYear = -290_000, 294_246
 

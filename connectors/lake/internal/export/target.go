@@ -65,6 +65,7 @@ func (*Target) ColumnName(source string) string { return source }
 func (t *Target) ColumnType(c replica.Column) (native string, limits table.Limits) {
 	if t.Format == pollspec.Parquet {
 		limits.OnlyFiniteDates, limits.OnlyTimesOfDay = true, c.Type.Contains(encoding.IsTimeOfDay)
+		limits.JSON = encoding.JSONLimits
 		if c.Type.Contains(func(t *table.Type) bool { return t.Kind == table.Timestamp || t.Kind == table.Instant }) {
 			limits.MinYear, limits.MaxYear = encoding.FirstYear, encoding.LastYear
 		}
