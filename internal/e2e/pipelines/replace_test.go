@@ -37,15 +37,16 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600)) }
 
 	t.Log("Rows that break a constraint leave all tables as they were.")
-	write("t.csv", "id,name,zip\n1,a,10115\n2,,10117\n")
-	write("pairs.csv", "n,code\n1,a\n1,a\n")
 	write("parent.csv", "id,name\n1,new\n2,other\n")
-	p.expectPrinted(replace, 1, "are as they were", "keeps the NOT NULL of column name", "keeps its primary key (code, n)")
+	write("t.csv", "id,name,zip\n1,a,10115\n2,,10117\n")
+	p.expectPrinted(replace, 1, "are as they were", "keeps the NOT NULL of column name")
+	write("t.csv", "id,name,zip\n1,a,10115\n2,b,10117\n")
+	write("pairs.csv", "n,code\n1,a\n1,a\n")
+	p.expectPrinted(replace, 1, "are as they were", "keeps its primary key (code, n)")
 	for _, g := range all {
 		g.expectRows("SELECT name FROM t UNION ALL SELECT name FROM parent", "old old")
 	}
 
-	write("t.csv", "id,name,zip\n1,a,10115\n2,b,10117\n")
 	write("pairs.csv", "n,code\n1,a\n2,a\n")
 	p.expectPrinted(replace, 0, "dropped column gone", "changed column zip from")
 	for _, g := range all {
