@@ -116,6 +116,9 @@ func (t *Table) useProjection(p *rules.Projection) {
 // rowsOf returns the row that an event removes or replaces, as far as it is needed, and the row that it writes. Either
 // may be nil.
 func (t *Table) rowsOf(e *Event) (before, after *rules.Row, err error) {
+	if err := t.checkHiddenMembers(e); err != nil {
+		return nil, nil, err
+	}
 	if isUsable, err := t.checkOldKey(e); !isUsable {
 		return nil, nil, err
 	}

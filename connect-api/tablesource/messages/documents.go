@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -75,6 +77,23 @@ func (e *Event) readDocumentKey(document []byte) error {
 		return errors.New("its key lacks the field id, with the document's _id as JSON in a string")
 	}
 	e.key = connectapi.NewValue(documentKeySchema, connectapi.AppendString(nil, textOfID(id)))
+	return nil
+}
+
+// checkHiddenMembers returns an obstacle if a document has a member that the table's rule hides. Rules only reach columns.
+func (t *Table) checkHiddenMembers(e *Event) error {
+	if !e.isDocument || len(t.rule.Mask)+len(t.rule.Exclude) == 0 || t.settings.rules.HidesName(t.Name, documentColumn) {
+		return nil
+	}
+
+	text := bytes.ToLower(e.row.Encoded())
+	for _, name := range slices.Concat(t.rule.Exclude, slices.Sorted(maps.Keys(t.rule.Mask))) {
+		member := strings.ToLower(name[strings.LastIndexByte(name, '.')+1:])
+		if bytes.Contains(text, []byte(strconv.Quote(member)+":")) {
+			return obstaclef(nil, "its document has the field %s, and a rule can only hide whole columns. Hide the column document, "+
+				"or read mongodb:// with field.exclude.list", name)
+		}
+	}
 	return nil
 }
 

@@ -111,7 +111,7 @@ func (s *Settings) NewTable(topicName string, sample []*Event) (*Table, error) {
 				t.Name = tablestream.Name{Namespace: cmp.Or(t.Described.Namespace, t.Name.Namespace), Table: t.Described.Table}
 			}
 			t.noteDatabase(e)
-			if long := t.NameWithDatabase(); s.rules.NamesDatabase(t.Name, long) {
+			if long := t.NameWithDatabase(); s.rules.NamesDatabase(t.Name, long) && s.rules.Allows(t.Name) {
 				t.Name = long
 			}
 			return t, nil

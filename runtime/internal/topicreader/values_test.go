@@ -101,6 +101,17 @@ func TestEventsOfMongoDBBecomeDocuments(t *testing.T) {
 	}
 }
 
+func TestADocumentWithAHiddenFieldPausesItsTable(t *testing.T) {
+	w := newWorld(t, 1, `[{"match":"*","mask":{"email":"hash"}}]`)
+
+	for _, document := range []string{`{"_id":1}`, `{"_id":2,"Email":"a"}`} {
+		w.put(0, "", fmt.Sprintf(`{"op":"c","after":%q,"source":{"connector":"mongodb","db":"shop","collection":"c","ts_ms":1}}`, document))
+	}
+
+	w.expect(`document:{"_id":1}`)
+	w.expectStatus("its document has the field email")
+}
+
 func TestADeleteByAFillerPausesItsTable(t *testing.T) {
 	w := newWorld(t, 1, `[{"match":"*","key":["email"]}]`)
 	w.put(0, `{"id":2}`, eventOf("postgresql", "c", "null", `{"id":2,"email":""}`))
