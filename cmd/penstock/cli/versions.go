@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/versions"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -34,9 +35,8 @@ func (s *session) pipelineVersionsCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if len(file.Sources) > 0 {
-			return usageErrorf("pipeline %s merges several servers, and the query would take a resync of one for that of all",
-				file.Name)
+		if err := features.ResolveFile(file).Require(features.Versions); err != nil {
+			return usageErrorf("%v", err)
 		}
 		plan, err := s.worker.PlanPipeline(ctx, file)
 		if err != nil {
