@@ -27,26 +27,35 @@ var goModules = []goModule{
 func TestGoAPIIsCompatible(t *testing.T) {
 	tier.In(t, tier.Full)
 	testenv.NeedServers(t)
-
-	// With the flags of the released binaries, the packages are already in the build cache.
-	t.Setenv("CGO_ENABLED", "0")
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath -tags=nomsgpack")
-	apidiff := strings.TrimSpace(run(t, filepath.Join(projectRoot, "tools"), "go", "tool", "-n", "apidiff"))
+	apidiff := findAPIDiff(t)
 
 	for _, module := range goModules {
-		current := module.exportData(t, apidiff)
+		current := module.exportData(t, apidiff, testenv.Root(), projectMoves)
 
 		forEachRelease(t, module.baseline, func(t *testing.T, r release) {
 			if isRecording() {
 				writeCompressed(t, r.path(module.baseline), current)
 			}
 
-			dir := t.TempDir()
-			check(t, os.WriteFile(filepath.Join(dir, "released"), readCompressed(t, r.path(module.baseline)), 0o644))
-			check(t, os.WriteFile(filepath.Join(dir, "current"), current, 0o644))
-			changes := run(t, dir, apidiff, "-m", "-incompatible", "released", "current")
-
-			report(t, module.baseline, slices.DeleteFunc(strings.Split(changes, "\n"), func(s string) bool { return s == "" }))
+			report(t, module.baseline, compareAPIs(t, apidiff, readCompressed(t, r.path(module.baseline)), current))
 		})
 	}
+}
+
+// findAPIDiff returns the path of apidiff, and sets its environment.
+func findAPIDiff(t *testing.T) string {
+	// With the flags of the released binaries, the packages are already in the build cache.
+	t.Setenv("CGO_ENABLED", "0")
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath -tags=nomsgpack")
+	return strings.TrimSpace(run(t, filepath.Join(projectRoot, "tools"), "go", "tool", "-n", "apidiff"))
+}
+
+// compareAPIs returns the incompatible changes between the export data of two versions of a module.
+func compareAPIs(t *testing.T, apidiff string, released, current []byte) []string {
+	dir := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(dir, "released"), released, 0o644))
+	check(t, os.WriteFile(filepath.Join(dir, "current"), current, 0o644))
+
+	changes := run(t, dir, apidiff, "-m", "-incompatible", "released", "current")
+	return slices.DeleteFunc(strings.Split(changes, "\n"), func(s string) bool { return s == "" })
 }
