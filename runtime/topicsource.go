@@ -12,14 +12,14 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablesource/messages"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/calls"
-	"github.com/penstockio/penstock/internal/calls/plans"
-	"github.com/penstockio/penstock/internal/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/source/topictables"
+	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
-	"github.com/penstockio/penstock/runtime/internal/topicreader"
+	"github.com/penstockio/penstock/runtime/internal/pipeline/topicreader"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -94,7 +94,7 @@ func (e *environment) readTopicSettings(
 	cfg.LacksRegistry = cfg.Overrides["bootstrap.servers"] != "" && registry["schema.registry.url"] == ""
 	problems := make([]error, 4)
 	cfg.Spec, problems[0] = topicspec.Parse(own.Spec)
-	cfg.Settings, problems[1] = messages.NewSettings(own)
+	cfg.Settings, problems[1] = topictables.NewSettings(own)
 	cfg.Keys, problems[2] = convert.NewDetector(options.Of(convert.Key), registry)
 	cfg.Values, problems[3] = convert.NewDetector(options.Of(convert.Value), registry)
 

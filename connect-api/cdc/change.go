@@ -2,8 +2,8 @@ package cdc
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
-	"github.com/penstockio/penstock/connect-api/internal/outbox"
+	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 )
 
 // Operation is the field op of an event.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // Database is what a source supplies to its [Driver]. It may also be a [Recoverer], an [Executor] and a [JobObserver].

@@ -61,10 +61,10 @@
 //	LoseLog              that the log is gone, after AwaitAcceptance if the database looks restored
 //
 // Changes still go to [Writer.AddChange]. The replicator passes all of it on to the pipeline engine, which is package
-// connect-api/internal/engine/source. The engine then runs the loop that reads the stream, and engine.go adapts the
+// internal/pipeline/source. The engine then runs the loop that reads the stream, and engine.go adapts the
 // database to it.
 //
-// A source that has a [RangeSession] loads its tables in ranges, beside the stream (ranges.go, and package internal/load). Otherwise,
+// A source that has a [RangeSession] loads its tables in ranges, beside the stream (ranges.go, and package internal/pipeline/load). Otherwise,
 // or if a sink is too old for that, a load is a consistent job whose rows are sent in blocks while the stream waits (loads.go). The
 // engine alone adds and removes such jobs.
 //

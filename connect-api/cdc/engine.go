@@ -7,14 +7,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/cascades"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/topicloads"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/source/cascades"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/topicloads"
 )
 
 // This file adapts the driver and its database to the pipeline engine, package internal/engine/source. The released types of this

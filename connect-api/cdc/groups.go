@@ -3,8 +3,8 @@ package cdc
 import (
 	"context"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // GroupReader is a [RangeSession] that can read many small tables in a few round trips.

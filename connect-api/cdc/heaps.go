@@ -3,7 +3,7 @@ package cdc
 import (
 	"context"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // This file has the optional interfaces with which a load spares its source.

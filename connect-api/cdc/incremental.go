@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
 // An incremental snapshot reads tables chunk by chunk while the log is followed. For each chunk it does this:

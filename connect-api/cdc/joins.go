@@ -4,12 +4,12 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/joined"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/documents"
+	"github.com/penstockio/penstock/internal/pipeline/source/joined"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // These are the codes of the conditions about documents.

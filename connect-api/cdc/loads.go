@@ -7,10 +7,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/documents"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/topicloads"
+	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/source/documents"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/topicloads"
 )
 
 // A load is a consistent job for each source table of a stream. Its jobs have the SignalID NewTableSignal if the source

@@ -1,8 +1,8 @@
 package cdc
 
 import (
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // Engine returns the pipeline engine, for package tablesource/polling. The result is no part of the API, and may change.

@@ -6,10 +6,10 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // A source that can load tables in ranges, beside its stream, sets [Options.ReadsRanges], declares

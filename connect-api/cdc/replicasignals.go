@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
 // passToEngine does what a signal asks of table streams.

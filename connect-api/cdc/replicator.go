@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -3,8 +3,8 @@ package cdc
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // Row holds the values of a table's row. Each is encoded with the schema of its column, as a field of a struct is.

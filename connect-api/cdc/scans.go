@@ -3,9 +3,9 @@ package cdc
 import (
 	"context"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // TableReader is a [Stream] whose tables can be read beside it, so that their replicas can be verified and repaired. The Classify

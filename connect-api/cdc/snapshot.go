@@ -10,7 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

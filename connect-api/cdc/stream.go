@@ -7,7 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
 const (

@@ -1,9 +1,9 @@
 package cdc
 
 import (
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
 // StructureReader is a [Database] that can describe the full schema of its tables. See [Options.ReadsStructures].

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
-	"github.com/penstockio/penstock/connect-api/internal/outbox"
 	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // Selection lists the columns of a table that are read for its keys and values.

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/outbox"
+	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 )
 
 // Writer makes records and hands them to the worker. It belongs to the driver's goroutine.

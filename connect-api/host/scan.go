@@ -12,7 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/load/loadmagic"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // ErrCannotScan means that a connector lacks the optional call that reads its tables.

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 type (

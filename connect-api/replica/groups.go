@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+import "github.com/penstockio/penstock/internal/pipeline/sink/contract"
 
 type (
 	// Grouper is a [Target] that can serve many tables in a few round trips.

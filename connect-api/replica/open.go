@@ -4,7 +4,7 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/sink"
+	"github.com/penstockio/penstock/internal/pipeline/sink"
 )
 
 // Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
 )
 
 var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "target", Adopted: []string{"*"}}

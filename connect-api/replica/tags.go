@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/penstockio/penstock/connect-api/internal/engine/sink/contract"
+import "github.com/penstockio/penstock/internal/pipeline/sink/contract"
 
 type (
 	// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names.

@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/load/loadmagic"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // Scan serves a session in which the worker reads a replicated table.

@@ -3,7 +3,7 @@
 // docs/internals/formats/table-scan.md has the bytes.
 //
 // The operations for plans, previews and cutovers remain for programs that use them. Penstock makes those requests through package
-// internal/calls, with the same bytes.
+// internal/pipeline/calls, with the same bytes.
 //
 // # Canonical texts
 //

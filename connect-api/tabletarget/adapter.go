@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/internal/engine/sink/tablestate"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/calls"
-	"github.com/penstockio/penstock/internal/calls/plans"
-	"github.com/penstockio/penstock/internal/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 
 // Config is the configuration of the sink.

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablesource/messages"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/source/topictables"
+	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 )
 
 var signalTopic = connectapi.Derived{"{topic.prefix}" + topicspec.SignalSuffix}
@@ -40,7 +40,7 @@ var Source = connectapi.Source[topicspec.Config]{
 		if _, err := topicspec.Parse(cfg.Spec); err != nil {
 			return connectapi.ConfigError(topicspec.Key, err)
 		}
-		_, err := messages.NewSettings(cfg)
+		_, err := topictables.NewSettings(cfg)
 		return err
 	},
 	Open: func(context.Context, topicspec.Config, connectapi.SourceContext) (connectapi.SourceTask, error) {

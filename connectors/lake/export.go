@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/export"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // replicaTarget returns the target of a pipeline or a copy, and the function that validates it. It adjusts the engine's settings

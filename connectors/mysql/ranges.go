@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/objects"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // A pipeline loads a table in key ranges, which any worker can read while the task follows the binlog. The task passes the

@@ -28,9 +28,17 @@ type moves struct {
 var projectMoves = moves{
 	module: topModule,
 	aliases: map[string]string{
-		"connect-api/replica": "connect-api/internal/engine/sink/contract",
+		"connect-api/replica":              "internal/pipeline/sink/contract",
+		"connect-api/tablesource/messages": "internal/pipeline/source/topictables",
 	},
-	folders: map[string]string{},
+	folders: map[string]string{
+		"internal/pipeline/":               "internal/",
+		"internal/pipeline/spec/":          "internal/",
+		"internal/pipeline/source/":        "connect-api/internal/engine/source/",
+		"internal/pipeline/sink/":          "connect-api/internal/engine/sink/",
+		"internal/pipeline/source/outbox/": "connect-api/internal/outbox/",
+		"runtime/internal/pipeline/":       "runtime/internal/",
+	},
 }
 
 // formerPath returns the path that a package had in the releases.

@@ -16,28 +16,33 @@ const module = "github.com/penstockio/penstock/"
 // allowed lists, for each folder, the folders of ours that its packages may import besides packages of the same
 // folder. The longest matching prefix decides.
 var allowed = map[string][]string{
-	"connect-api":           {},
+	"connect-api":           {"internal/pipeline/source", "internal/pipeline/sink"}, // its packages for pipelines drive the engines
 	"connect-api/connectpb": {},
 	"access":                {},
 	"broker":                {"access"},
 	"rest/api":              {"access"},
 	"connectors": {
 		"connect-api", "connectors/internal/relational", "connectors/internal/sshlogin", "connectors/internal/dial",
-		"connectors/internal/awsiam",
+		"connectors/internal/awsiam", "internal/pipeline/source/topictables",
 	},
-	"runtime":      {"access", "connect-api"},
-	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/requests"},
-	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipelinefile", "internal/eventbus", "internal/requests"},
-	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipelinefile", "internal/pipeline/features"},
+	"runtime":      {"access", "connect-api", "internal/pipeline/source/topictables"},
+	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/requests"},
+	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/eventbus", "internal/requests"},
+	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features"},
 
-	"internal/eventbus":          {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
-	"internal/pipelinefile":      {"runtime", "rest/api", "connect-api"},
-	"internal/pipeline/features": {"runtime", "rest/api", "connect-api", "internal/pipelinefile"},
-	"internal/requests":          {"access", "runtime", "rest/api", "worker/errs"},
+	"internal/eventbus":              {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
+	"internal/pipeline/pipelinefile": {"runtime", "rest/api", "connect-api"},
+	"internal/pipeline/features":     {"runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile"},
+	"internal/requests":              {"access", "runtime", "rest/api", "worker/errs"},
+
+	// The engines run in plugins. They know neither the worker nor the pipeline's file, nor each other.
+	"internal/pipeline":        {"connect-api"},
+	"internal/pipeline/source": {"connect-api"},
+	"internal/pipeline/sink":   {"connect-api"},
 
 	// The driver and what is built on it know no connector.
-	"connect-api/cdc":                {"connect-api"},
-	"connect-api/tablesource":        {"connect-api"},
+	"connect-api/cdc":                {"connect-api", "internal/pipeline/source"},
+	"connect-api/tablesource":        {"connect-api", "internal/pipeline/source"},
 	"connectors/internal/relational": {"connect-api", "connectors/internal/idlekeys"},
 
 	// The ways to a database know no connector. Only the plugins that make tokens link the AWS SDK.
@@ -46,7 +51,7 @@ var allowed = map[string][]string{
 	"connectors/internal/awsiam":   {"connect-api", "connectors/internal/dial", "connectors/internal/idlekeys"},
 
 	// Layers of their own, so that only tests can import them.
-	"connect-api/internal/memorysource":   {"connect-api"},
+	"internal/test/memorysource":          {"connect-api"},
 	"connectors/internal/cdctest":         {"connect-api", "internal/shapetest"},
 	"connectors/internal/sinktest":        {"connect-api", "internal/testenv"},
 	"connectors/internal/debeziumtest":    {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
@@ -75,12 +80,12 @@ var within = map[string][]string{
 var everywhere = []string{
 	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
-	"internal/parquetfile", "internal/parquetwrite", "internal/load", "internal/load/loadmagic", "internal/varint", "internal/sharedmemory",
+	"internal/parquetfile", "internal/parquetwrite", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/lz4check",
-	"internal/producers", "internal/follow", "internal/settingname",
-	"internal/calls", "internal/calls/plans", "internal/calls/cutovers", "internal/calls/tags", "internal/calls/erasures",
-	"internal/keyhash", "internal/pollspec", "internal/eventspec", "internal/topicspec", "internal/eventbus/webhook",
-	"internal/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
+	"internal/producers", "internal/pipeline/follow", "internal/settingname",
+	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",
+	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",
+	"internal/pipeline/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
 	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",
 }
 

@@ -1,6 +1,6 @@
 // Package loadtest is a model that runs whole loads in one process, from a database in memory into a real sink.
 //
-// The models of internal/load, of the source's engine and of replicatest each play the other parts. Here the source's
+// The models of internal/pipeline/load, of the source's engine and of replicatest each play the other parts. Here the source's
 // task, the scheduler, the copiers, the readers and the sink are all real. Only the database (database.go), its
 // connector (connector.go) and the worker around them (world.go) are played.
 //

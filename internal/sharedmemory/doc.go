@@ -5,7 +5,7 @@
 // A [Region] is divided into slots of equal size. It is backed by a file without a name, which exists for as
 // long as a process has it mapped. The plugin protocol decides who may access which slot at what time (see
 // docs/internals/formats/plugin-protocol.md): never both sides at once, and there is always a message between their
-// accesses. Loads share regions among three processes, by the rules in package internal/load.
+// accesses. Loads share regions among three processes, by the rules in package internal/pipeline/load.
 //
 // Invariants
 //

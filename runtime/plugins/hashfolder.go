@@ -1,7 +1,7 @@
 package plugins
 
 import (
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // SetHashFolder sets the folder in which polled sources keep the hashes of rows. It is called after

@@ -6,7 +6,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/features"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )

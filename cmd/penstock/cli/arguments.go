@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 

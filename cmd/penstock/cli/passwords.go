@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
 // isSameDatabase reports whether two URLs name one file, or one database at one address. It resolves no names but localhost.

@@ -5,7 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // Extend returns a connector that polls or copies if its configuration asks for that, and otherwise does what source does.

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // A round reads the rows from the cursor's last highest value on. It misses rows if writers use lower values than that, as they do

@@ -16,7 +16,7 @@
 //
 // # Invariants
 //
-//	I1  A stored hash is that of the row which all targets have, or it is in doubt. Package internal/keyhash has the order of
+//	I1  A stored hash is that of the row which all targets have, or it is in doubt. Package internal/pipeline/keyhash has the order of
 //	    writes that keeps this true across a crash.
 //	I2  The hashes of a load come from the same reads as its rows (loads.go). A read before or after the load would miss a row
 //	    that came and went in between, and the target would keep it for ever.

@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // maxFailures is how often in a row a table may be altered, or lose its connection, before it shows as failed.

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/rules"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/keyhash"
+	"github.com/penstockio/penstock/internal/pipeline/keyhash"
+	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // progress is the note of a table in the store.

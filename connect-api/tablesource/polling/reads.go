@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 type emitFunc = func(*cdc.Table, *cdc.Row) error

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/language"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // A target's table may take different texts for the same key, if it has the full schema or a user has created it. When

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/engine/source/tableread"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 func TestKeysThatACollationMayConfuseHaveOneFingerprint(t *testing.T) {

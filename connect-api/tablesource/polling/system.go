@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/keyhash"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/keyhash"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // System is a database with the configuration of its connector. See [Extend].

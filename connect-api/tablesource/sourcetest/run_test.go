@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/internal/memorysource"
 	"github.com/penstockio/penstock/connect-api/tablesource"
+	"github.com/penstockio/penstock/internal/test/memorysource"
 )
 
 func newSystem(wrap func(*memorysource.Session) tablesource.Source) System {

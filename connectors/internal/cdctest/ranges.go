@@ -10,7 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/load"
 )
 
 // With replica.loads=ranges, a connector also runs the copiers of a worker beside its task. They write to a target in memory, from

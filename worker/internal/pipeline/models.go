@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/internal/embedding"
+	"github.com/penstockio/penstock/worker/internal/pipeline/embedding"
 )
 
 // The worker calls the models of a pipeline. Their addresses and keys are still settings of the source, so that they are sealed,

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/pipeline/features"
-	"github.com/penstockio/penstock/internal/pipelinefile"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 

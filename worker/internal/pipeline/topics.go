@@ -8,8 +8,8 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
-	"github.com/penstockio/penstock/internal/pipelinefile"
-	"github.com/penstockio/penstock/internal/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/runtime"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/internal/pipeline/features"
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
 // fill returns the settings for the URL of a source or a target. It refuses a URL that lacks a part, or has one

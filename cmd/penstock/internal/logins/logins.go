@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
 // Login is the URL of PostgreSQL, MySQL or MariaDB.

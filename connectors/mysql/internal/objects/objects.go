@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/inventory"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // NewHandler returns the handler for a server.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 var grantOnDatabase = regexp.MustCompile("^GRANT ([A-Z0-9_, ]+) ON (\\*|`(?:[^`]|``)+`)\\.\\* TO ")

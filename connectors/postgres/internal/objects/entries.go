@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/pgdump"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // ignoredKinds are the entries that are ignored unless the inventory has their addresses. The full schema creates them, or

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/internal/pgdump"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 func TestAForeignServerWithAPasswordIsLeftOut(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // The WAL does not show changes of large objects, so each gets a version. That comes from the transactions that have written

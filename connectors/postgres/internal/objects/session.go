@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/inventory"
 	"github.com/penstockio/penstock/connectors/internal/pgdump"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // NewSession returns a session that serves the requests of package dbobjects, and passes all others on.

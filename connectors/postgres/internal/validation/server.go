@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
-	"github.com/penstockio/penstock/internal/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 

@@ -14,20 +14,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/calls"
-	cutovercalls "github.com/penstockio/penstock/internal/calls/cutovers"
-	"github.com/penstockio/penstock/internal/load"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/internal/embedding"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/internal/pipeline/embedding"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// loader lets this worker take part in the loads of all pipelines (package internal/load), wherever their tasks run. It starts the
+// loader lets this worker take part in the loads of all pipelines (package internal/pipeline/load), wherever their tasks run. It starts the
 // copiers of a pipeline when its source reports a load, and stops them a while after the last one.
 type loader struct {
 	*environment

@@ -9,8 +9,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/internal/embedding"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
+	"github.com/penstockio/penstock/worker/internal/pipeline/embedding"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/internal/dbobjects"
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/topics"
 )

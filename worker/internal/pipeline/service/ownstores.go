@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
 // brokerErasureTime is how long the files of the bundled broker may have a deleted record. It leaves a segment after a

@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // portableKinds are the objects that an application would also miss in another kind of database.

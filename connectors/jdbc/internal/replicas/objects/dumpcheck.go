@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/pgdump"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // A cutover checks its result with pg_dump, which runs within the transaction of the rehearsal.

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // mySQL has the steps for MySQL and MariaDB.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 func TestTheRecordOfVersion1IsReadWhole(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // No ALTER TABLE changes the order of columns or makes a column inherited, and PostgreSQL allows no rule with RETURNING on a

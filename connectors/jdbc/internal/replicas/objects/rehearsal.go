@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // rehearsal does to a database of PostgreSQL what the last steps of a cutover will do, checks the result, and rolls back.

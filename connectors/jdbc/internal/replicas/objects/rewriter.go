@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 // rewriter puts the name of the target's database into the SQL of MySQL. Otherwise a view would still read the source's

@@ -1,4 +1,4 @@
-// The URL of a source or a target as the fields of a form. Package internal/pipelinefile has the same grammar.
+// The URL of a source or a target as the fields of a form. Package internal/pipeline/pipelinefile has the same grammar.
 
 export interface Address {
   scheme: string;

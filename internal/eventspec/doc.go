@@ -1,3 +1,0 @@
-// Package eventspec has the settings of a pipeline's target for change events, and the names of its topics. The pipeline's compiler
-// writes those settings, a plugin declares them, and package runtime/internal/eventwriter carries them out.
-package eventspec

@@ -1,0 +1,46 @@
+// Package cutovers declares the requests of a cutover. Each can be repeated.
+package cutovers
+
+import (
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+)
+
+// These go to the task of a source.
+var (
+	// ReadActivity returns when the source has sent all that is committed by now.
+	ReadActivity = calls.Method[calls.None, Activity]{Name: "activity"}
+
+	// ReadSequences returns no sequences unless the source sends the full schema.
+	ReadSequences = calls.Method[calls.None, Sequences]{Name: "sequences"}
+)
+
+// These go to a session of a sink. Its tasks must have ended for good before the last two.
+var (
+	// Validate checks all rows against their constraints. It returns what the tables would lack after the cutover.
+	Validate = calls.Method[calls.None, Gaps]{Name: "validate"}
+
+	// SetSequences gives the target's sequences the values of the source's.
+	SetSequences = calls.Method[Sequences, calls.None]{Name: "set-sequences"}
+
+	// AddDeferred creates the constraints that would have been in the way of changes, and returns those that are refused.
+	AddDeferred = calls.Method[calls.None, Gaps]{Name: "add-deferred"}
+
+	// HandOver removes the sink's own tables and columns.
+	HandOver = calls.Method[calls.None, calls.None]{Name: "hand-over"}
+)
+
+// Activity shows whether somebody writes to the source.
+type Activity struct {
+	Activity tablescan.Activity `json:"activity"`
+}
+
+// Sequences has the sequences and counters of all tables.
+type Sequences struct {
+	Sequences []tablescan.Sequence `json:"sequences,omitempty"`
+}
+
+// Gaps has what the tables of a target lack.
+type Gaps struct {
+	Gaps []tablescan.SchemaGap `json:"gaps,omitempty"`
+}

@@ -1,0 +1,47 @@
+// Package plans declares the requests that ask a plugin what its task would do. Their sessions need no task, and change nothing.
+package plans
+
+import (
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+)
+
+var (
+	// OfSource returns what the task of a source would send if it started now with some stored state.
+	OfSource = calls.Method[Request, Source]{Name: "plan"}
+
+	// OfTarget returns what a sink would do with some tables.
+	OfTarget = calls.Method[Request, Target]{Name: "plan"}
+
+	// OfDocuments returns the first joined documents of each kind.
+	OfDocuments = calls.Method[Samples, Documents]{Name: "preview"}
+)
+
+// Request describes the state from which a plan starts.
+type Request struct {
+	Plan tablescan.PlanRequest `json:"plan"`
+}
+
+// Source is the result of [OfSource].
+type Source struct {
+	Plan      tablescan.SourcePlan `json:"plan"`
+	RoundTrip time.Duration        `json:"round_trip,omitempty"`
+}
+
+// Target is the result of [OfTarget].
+type Target struct {
+	Replicas  map[string]tablescan.PlannedReplica `json:"replicas,omitempty"` // by topic, without the tables that the sink ignores
+	RoundTrip time.Duration                       `json:"round_trip,omitempty"`
+}
+
+// Samples says how many documents of each kind are wanted.
+type Samples struct {
+	Count int `json:"count,omitempty"`
+}
+
+// Documents is the result of [OfDocuments].
+type Documents struct {
+	Preview tablescan.Preview `json:"preview"`
+}

@@ -1,0 +1,158 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// hasColumn reports whether the table has a column, in any case.
+func hasColumn(s contract.Survey, column string) bool {
+	return slices.ContainsFunc(s.Columns, func(name string) bool { return strings.EqualFold(name, column) })
+}
+
+// hasPastRows reports whether the table has rows, and the columns of a history or of the mode soft_delete.
+func hasPastRows(s contract.Survey) bool {
+	hasRoles := func(a, b contract.Role) bool { return hasColumn(s, "_"+string(a)) && hasColumn(s, "_"+string(b)) }
+	return s.HasRows && (hasRoles(contract.RoleOp, contract.RoleID) || hasRoles(contract.RoleDeleted, contract.RoleGeneration))
+}
+
+// adopt makes a table ours that exists. Past rows exist nowhere else (I6), so a table that has some is continued if new rows fit
+// beside them, and archived otherwise.
+func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
+	former := t.table.state
+	t.table.begin(topic, d.Name)
+
+	switch {
+	case former.Live == nil:
+		return t.table.survey(ctx, d)
+	case former.Mode == contract.Mirror && (former.IsPrepared || t.isAltered(ctx, former.Live)):
+		return t.table.survey(ctx, d)
+	case former.Mode == contract.Mirror:
+		return nil
+	case former.TakesRanges(): // its writers may have stored rows with higher numbers than the state has
+		former.ForgetRanges("")
+	}
+
+	// The ids of columns mean nothing in another pipeline. Without an epoch, the columns are matched by their names.
+	fresh, live := t.table.state, *former.Live
+	live.Epoch = ""
+	t.table.state.Live, t.table.state.LastID, t.table.state.IsPrepared = &live, former.LastID, former.IsPrepared
+	if reason := t.catalog.whyNotContinued(former, d); reason != "" {
+		t.table.state.Mode = former.Mode
+		err := t.schema.archive(ctx, reason)
+		t.table.state, t.table.stored, t.table.isContinued = fresh, fresh, false
+		return err
+	}
+
+	t.table.state.SkipsChanges, t.table.state.ChangeMillis = true, former.ChangeMillis
+	t.table.noteGap(tablestate.CauseAdopted)
+	t.table.stored = t.table.state
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeContinued,
+		Subject: connectapi.Subject{Topic: topic, Table: t.table.name.String()},
+		Message: fmt.Sprintf("table %s was adopted with its past rows, which stay. It is resynced", t.table.name),
+	})
+	return t.table.useShape()
+}
+
+// whyNotContinued returns why the rows of a definition can't be added to the past rows of a former owner, or "" if they can.
+func (c *catalog) whyNotContinued(former tablestate.State, d *tablestream.Definition) string {
+	switch {
+	case former.Copy == tablestate.CopyCreating:
+		return "was left by a copy that has failed"
+	case former.Mode != c.cfg.Mode:
+		return fmt.Sprintf("was adopted in the mode %s, and had the mode %s", c.cfg.Mode, former.Mode)
+	case former.Live.HasOtherSecretThan(d):
+		return "has hashed columns, and was adopted without the secret of its former pipeline, so new hashes would not match " +
+			"its past rows. Set mask_secret in the pipeline file, so that the secret outlasts a data directory"
+	}
+	return ""
+}
+
+// isAltered reports whether the table no longer has the columns that a pipeline has given it, as when a user has created it again.
+func (t *replica) isAltered(ctx context.Context, s *shapes.Shape) bool {
+	scanner, canScan := t.target.(contract.Scanner)
+	l, err := t.table.newEncoder(t.table.name, s, false)
+	return canScan && err == nil && errors.Is(scanner.CheckColumns(ctx, l.Table, l.Columns), tablescan.ErrAltered)
+}
+
+// survey finds out whether a user has prepared the table for a definition. A table that has none of its columns only has
+// the same name, and is replaced.
+func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) error {
+	adopter, isAdopter := t.target.(contract.Adopter)
+	if !isAdopter {
+		return nil
+	}
+	found, err := adopter.Survey(ctx, t.name)
+	if err != nil {
+		return err
+	}
+	if hasPastRows(found) {
+		return &contract.BlockedError{Err: fmt.Errorf("table %s has the past rows of a pipeline, but not its state, so adopting it would "+
+			"erase them. Rename the table", t.name)}
+	}
+
+	if t.catalog.isCopy() { // it also replaces the columns
+		return nil
+	}
+
+	isShared := func(c shapes.Column) bool { return hasColumn(found, c.Name) }
+	t.state.IsPrepared = found.HasConstraints || slices.ContainsFunc(t.designer.Evolve(nil, d).Next.SourceColumns(), isShared)
+	t.stored = t.state
+	return nil
+}
+
+// misfitPause is how long after the start of its load a table waits for a user to alter it.
+const misfitPause = 10 * time.Minute
+
+// unlessMisfit returns the error of a step, unless a prepared table has refused a row or a definition.
+//
+// The user can alter the table, or correct the source. The table pauses, and tries the step again, which serves the first remedy.
+// Only a load gets past the step after the second. So the table is loaded again, unless its last load is recent, or it would
+// miss changes that it keeps as past rows.
+func (t *storedTable) unlessMisfit(err error) error {
+	if errclass.Is(err, errclass.NeedsLoad) && t.stopsForLoad() { // a table can look damaged while its user alters it
+		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: errors.New(adviseResync(err.Error()))})
+	}
+	if !t.state.IsPrepared || !errclass.Is(err, errclass.Rejected) {
+		return err
+	}
+
+	text, remedy := "a row does not fit the prepared table", "Alter the table so that it holds the row"
+	if _, isOfDefinition := errors.AsType[contract.DefinitionError](err); isOfDefinition {
+		text = "the prepared table does not fit its source"
+		remedy = "The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
+	}
+
+	mayLoad := !t.state.KeepsPastRows() && !t.state.IsWayBack
+	if t.state.IsWayBack {
+		remedy = "Alter the table in the old database, or correct the new one and run penstock pipeline resync for the table"
+	}
+
+	if topic := t.topic; topic != nil && mayLoad && time.Since(topic.loadBeganAt) > misfitPause {
+		topic.awaitsLoad = true
+		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
+	}
+	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)})
+}
+
+// noteLoad notes when a load has begun that shows the source as it is now. One from before the task was opened may not.
+func (ld *loader) noteLoad(r *tablestream.Record) {
+	topic := ld.table.topic
+	if r.Generation != topic.generation && (topic.awaitsLoad || r.Time().After(ld.openedAt)) {
+		topic.loadBeganAt, topic.awaitsLoad = time.Now(), false
+	}
+	topic.generation = r.Generation
+}

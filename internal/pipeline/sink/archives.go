@@ -1,0 +1,58 @@
+package sink
+
+import (
+	"context"
+	"slices"
+
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// maxDroppedArchives is how many archives in a row a user may have dropped before the later ones are no longer found.
+// Targets can't list their tables.
+const maxDroppedArchives = 8
+
+// findOurs returns the table that the connector has written for a topic, or nil.
+func (c *catalog) findOurs(ctx context.Context, topic string, source contract.Name) (*storedTable, error) {
+	for _, name := range c.designer.TableNames(source) {
+		t, err := c.inspect(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if t.isOurs(topic) {
+			return t, nil
+		}
+	}
+	return nil, nil
+}
+
+// findWithArchives returns the table of a topic if it exists, and then the tables that were archived under its name.
+func (c *catalog) findWithArchives(
+	ctx context.Context, topic string, source contract.Name,
+) (found []*storedTable, _ error) {
+	t, err := c.findOurs(ctx, topic, source)
+	if err != nil {
+		return nil, err
+	}
+	if t != nil {
+		found = append(found, t)
+	} else if t, err = c.inspect(ctx, c.designer.TableNames(source)[0]); err != nil || t.exists { // the name is another table's
+		return nil, err
+	}
+
+	for number, misses := 1, 0; c.cfg.Mode != contract.Mirror && misses <= maxDroppedArchives; number++ {
+		archived, err := c.inspect(ctx, t.archiveName(number))
+		if err != nil {
+			return nil, err
+		}
+		if misses++; !archived.exists {
+			continue
+		}
+
+		misses = 0
+		owner := archived.state.Owner
+		if archived.state.Topic == "" && (owner == c.cfg.Owner || slices.Contains(t.state.FormerOwners, owner)) {
+			found = append(found, archived)
+		}
+	}
+	return found, nil
+}

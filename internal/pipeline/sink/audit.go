@@ -1,0 +1,89 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// fidelity returns that of the target, or "".
+func (c *catalog) fidelity() string {
+	if auditor, isAuditor := c.target.(contract.Auditor); isAuditor {
+		return auditor.Fidelity()
+	}
+	return ""
+}
+
+// audit makes a table wait for a load if it has values that would be stored better from a record on. The audit waits for the end of
+// a load, whose rows may be as wrong as the older ones.
+func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
+	auditor, isAuditor := t.target.(contract.Auditor)
+	if !isAuditor {
+		return nil
+	}
+
+	if _, isKeeper := t.target.(contract.OriginalKeeper); isKeeper && !r.SendsOriginals {
+		if mayBringRows := r.Kind != tablestream.Describe || r.Ranges != nil; mayBringRows {
+			t.table.state.Fidelity = ""
+		}
+		return nil
+	}
+
+	if s := &t.table.state; t.table.encoder == nil || s.Fidelity == auditor.Fidelity() || s.IsDropped || s.HasLoad() {
+		return nil
+	}
+	if err := t.writer.flushRows(ctx); err != nil {
+		return err
+	}
+
+	finding, err := auditor.Audit(ctx, t.auditedTable(r.Definition), t.table.state.Fidelity)
+	if err != nil {
+		return fmt.Errorf("looking for values that an earlier release has replaced: %w", err)
+	}
+	if t.table.state.Fidelity = auditor.Fidelity(); finding == nil {
+		return nil
+	}
+
+	if finding.IsUncertain || t.table.state.Mode == contract.History { // a load would add all rows to a history again, and correct none
+		t.adviseRepair(finding)
+		return nil
+	}
+
+	t.table.state.NeedLoad("after an upgrade, the target holds more values: " + finding.Text)
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeCorrected,
+		Subject: connectapi.Subject{Topic: t.table.state.Topic, Table: t.table.name.String()},
+		Message: fmt.Sprintf("table %s is resynced after an upgrade, since %s", t.table.name, finding.Text),
+	})
+	if t.table.state.Mode == contract.Mirror { // the load reports the values again that are still replaced. Past rows would stay wrong
+		t.task.Status.Resolve(connectapi.Resolution{Code: finding.Code, Subject: connectapi.Subject{Table: t.table.name.String()}})
+	}
+	return nil
+}
+
+// auditedTable returns the table with [contract.Column.LacksOriginals] set. Only the resync of a mirror gives columns other types.
+func (t *replica) auditedTable(d *tablestream.Definition) *contract.Table {
+	audited := *t.table.encoder.Table
+	audited.Columns = slices.Clone(audited.Columns)
+	for i, c := range t.table.encoder.Shape.SourceColumns() {
+		audited.Columns[i].LacksOriginals = t.table.state.Mode == contract.Mirror && c.IndexWithNewMark(d) >= 0
+	}
+	return &audited
+}
+
+func (t *replica) adviseRepair(finding *contract.Finding) {
+	advice := "To correct them, run penstock verify with --repair"
+	if t.table.state.Mode == contract.History {
+		advice = "The rows of a history stay as they are"
+	}
+
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeUnverified,
+		Subject: connectapi.Subject{Topic: t.table.state.Topic, Table: t.table.name.String()},
+		Message: fmt.Sprintf("an earlier release may have changed values of table %s, since %s. %s", t.table.name, finding.Text, advice),
+	})
+}

@@ -1,0 +1,211 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+)
+
+// A distant target makes each call wait for a round trip. So the task works on many tables at once, as the jobs of a wave, and
+// all calls of the target that are frequent pass this file. They join a group if the target is a [contract.Grouper]. Otherwise they
+// overlap as far as its traits allow. A transaction has one connection, so its calls are grouped, but never overlap.
+
+// maxGroupedBytes bounds the rows of a write in a group. The round trips of a larger one matter little, and others would wait for it.
+const maxGroupedBytes = 256 << 10
+
+// errTransactionBroken is the error of a call in a transaction in which the call of another table has failed.
+var errTransactionBroken = errors.New("another table has failed in the transaction")
+
+// caller calls the target for tables on which the task may be working at the same time.
+type caller struct {
+	*parts
+	grouper contract.Grouper // nil if the target is none
+	waves   *wave.Scheduler
+	slots   chan struct{} // has an element for each call that overlaps others
+
+	inspections wave.Group[*inspectionRequest]
+	groups      [contract.CallFurnish + 1]wave.Group[*contract.Call]
+	isBroken    bool // a call has failed in the open transaction
+}
+
+func newCaller(p *parts) *caller {
+	c := &caller{parts: p, waves: wave.NewScheduler()}
+	c.slots = make(chan struct{}, max(cmp.Or(p.traits.Concurrency, p.traits.Writers), 1))
+	c.grouper, _ = p.target.(contract.Grouper)
+	return c
+}
+
+// isConcurrent reports whether the task may do any work on several tables at once.
+func (c *caller) isConcurrent() bool { return c.traits.Concurrency > 0 || c.grouper != nil }
+
+// width returns the number of tables in a wave of any work.
+func (c *caller) width() int {
+	if c.isConcurrent() {
+		return contract.MaxGroupTables
+	}
+	return 1
+}
+
+// overlap makes a call during which the other tables of a wave go on, if the target allows that for any call.
+func (c *caller) overlap(ctx context.Context, call func() error) error {
+	if !c.isConcurrent() {
+		return call()
+	}
+	return c.overlapWrite(ctx, call)
+}
+
+// overlapWrite is like overlap for a write, which may also overlap others because of [contract.Traits.Writers].
+func (c *caller) overlapWrite(ctx context.Context, call func() error) (err error) {
+	if contract.TransactionOf(ctx) != nil {
+		if c.isBroken { // the server may have ended the transaction, and would then commit this call alone
+			return errTransactionBroken
+		}
+		err = call()
+		c.isBroken = err != nil && c.waves.IsActive()
+		return err
+	}
+
+	c.waves.Await(func() {
+		c.slots <- struct{}{}
+		defer func() { <-c.slots }()
+		err = call()
+	})
+	return err
+}
+
+// offer offers a call to the next group of its kind. It reports whether that has settled the call, with the returned error.
+func (c *caller) offer(ctx context.Context, call *contract.Call) (isSettled bool, err error) {
+	if c.grouper == nil || isLarge(call.Batches) {
+		return false, nil
+	}
+
+	err = c.groups[call.Kind].Join(c.waves, call, func(calls []*contract.Call) error { return c.runGroup(ctx, calls) })
+	if contract.TransactionOf(ctx) != nil {
+		err = cmp.Or(err, call.Err)
+	} else if err != nil && !errclass.Is(err, errclass.Away) { // each table has to find out whether the error is its own
+		return false, nil
+	}
+	return err != nil || call.IsDone && call.Err == nil, err
+}
+
+func (c *caller) runGroup(ctx context.Context, calls []*contract.Call) error {
+	compare := func(a, b *contract.Call) int {
+		x, y := a.Step.Table.Name, b.Step.Table.Name
+		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Table, y.Table))
+	}
+	calls = slices.SortedStableFunc(slices.Values(calls), compare)
+	calls = slices.CompactFunc(calls, func(a, b *contract.Call) bool { return compare(a, b) == 0 }) // two new tables want one name
+
+	err := c.overlapWrite(ctx, func() error { return c.grouper.RunGroup(ctx, calls) })
+	hasFailure := slices.ContainsFunc(calls, func(call *contract.Call) bool { return call.Err != nil })
+	c.isBroken = c.isBroken || hasFailure && contract.TransactionOf(ctx) != nil && c.waves.IsActive()
+	return err
+}
+
+func isLarge(batches []*contract.Batch) bool {
+	size := 0
+	for _, b := range batches {
+		for _, row := range b.Rows {
+			if size += len(row); size > maxGroupedBytes {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// grouped returns a step that is offered to a group as a call, and is made alone unless the group has settled it.
+func (c *caller) grouped(call *contract.Call, alone stepFunc) stepFunc {
+	return func(ctx context.Context, s *contract.Step) error {
+		call.Step, call.IsDone, call.Err = s, false, nil
+		if isSettled, err := c.offer(ctx, call); isSettled {
+			return err
+		}
+		return alone(ctx, s)
+	}
+}
+
+// find calls [contract.Target.Find].
+func (c *caller) find(ctx context.Context, t *contract.Table, wanted map[string]int) (map[string][]int64, error) {
+	call := &contract.Call{Kind: contract.CallFind, Step: &contract.Step{Table: t}, Wanted: wanted}
+	isSettled, err := c.offer(ctx, call)
+	if !isSettled {
+		err = c.overlap(ctx, func() (err error) {
+			call.Found, err = c.target.Find(ctx, t, wanted)
+			return err
+		})
+	}
+	return call.Found, err
+}
+
+type inspectionRequest struct {
+	names []contract.Name
+	found []contract.Inspection
+}
+
+// inspect inspects a table. Unless the target is a Grouper, the result has only Exists and State.
+func (c *caller) inspect(ctx context.Context, name contract.Name) (contract.Inspection, error) {
+	found, err := c.inspectAll(ctx, []contract.Name{name})
+	return found[0], err
+}
+
+// inspectAll is like inspect for several tables. The result has an element for each, also after an error.
+func (c *caller) inspectAll(ctx context.Context, names []contract.Name) ([]contract.Inspection, error) {
+	r := &inspectionRequest{names: names, found: make([]contract.Inspection, len(names))}
+	if c.grouper != nil {
+		return r.found, c.inspections.Join(c.waves, r, func(requests []*inspectionRequest) error {
+			return c.overlap(ctx, func() error { return c.inspectGroups(ctx, requests) })
+		})
+	}
+
+	return r.found, c.overlap(ctx, func() (err error) {
+		for i := 0; i < len(names) && err == nil; i++ {
+			r.found[i].Exists, r.found[i].State, err = c.target.Inspect(ctx, names[i])
+		}
+		return err
+	})
+}
+
+func (c *caller) inspectGroups(ctx context.Context, requests []*inspectionRequest) error {
+	var names []contract.Name
+	for _, r := range requests {
+		names = append(names, r.names...)
+	}
+
+	var all []contract.Inspection
+	for group := range slices.Chunk(names, contract.MaxGroupTables) {
+		found, err := c.grouper.InspectGroup(ctx, group)
+		if err != nil {
+			return err
+		}
+		if len(found) != len(group) {
+			return fmt.Errorf("the plugin has inspected %d of %d tables", len(found), len(group))
+		}
+		all = append(all, found...)
+	}
+
+	for _, r := range requests {
+		all = all[copy(r.found, all):]
+	}
+	return nil
+}
+
+// identify returns the identity of a table, or "" if it is not known. After an error, the next round of inspections asks again.
+func (c *caller) identify(ctx context.Context, name contract.Name) string {
+	var found contract.Inspection
+	if identifier, canIdentify := c.target.(contract.Identifier); canIdentify && c.grouper != nil {
+		found, _ = c.inspect(ctx, name)
+	} else if canIdentify {
+		_ = c.overlap(ctx, func() (err error) {
+			found.Identity, err = identifier.Identify(ctx, name)
+			return err
+		})
+	}
+	return found.Identity
+}

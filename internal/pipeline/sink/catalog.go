@@ -1,0 +1,164 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// catalog finds tables in the target, and decides which of them the connector may write.
+type catalog struct {
+	*parts
+	identities map[string]string                     // by topic, see contract.Identifier. They outlast the replicas
+	prefetched map[contract.Name]contract.Inspection // each serves one inspection
+}
+
+// find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
+func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definition) (*storedTable, error) {
+	source := d.Name
+	var first *storedTable
+	var obstacle error
+	for _, name := range c.designer.TableNames(source) {
+		t, err := c.inspect(ctx, c.shared.NameOf(name, topic))
+		switch s := &t.state; {
+		case err != nil:
+			return nil, err
+		case t.isOurs(topic):
+			return t, c.checkCutoverMark(ctx, t)
+		case first != nil || obstacle != nil || c.isOfNamesake(name, d):
+		case s.Version != 0 && s.Owner == c.cfg.Owner && s.Topic != topic: // another of our tables has the name
+		case c.shared != nil && c.shared.IsTaken(t.name, topic):
+		case t.mayAttach():
+			first = t
+		case !t.exists || c.mayTake(s, source):
+			first, obstacle = t, c.checkCutoverMark(ctx, t)
+		default:
+			obstacle = cmp.Or[error](c.checkCutoverMark(ctx, t), notOursError{c.notOurs(t, source)})
+		}
+	}
+
+	switch {
+	case obstacle != nil:
+		return nil, obstacle
+	case first == nil:
+		return nil, &contract.BlockedError{
+			Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule"),
+		}
+	}
+	return first, nil
+}
+
+// isOfNamesake reports whether a name belongs to an older table of the source.
+func (c *catalog) isOfNamesake(name contract.Name, d *tablestream.Definition) bool {
+	folder, mayFold := c.target.(contract.CaseFolder)
+	return slices.ContainsFunc(d.Namesakes, func(older contract.Name) bool {
+		taken := c.designer.TableNames(older)[0]
+		isAlike := mayFold && folder.FoldsTableNames() && strings.EqualFold(taken.String(), name.String())
+		return !c.ignores(older) && (taken == name || isAlike)
+	})
+}
+
+// ignores reports whether replica.tables leaves a table out.
+func (c *catalog) ignores(source contract.Name) bool {
+	return len(c.cfg.Tables) > 0 && !matchesAny(c.cfg.Tables, source)
+}
+
+func matchesAny(patterns []string, name tablestream.Name) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return tablestream.Matches(pattern, name) })
+}
+
+// inspect returns a table with its stored state, whoever owns it.
+func (c *catalog) inspect(ctx context.Context, name contract.Name) (*storedTable, error) {
+	if found, isPrefetched := c.prefetched[name]; isPrefetched {
+		delete(c.prefetched, name)
+		return c.tableOf(name, found)
+	}
+
+	found, err := c.calls.inspect(ctx, name)
+	if err != nil {
+		return &storedTable{parts: c.parts, name: name}, err
+	}
+	return c.tableOf(name, found)
+}
+
+func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *storedTable, err error) {
+	t = &storedTable{parts: c.parts, name: name, exists: found.Exists, revision: found.State.Revision, found: found}
+	if t.found.State.Data = nil; !found.State.IsDamaged {
+		t.inspectedAt = time.Now()
+	}
+	if t.revision != 0 {
+		if t.state, err = tablestate.Decode(found.State.Data); !t.exists {
+			err = nil
+		}
+	}
+	return t, err
+}
+
+// prefetch inspects the replicas of some tables together, for a caller that has to find them one after another. It does nothing
+// unless the target is a Grouper. The results serve until forgetPrefetched. After an error, each table meets that on its own.
+func (c *catalog) prefetch(ctx context.Context, sources []contract.Name) {
+	if c.calls.grouper == nil {
+		return
+	}
+
+	var names []contract.Name
+	for _, source := range sources {
+		names = append(names, c.designer.TableNames(source)...)
+	}
+	found, err := c.calls.inspectAll(ctx, names)
+
+	c.prefetched = map[contract.Name]contract.Inspection{}
+	for i := 0; i < len(names) && err == nil; i++ {
+		c.prefetched[names[i]] = found[i]
+	}
+}
+
+func (c *catalog) forgetPrefetched() { c.prefetched = nil }
+
+// nameRelatives renames the tables that a structure refers to, such as the parents of foreign keys, to their names in the target.
+func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) error {
+	s.ForeignKeys = slices.DeleteFunc(s.ForeignKeys, func(key tablestream.ForeignKey) bool {
+		if c.ignores(key.Parent) {
+			s.Omit("foreign key "+key.Name, "the target does not have the table "+key.Parent.String())
+		}
+		return c.ignores(key.Parent)
+	})
+	s.ReferencedBy = slices.DeleteFunc(s.ReferencedBy, c.ignores)
+
+	var relatives []*contract.Name
+	for i := range s.ForeignKeys {
+		relatives = append(relatives, &s.ForeignKeys[i].Parent)
+	}
+	for i := range s.ReferencedBy {
+		relatives = append(relatives, &s.ReferencedBy[i])
+	}
+	return c.nameInTarget(ctx, relatives)
+}
+
+// nameInTarget replaces the names of some tables by those that their replicas have, or are likely to get.
+func (c *catalog) nameInTarget(ctx context.Context, tables []*contract.Name) error {
+	var undecided []*contract.Name
+	var hashed []contract.Name // no other table gets such a name
+	for _, name := range tables {
+		names := c.designer.TableNames(*name)
+		if *name = names[0]; len(names) > 1 {
+			undecided, hashed = append(undecided, name), append(hashed, names[1])
+		}
+	}
+
+	found, err := c.calls.inspectAll(ctx, hashed)
+	for i := 0; i < len(hashed) && err == nil; i++ {
+		var t *storedTable
+		if t, err = c.tableOf(hashed[i], found[i]); t.exists && t.state.Owner == c.cfg.Owner {
+			*undecided[i] = hashed[i]
+		}
+	}
+	return err
+}

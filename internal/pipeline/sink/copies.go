@@ -1,0 +1,154 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+)
+
+// penstock copy runs a pipeline in two steps, which replica.copy names. In the first, a table that exists keeps its rows: its
+// staging table waits like one whose swap was refused (lateswap.go). When all tables of all targets are loaded, the command
+// starts the sinks again for the second step, which swaps the tables in.
+
+const maxFormerCopies = 8
+
+func (c *catalog) isCopy() bool { return c.cfg.Copy != "" }
+
+func (c *catalog) holdsSwaps() bool { return c.cfg.Copy == pollspec.CopyLoads }
+
+// copyObstacle returns why a copy may not take a table that exists, or nil.
+func (c *catalog) copyObstacle(s *tablestate.State, source contract.Name) error {
+	switch {
+	case slices.Contains(s.FormerOwners, c.cfg.Owner):
+		return errors.New("was taken over by another copy or pipeline. Run only one at a time")
+	case s.Copy == tablestate.CopyCreating:
+		return nil
+	case s.Version != 0 && s.Copy == "":
+		return fmt.Errorf("belongs to a pipeline (%.200s), and a copy never replaces such a table. Drop it, or choose another target",
+			s.Owner)
+	case c.cfg.Mode != contract.Mirror || s.KeepsPastRows():
+		return errors.New("can't be replaced, since this target only appends rows. Remove the table, or choose another target")
+	case !matchesAny(c.cfg.Adopted, source):
+		return errors.New("exists already. To replace it, add --replace")
+	}
+	return nil
+}
+
+// firstCopyState returns the CopyState of a table that is about to be created or taken.
+func (t *storedTable) firstCopyState(former tablestate.State) tablestate.CopyState {
+	switch {
+	case !t.catalog.isCopy():
+		return ""
+	case !t.exists || former.Copy == tablestate.CopyCreating:
+		return tablestate.CopyCreating
+	}
+	return tablestate.CopyReplacing
+}
+
+// holdSwap lets a complete staging table wait for the second step.
+func (ld *loader) holdSwap(ctx context.Context) error {
+	if replacer, isReplacer := ld.target.(contract.Replacer); isReplacer {
+		keep := func(ctx context.Context, s *contract.Step) error { return replacer.KeepConstraints(ctx, s.Table) }
+		if err := ld.table.asLongStep(keep)(ctx, &contract.Step{Table: ld.table.encoder.Table}); err != nil {
+			return err
+		}
+	}
+
+	ld.table.state.PostponeSwap("")
+	ld.writer.isDirty = true
+	return nil
+}
+
+// finishCopy does the second step for a table. It is called for each of its records.
+func (ld *loader) finishCopy(ctx context.Context) error {
+	if ld.cfg.Copy != pollspec.CopyFinishes {
+		return nil
+	}
+	// Each copy has an owner of its own, so the former ones would pile up in a lake.
+	ld.table.state.FormerOwners = ld.table.state.FormerOwners[max(len(ld.table.state.FormerOwners)-maxFormerCopies, 0):]
+	if ld.table.state.Copy = tablestate.CopyFinished; ld.table.state.IsHeld() {
+		return ld.swapCopy(ctx)
+	}
+	return nil
+}
+
+// swapCopy swaps a table in, and names what that has dropped or changed.
+func (ld *loader) swapCopy(ctx context.Context) error {
+	replacer, isReplacer := ld.target.(contract.Replacer)
+	if !isReplacer {
+		return ld.swap(ctx)
+	}
+
+	before, err := replacer.ListParts(ctx, ld.table.name)
+	if err != nil {
+		return err
+	}
+	if err := ld.swap(ctx); err != nil {
+		return err
+	}
+	after, err := replacer.ListParts(ctx, ld.table.name)
+	if err != nil {
+		return err
+	}
+
+	// A message has a limited length, so a wide table gets several.
+	const changesPerMessage = 15
+	for changes := range slices.Chunk(describeChanges(before, after), changesPerMessage) {
+		ld.task.Status.Set(connectapi.Condition{
+			Code:     contract.CodeRedefined,
+			Subject:  connectapi.Subject{Topic: ld.table.state.Topic, Table: ld.table.name.String(), Column: changes[0].part},
+			Severity: connectapi.SeverityWarning,
+			Message:  fmt.Sprintf("in table %s, the copy has %s", ld.table.name, joinChanges(changes)),
+		})
+	}
+	return nil
+}
+
+// partChange is what a swap has done to a part of a table.
+type partChange struct{ part, text string }
+
+// describeChanges compares two results of [contract.Replacer.ListParts].
+func describeChanges(before, after map[string]string) (changes []partChange) {
+	isDropped := func(part string) bool {
+		_, existed := before[part]
+		_, exists := after[part]
+		return existed && !exists
+	}
+
+	for _, part := range slices.Sorted(maps.Keys(before)) {
+		switch _, owner, _ := strings.Cut(part, " of "); {
+		case isDropped(owner):
+		case isDropped(part):
+			changes = append(changes, partChange{part, "dropped " + part})
+		case !strings.EqualFold(before[part], after[part]):
+			changes = append(changes, partChange{part, fmt.Sprintf("changed %s from %.60s to %.60s", part, before[part], after[part])})
+		}
+	}
+	return changes
+}
+
+func joinChanges(changes []partChange) string {
+	texts := make([]string, len(changes))
+	for i, c := range changes {
+		texts[i] = c.text
+	}
+	return strings.Join(texts, "; ")
+}
+
+// describeCopy shows a table as streaming exactly if it has done the present step.
+func (t *replica) describeCopy(s *tablestate.State, status *connectapi.TableStatus) {
+	switch {
+	case s.IsHeld() && t.catalog.holdsSwaps():
+		status.State = connectapi.TableStreaming
+	case s.IsHeld(), t.cfg.Copy == pollspec.CopyFinishes && s.Copy != tablestate.CopyFinished && status.State == connectapi.TableStreaming:
+		status.State = connectapi.TableLoading
+	}
+}

@@ -1,0 +1,140 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// ownTables are all tables that belong to the sink.
+type ownTables struct {
+	contract.OwnTables
+	absent []*contract.Table // they have a state, but do not exist or were never written
+}
+
+// objectKeeper is a [contract.Finisher] that also knows the objects beside its tables.
+type objectKeeper interface {
+	HandleObjects(ctx context.Context, r dbobjects.Request, list func() (contract.OwnTables, error)) (dbobjects.Response, error)
+}
+
+// handleObjects is the [dbobjects.Handler].
+func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) {
+	finisher, canFinish := s.target.(contract.Finisher)
+	keeper, isKeeper := s.target.(objectKeeper)
+	if !canFinish || !isKeeper {
+		return dbobjects.Response{}, errors.New("only a SQL database has views, routines and triggers")
+	}
+	return keeper.HandleObjects(ctx, r, func() (contract.OwnTables, error) {
+		own, err := s.listOwn(ctx, finisher)
+		return own.OwnTables, err
+	})
+}
+
+// openCutover returns what each request of a cutover works with.
+func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own ownTables, err error) {
+	if s.shared != nil { // a copy hands over the tables themselves, and not their parts
+		cfg := s.cfg
+		cfg.Servers = nil
+		s = &scanSession{parts: newParts(cfg, s.shared.Unwrap())}
+	}
+
+	finisher, canFinish := s.target.(contract.Finisher)
+	if !canFinish || s.cfg.Mode != contract.Mirror {
+		return nil, own, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
+	}
+	own, err = s.listOwn(ctx, finisher)
+	return finisher, own, err
+}
+
+func (s *scanSession) validate(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err == nil {
+		result.Gaps, err = finisher.Validate(ctx, own.Current)
+	}
+	return result, err
+}
+
+func (s *scanSession) setSequences(ctx context.Context, r cutovers.Sequences) (none calls.None, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err != nil {
+		return none, err
+	}
+	own.findSources(r.Sequences)
+	return none, finisher.SetSequences(ctx, own.Current, r.Sequences)
+}
+
+func (s *scanSession) addDeferred(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err == nil {
+		result.Gaps, err = finisher.AddDeferred(ctx, own.Current)
+	}
+	if tidier, canTidy := finisher.(contract.Tidier); canTidy && err == nil {
+		refused, err := tidier.Tidy(ctx, own.OwnTables)
+		return cutovers.Gaps{Gaps: append(result.Gaps, refused...)}, err
+	}
+	return result, err
+}
+
+func (s *scanSession) handOver(ctx context.Context, _ calls.None) (none calls.None, _ error) {
+	finisher, own, err := s.openCutover(ctx)
+	if err != nil {
+		return none, err
+	}
+	return none, finisher.HandOver(ctx, slices.Concat(own.Current, own.Dropped, own.absent))
+}
+
+func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (ownTables, error) {
+	var own ownTables
+	own.Topics = map[contract.Name]string{}
+	names, err := finisher.ListTables(ctx)
+	if err != nil {
+		return own, err
+	}
+
+	for _, name := range names {
+		t, err := s.catalog.inspect(ctx, name)
+		switch {
+		case err != nil:
+			return own, fmt.Errorf("table %s: %w", name, err)
+		case t.state.Owner != s.cfg.Owner:
+		case !t.exists || t.state.Live == nil:
+			own.absent = append(own.absent, &contract.Table{Name: name})
+		default:
+			l, err := t.newEncoder(name, t.state.Live, false)
+			if err != nil {
+				return own, err
+			}
+			if own.Topics[name] = t.state.Topic; t.state.IsDropped {
+				own.Dropped = append(own.Dropped, l.Table)
+			} else {
+				own.Current = append(own.Current, l.Table)
+			}
+		}
+	}
+	return own, nil
+}
+
+// findSources sets the Source of each table that has one of some sequences. The state of a table has only its topic.
+func (own ownTables) findSources(sequences []tablescan.Sequence) {
+	if len(own.Current) == 0 {
+		return
+	}
+
+	prefix, _, _ := strings.Cut(own.Topics[own.Current[0].Name], ".table.")
+	byTopic := map[string]contract.Name{}
+	for _, sequence := range sequences {
+		byTopic[tablestream.TopicOf(prefix, sequence.Table)] = sequence.Table
+	}
+	for _, t := range own.Current {
+		t.Source = byTopic[own.Topics[t.Name]]
+	}
+}

@@ -1,0 +1,469 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+)
+
+// Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.
+func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config, target contract.Target) (connectapi.SinkTask, error) {
+	waiting, err := readWaitingRules(cfg)
+	if err = errors.Join(err, checkClaim(cfg.Claim)); err != nil {
+		return nil, errors.Join(err, target.Close(ctx))
+	}
+
+	p := newParts(cfg, target)
+	transactor, isTransactor := target.(contract.Transactor)
+	if p.traits.KeepsTransactions && !isTransactor {
+		return nil, errors.Join(errors.New("a target that keeps transactions whole must be a replica.Transactor"), target.Close(ctx))
+	}
+
+	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
+	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
+		p.task, p.waiting, p.openedAt = task, waiting, time.Now()
+		d := &dispatcher{parts: p, topics: map[string]*topic{}, inbox: inbox{byTopic: map[string][]queuedRecord{}}}
+		if p.traits.KeepsTransactions {
+			return newTransactions(d, transactor), nil
+		}
+		return d, nil
+	})
+}
+
+// dispatcher passes the records of each topic to its replica, and decides when those are flushed.
+type dispatcher struct {
+	*parts
+	topics     map[string]*topic
+	sorted     []*topic // see topicsInOrder; nil after a change of topics
+	inbox      inbox
+	inspection inspection
+}
+
+// topic is what lasts of a table while its topic is assigned.
+type topic struct {
+	partition  connectapi.TopicPartition
+	definition *tablestream.Definition // of the last record
+	isIgnored  bool                    // replica.tables does not name it
+	replica    *replica                // nil before the first record, and after an error
+	hold       *table.Hold             // nil if all records are durable
+	heldFrom   int64                   // the offset of the hold's first record
+	last       int64                   // the offset of the last record
+
+	record *tablestream.Record // that is being taken, or nil
+	work   *coroutine          // nil unless it runs or is suspended
+
+	refusal *refusal // nil unless it looks for a later load
+
+	failure        error // until the table has got past failedAt
+	failedAt       int64
+	failedAttempts int64     // since it last got past a failure
+	waitsFrom      time.Time // for its former name
+
+	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
+
+	// These are for a prepared table, see storedTable.unlessMisfit.
+	generation  int64     // of the last load
+	loadBeganAt time.Time // zero if no load has begun since the task was opened
+	awaitsLoad  bool
+}
+
+func compareTopics(a, b *topic) int { return cmp.Compare(a.partition.Topic, b.partition.Topic) }
+
+// topicsInOrder returns the topics by name. The target is called in this order, so that a seed of the model test repeats its run.
+func (d *dispatcher) topicsInOrder() []*topic {
+	if d.sorted == nil {
+		d.sorted = slices.SortedFunc(maps.Values(d.topics), compareTopics)
+	}
+	return d.sorted
+}
+
+// Write takes a record.
+func (d *dispatcher) Write(ctx context.Context, c *table.Change) error {
+	origin := c.Record.Original
+	if err := checkPartition(origin); err != nil {
+		return err
+	}
+	if tablestream.IsCommit(c.Row.Encoded()) { // a user's pattern matches their topic
+		return nil
+	}
+
+	var last *tablestream.Definition
+	if waiting := d.inbox.byTopic[origin.Topic]; len(waiting) > 0 {
+		last = waiting[len(waiting)-1].Definition
+	} else if t := d.topics[origin.Topic]; t != nil {
+		last = t.definition
+	}
+	r, err := tablestream.Decode(c.Row.Encoded(), last)
+	if err != nil {
+		return table.Reject(err)
+	}
+	return d.receive(ctx, origin, r)
+}
+
+func checkPartition(origin connectapi.Origin) error {
+	if origin.Partition != 0 {
+		return table.Reject(fmt.Errorf("topic %s has several partitions, but that of a table stream must have one", origin.Topic))
+	}
+	return nil
+}
+
+// accept passes a record to its table. It only returns errors of the connection, and errDeferred.
+func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+	t := d.topics[origin.Topic]
+	if t == nil {
+		t = &topic{partition: origin.TopicPartition()}
+	}
+	if t.definition != r.Definition {
+		t.definition, t.isIgnored = r.Definition, d.catalog.ignores(r.Definition.Name)
+		d.topics[origin.Topic], d.sorted = t, nil
+	}
+	if t.isIgnored || d.waiting.isSkipped(origin) || t.refusal != nil && !d.skipToLoad(t, origin.Offset, r) {
+		return nil
+	}
+	defer d.reportIfDue()
+
+	if t.replica != nil && t.replica.writer.buffer != nil && t.replica.writer.buffer.IsSealed {
+		if err := d.flush(ctx, t); err != nil || t.replica == nil { // after a failure of the table, the record comes again
+			return err
+		}
+	}
+
+	d.holdRecord(t, origin)
+	t.last = origin.Offset
+
+	hasEnded, err := d.run(ctx, t, origin.Offset, func(ctx context.Context) error { return d.take(ctx, t, origin, r) })
+	if !hasEnded {
+		return nil
+	}
+	if err != nil {
+		return d.settle(t, err)
+	}
+	d.moveHoldToLoad(t, origin)
+
+	if isFull, err := t.replica.writer.spoolRows(ctx); err != nil {
+		return d.fail(t, err)
+	} else if isFull {
+		return d.flush(ctx, t)
+	}
+
+	// The record is taken, so it is a repeat if an error of the connection has it passed again.
+	if err := d.schedule(ctx, t, r); err != nil {
+		return err
+	}
+	return d.makeRoom(ctx)
+}
+
+func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origin, r *tablestream.Record) (err error) {
+	t.record = r
+	defer func() { t.record = nil }()
+
+	if t.replica == nil {
+		if t.replica, err = openReplica(ctx, d.parts, t, origin, r.Definition); err != nil {
+			t.replica = nil
+			return err
+		}
+		t.replica.table.checkFoundIdentity(ctx)
+		d.status.noteChange()
+	}
+
+	isNew := !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset
+	mayHaveSkippedRename := len(d.cfg.Tables) > 0 && r.Definition.FormerTopic != ""
+	if isNew && (followsRename(origin, r) || mayHaveSkippedRename) {
+		if d.transactions.mustWait(t) {
+			return d.transactions.admit(t, r)
+		}
+		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
+		if err := t.replica.schema.takeOver(ctx, origin, r.Definition, time.Since(t.waitsFrom) < patience); err != nil {
+			t.replica = nil // the table may have got its new name all the same
+			return err
+		}
+	}
+
+	if err := d.transactions.admit(t, r); err != nil {
+		return err
+	}
+	return t.replica.take(ctx, origin, r)
+}
+
+// holdRecord keeps the offset of a table before a record, unless it is held before an earlier one.
+func (d *dispatcher) holdRecord(t *topic, origin connectapi.Origin) {
+	if t.hold == nil {
+		t.hold, t.heldFrom = d.task.NewHold(t.definition.Name.String()), origin.Offset
+	}
+	t.hold.Add(origin)
+}
+
+// moveHoldToLoad lets the offset pass the records before a mark with which a round of ranges has begun. Its state is stored then.
+// If only the target's open transaction has that state, the hold stays, since a rollback needs the earlier records again.
+func (d *dispatcher) moveHoldToLoad(t *topic, origin connectapi.Origin) {
+	if q := d.transactions.memberFor(t.replica.table); q != nil && q.isWritten {
+		return
+	}
+
+	if s := &t.replica.table.stored; s.TakesRanges() && s.Load.Start == origin.Offset+1 {
+		earlier := t.hold
+		t.hold = nil
+		d.holdRecord(t, origin)
+		earlier.Release()
+	}
+}
+
+// settle handles the result of some work on a table. It only returns errors of the connection.
+func (d *dispatcher) settle(t *topic, err error) error {
+	switch _, isRefusedLoad := errors.AsType[refusedLoadError](err); {
+	case err == nil, errors.Is(err, errDeferred):
+		return err
+	case isRefusedLoad:
+		d.lookAhead(t, err)
+		return nil
+	case errors.Is(err, errRewound):
+		d.postpone(t, t.replica.table.state.Offset)
+		d.task.Resume(t.partition)
+		d.flushAt(t, time.Now())
+		return nil
+	}
+	return d.fail(t, err)
+}
+
+// postpone ignores the records of a table until its topic is resumed. They then come again from an offset.
+func (d *dispatcher) postpone(t *topic, offset int64) {
+	d.task.Postpone(t.partition, offset)
+	d.transactions.noteRewind(t)
+}
+
+// schedule sets the time at which a table is flushed. It flushes at once after a drop, or if there is nothing to store.
+func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Record) error {
+	const lingersInLoad = 20
+	linger := d.traits.Linger
+	switch {
+	case !t.replica.writer.isDirty, r.Kind == tablestream.Drop:
+		return d.flush(ctx, t)
+	case t.replica.writer.isIdle && t.failure == nil:
+		linger = idleLinger
+		d.status.noteChange()
+		if r.Barrier != 0 { // one report after this batch of records answers all its barriers
+			d.task.FlushAt(time.Now())
+		}
+	case r.Barrier != 0: // one commit after this batch of records answers all its barriers
+		linger = 0
+	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
+		linger *= lingersInLoad
+	case r.Ranges != nil && r.Ranges.Step == tablestream.StepRanges: // nothing waits for it, and each commit delays other tables
+		linger = rangesLinger
+	case r.Ranges != nil: // after the last mark, a table should soon show as streaming
+		linger = min(linger, maxMarkLinger)
+	}
+
+	d.flushAt(t, time.Now().Add(linger))
+	return nil
+}
+
+const maxMarkLinger, rangesLinger = 100 * time.Millisecond, time.Second
+
+// flushAt has a table flushed at a time, or earlier.
+func (d *dispatcher) flushAt(t *topic, due time.Time) {
+	if t.replica.writer.due.IsZero() || due.Before(t.replica.writer.due) {
+		t.replica.writer.due = due
+	}
+	d.task.FlushAt(t.replica.writer.due)
+}
+
+// makeRoom flushes the largest buffers until the rest are within their bound (I5). During a wave, that has to wait for its end.
+func (d *dispatcher) makeRoom(ctx context.Context) (err error) {
+	for err == nil && d.memory.bufferedBytes >= d.traits.BatchBytes && !d.calls.waves.IsActive() {
+		switch largest := d.largestBuffers(); {
+		case len(largest) == 0: // the others have to wait
+			return nil
+		case d.calls.isConcurrent() && d.transactions == nil:
+			err = d.flushTogether(ctx, largest)
+		default:
+			err = d.flush(ctx, largest[0])
+		}
+	}
+	return err
+}
+
+// largestBuffers returns the fewest tables whose flush frees a third of the memory, with the largest first.
+func (d *dispatcher) largestBuffers() []*topic {
+	tables := slices.DeleteFunc(slices.Clone(d.topicsInOrder()), func(t *topic) bool {
+		return t.replica == nil || t.replica.writer.counted == 0 || t.isBusy() || d.transactions.mustWait(t)
+	})
+	slices.SortStableFunc(tables, func(a, b *topic) int { return b.replica.writer.counted - a.replica.writer.counted })
+
+	freed := 0
+	for i, t := range tables {
+		if freed += t.replica.writer.counted; freed >= d.traits.BatchBytes/3 {
+			return tables[:i+1]
+		}
+	}
+	return tables
+}
+
+// flush makes the records of a table durable, or leaves that to the background. It only returns errors of the connection.
+func (d *dispatcher) flush(ctx context.Context, t *topic) error {
+	if t.replica.writer.isDirty {
+		// The last record comes again after a flush in the background, so that this is then called once more.
+		if hasEnded, err := d.run(ctx, t, min(t.last, t.replica.table.state.Offset), t.replica.writer.flush); !hasEnded || err != nil {
+			return d.settle(t, err)
+		}
+	}
+
+	if !d.transactions.isMember(t) {
+		d.noteDurable(t)
+	}
+	return nil
+}
+
+// noteDurable is called when the target has committed all records that a table has taken.
+func (d *dispatcher) noteDurable(t *topic) {
+	if t.hold != nil && !t.replica.table.state.TakesRanges() { // else the replay needs the records
+		t.hold.Release()
+		t.hold = nil
+	}
+	if t.failure != nil && t.last >= t.failedAt {
+		t.failure, t.failedAttempts, t.pendingFrom = nil, 0, time.Time{}
+		d.task.Recover(t.partition) // its offset may stay at the start of a load
+		d.status.noteChange()
+	}
+}
+
+// fail makes a table begin again from its stored state, after a pause (I4). It returns an error of the connection instead.
+func (d *dispatcher) fail(t *topic, err error) error {
+	d.transactions.noteError(t, err)
+	if errclass.Is(err, errclass.Away) {
+		return err
+	}
+
+	failure := &table.Error{Table: t.definition.Name.String(), Err: err}
+	if blocked, isBlocked := errors.AsType[*contract.BlockedError](err); isBlocked && errclass.Is(err, errclass.Blocked) {
+		failure.Remedy = blocked.Remedy
+	}
+	hold := t.hold
+	t.forget()
+	t.failure, t.failedAt = err, t.last
+	t.failedAttempts++
+	d.status.noteChange()
+	return d.task.Abandon(hold, failure)
+}
+
+// forget discards what is not stored.
+func (t *topic) forget() {
+	if t.replica != nil {
+		t.replica.writer.dropBuffer()
+	}
+	t.replica, t.hold, t.refusal = nil, nil, nil
+}
+
+// Flush flushes the tables that are due, or all.
+func (d *dispatcher) Flush(ctx context.Context, all bool) error {
+	defer d.report()
+	if err := d.emptyInbox(ctx); err != nil {
+		return err
+	}
+	if err := d.resumeFinished(ctx); err != nil {
+		return err
+	}
+	if !all {
+		d.inspectIdleTables(ctx)
+	}
+
+	var due, soon []*topic
+	for _, t := range d.topicsInOrder() {
+		switch {
+		case t.refusal != nil:
+			if err := d.endLookahead(t, all); err != nil {
+				return err
+			}
+		case t.replica == nil || !t.replica.writer.isDirty || t.isBusy() || d.transactions.isMember(t):
+		case (!all || t.replica.writer.isIdle && t.failure == nil) && time.Now().Before(t.replica.writer.due):
+			if d.task.FlushAt(t.replica.writer.due); time.Until(t.replica.writer.due) <= d.traits.Linger {
+				soon = append(soon, t)
+			}
+		case t.replica.table.state.Load != nil && !d.calls.isConcurrent(): // it may go on in the background
+			if err := d.flush(ctx, t); err != nil {
+				return err
+			}
+		default:
+			due = append(due, t)
+		}
+	}
+	if len(due) > 0 && (d.calls.grouper != nil || d.shared != nil) { // they would wait for this commit, and then cost another
+		due = append(due, soon...)
+	}
+
+	err := d.flushTogether(ctx, due)
+	if err == nil && !all {
+		d.retrySwaps(ctx)
+	}
+	return err
+}
+
+// flushTogether flushes tables, as many at once as the target allows.
+func (d *dispatcher) flushTogether(ctx context.Context, due []*topic) error {
+	return wave.Run(d.calls.waves, max(d.calls.width(), d.traits.Writers), due, func(t *topic) error {
+		defer d.reportIfDue()
+		return d.flush(ctx, t)
+	})
+}
+
+// Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).
+func (d *dispatcher) Assigned(_ context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
+	for tp := range committed {
+		d.remove(tp.Topic)
+	}
+	return nil, nil
+}
+
+// Revoked forgets tables, which another task may write now.
+func (d *dispatcher) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
+	for _, tp := range partitions {
+		d.topics[tp.Topic].interrupt()
+	}
+	for _, tp := range partitions {
+		d.remove(tp.Topic)
+		delete(d.catalog.identities, tp.Topic)
+	}
+	d.report()
+	return nil
+}
+
+func (d *dispatcher) remove(name string) {
+	delete(d.inbox.byTopic, name)
+	t := d.topics[name]
+	if t == nil {
+		return
+	}
+
+	d.background.leave(t)
+	if t.hold != nil {
+		t.hold.Release()
+	}
+	t.forget()
+	delete(d.topics, name)
+	d.sorted = nil
+	d.status.noteChange()
+}
+
+// Close closes the target. The rows that wait were not reported as durable.
+func (d *dispatcher) Close(ctx context.Context) error {
+	for _, t := range d.topics {
+		t.interrupt()
+	}
+	for _, t := range d.topics {
+		d.background.leave(t)
+		t.forget()
+	}
+	return d.target.Close(ctx)
+}

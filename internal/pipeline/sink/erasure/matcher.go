@@ -1,0 +1,180 @@
+package erasure
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+)
+
+// relation is the result of matching a row against the keys. If several apply to a row, the highest is used.
+type relation int
+
+const (
+	unrelated relation = iota
+	unknown            // it lacks a column of the key, or is from before a rule began to hash that
+	embeds
+	hasKey
+)
+
+// matcher applies an [erasures.Match] to the rows of a table.
+type matcher struct {
+	erasures.Match
+	keys   map[tablescan.Tuple][]int // with their positions in the Match
+	isSeen []bool                    // by those positions
+
+	// positions has the scanned columns for each name in the source. After a change of its type, a column's old values are
+	// in another.
+	positions map[string][]int
+
+	hashed []int // the fields in which the keys have hashes
+}
+
+func (t *Table) newMatcher(match erasures.Match) *matcher {
+	m := &matcher{Match: match, keys: map[tablescan.Tuple][]int{}, positions: map[string][]int{}}
+	m.isSeen = make([]bool, len(match.Keys))
+	use := func(name string) {
+		m.positions[name] = t.useAll(t.columnsWhere(func(c shapes.Column) bool { return c.Source == name }))
+	}
+	if len(m.Path) > 0 {
+		use(m.Path[0])
+	}
+
+	normalizers := make([]tablescan.Normalizer, len(m.Fields))
+	for i, f := range m.Fields {
+		if isColumn := len(m.Path) == 0 || len(m.Path) == 1 && f.IsOfParent; !isColumn {
+			continue
+		}
+		if use(f.Name); len(m.positions[f.Name]) > 0 {
+			normalizers[i] = t.scanned[m.positions[f.Name][0]].NormalForm.Normalizer()
+		}
+	}
+
+	for at, key := range m.Keys {
+		texts := key.Texts()
+		for i := range min(len(texts), len(normalizers)) {
+			if normalizers[i] != nil { // the target has given the column another type
+				texts[i] = normalizers[i]([]byte{}, texts[i])
+			}
+		}
+		m.keys[key] = append(m.keys[key], at)
+		if normalized := tablescan.TupleOf(texts...); normalized != key {
+			m.keys[normalized] = append(m.keys[normalized], at)
+		}
+	}
+	return m
+}
+
+// isHash reports whether a text has the form that the mask "hash" gives it.
+func isHash(text []byte) bool {
+	return len(text) == 2*sha256.Size && len(bytes.TrimLeft(text, "0123456789abcdef")) == 0
+}
+
+// hashedFields returns the fields in which all keys of a match have hashes.
+func hashedFields(match erasures.Match) (fields []int) {
+	for i := range match.Fields {
+		if !slices.ContainsFunc(match.Keys, func(key tablescan.Tuple) bool { return !isHash(key.Texts()[i]) }) {
+			fields = append(fields, i)
+		}
+	}
+	return fields
+}
+
+// object returns the canonical text of a field, or nil for null.
+type object func(name string) []byte
+
+func (m *matcher) relationOf(row *tablescan.Row) (r relation) {
+	root := func(name string) []byte {
+		for _, i := range m.positions[name] {
+			if text := row.Text(i); text != nil {
+				return text
+			}
+		}
+		return nil
+	}
+	if len(m.Path) == 0 {
+		return m.compare(root, root)
+	}
+
+	for _, i := range m.positions[m.Path[0]] {
+		r = max(r, m.search(root, row.Text(i), m.Path[1:]))
+	}
+	return min(r, embeds)
+}
+
+// search looks for the keys in the text of an embedded row or of an array of rows, at the end of a path.
+func (m *matcher) search(parent object, text []byte, path []string) (r relation) {
+	if len(text) == 0 {
+		return unrelated
+	}
+	parts, isValid := partsOf(string(text))
+	if !isValid {
+		return unknown
+	}
+
+	if text[0] == '[' {
+		for _, element := range parts {
+			r = max(r, m.search(parent, element, path))
+		}
+		return r
+	}
+
+	own := func(name string) []byte {
+		for pair := range slices.Chunk(parts, 2) {
+			if len(pair) == 2 && string(pair[0]) == name {
+				return pair[1]
+			}
+		}
+		return nil
+	}
+	if len(path) > 0 {
+		return m.search(own, own(path[0]), path[1:])
+	}
+	return m.compare(parent, own)
+}
+
+func (m *matcher) compare(parent, own object) relation {
+	texts := make([][]byte, len(m.Fields))
+	for i, f := range m.Fields {
+		if texts[i] = own(f.Name); f.IsOfParent {
+			texts[i] = parent(f.Name)
+		}
+		if texts[i] == nil || slices.Contains(m.hashed, i) && !isHash(texts[i]) {
+			return unknown
+		}
+	}
+
+	found := m.keys[tablescan.TupleOf(texts...)]
+	if len(found) == 0 {
+		return unrelated
+	}
+	for _, at := range found {
+		m.isSeen[at] = true
+	}
+	return hasKey
+}
+
+// partsOf returns the elements in a text of [tablescan.AppendList], or the names and values in one of
+// [tablescan.AppendEntries].
+func partsOf(text string) (parts [][]byte, isValid bool) {
+	for len(text) > len("[]") {
+		text = text[1:] // a bracket, a comma or a colon
+		if rest, isNull := strings.CutPrefix(text, "null"); isNull {
+			parts, text = append(parts, nil), rest
+			continue
+		}
+
+		quoted, err := strconv.QuotedPrefix(text)
+		if err != nil {
+			return nil, false
+		}
+		part, _ := strconv.Unquote(quoted) // it has just been checked
+		parts, text = append(parts, []byte(part)), text[len(quoted):]
+	}
+	return parts, true
+}

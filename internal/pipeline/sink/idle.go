@@ -1,0 +1,55 @@
+package sink
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// Each run of penstock sync sends a barrier for each table. In a lake, storing the offset after it would cost a commit
+// for each of thousands of tables that have not changed. But such a table has stored everything before the barrier
+// already. So it reports the barrier without a commit. Its offset then stays before the barrier (I3), and the next task
+// reads that record again.
+
+const (
+	// idleLinger is how long a task that keeps running waits before it stores the offset of an idle table.
+	idleLinger = 10 * time.Minute
+
+	// These bound the records that are read again. A Kafka cluster must still have them, and keeps records for a week by default.
+	maxIdleRecords = 100
+	maxIdleAge     = 3 * 24 * time.Hour
+
+	// maxInspectionAge is how long a table counts as existing after it was inspected. Later, a barrier has to find that out again.
+	maxInspectionAge = time.Minute
+)
+
+// noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
+func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {
+	if _, hasCostlyCommits := w.target.(contract.RangeCommitter); !hasCostlyCommits || w.buffer != nil || !w.table.exists {
+		return
+	}
+	if !wasIdle {
+		w.idleSince = readAt
+	}
+
+	s := w.table.state
+	isRecent := s.Offset-w.table.stored.Offset <= maxIdleRecords && time.Since(w.idleSince) < maxIdleAge
+	s.Offset, s.Barrier = w.table.stored.Offset, w.table.stored.Barrier
+	isUnchanged := !s.IsApplying() && reflect.DeepEqual(s, w.table.stored)
+	w.isIdle = isUnchanged && isRecent && (wasIdle || w.due.IsZero()) && w.table.stillExists(ctx)
+}
+
+// stillExists reports whether the table is as it was stored. If that is not certain, the commit that follows finds out why.
+func (t *storedTable) stillExists(ctx context.Context) bool {
+	if time.Since(t.inspectedAt) < maxInspectionAge {
+		return true
+	}
+	found, err := t.calls.inspect(ctx, t.name)
+	if err != nil || !found.Exists || found.State.Revision != t.revision || found.State.IsDamaged {
+		return false
+	}
+	t.inspectedAt = time.Now()
+	return true
+}

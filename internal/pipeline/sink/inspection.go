@@ -1,0 +1,126 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+)
+
+// A write notices that somebody has dropped or restored its table. A table whose source is idle gets no writes, so the task
+// inspects all its tables in rounds. It forgets a table that is not as it has left it. The leader sends a barrier for each
+// table that no task reports, and the task then finds that this one needs a load.
+//
+// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [contract.Identifier]
+// shows that it is no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
+
+const (
+	defaultCheckInterval = 30 * time.Second
+	inspectionTimeout    = 10 * time.Second
+
+	// Changes wait during an inspection. So a round is cut into short slices, which take a twentieth of the task's time at most.
+	inspectionSlice = 20 * time.Millisecond
+	restsPerSlice   = 19
+)
+
+// inspection is a task's progress in its rounds.
+type inspection struct {
+	remaining []string // the topics that the present round has yet to inspect
+	roundAt   time.Time
+	sliceAt   time.Time
+}
+
+// inspectIdleTables inspects some tables, if that is due.
+func (d *dispatcher) inspectIdleTables(ctx context.Context) {
+	i, began := &d.inspection, time.Now()
+	defer func() { d.task.FlushAt(i.sliceAt) }()
+	if began.Before(i.sliceAt) {
+		return
+	}
+
+	interval := cmp.Or(d.traits.CheckInterval, defaultCheckInterval)
+	if len(i.remaining) == 0 {
+		i.remaining, i.roundAt = slices.Sorted(maps.Keys(d.topics)), began
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectionTimeout)
+	defer cancel()
+	for len(i.remaining) > 0 && time.Since(began) < inspectionSlice {
+		some := i.remaining[:min(len(i.remaining), d.calls.width())]
+		if d.calls.grouper == nil {
+			some = some[:min(len(some), max(d.traits.Concurrency, 1))]
+		}
+		i.remaining = i.remaining[len(some):]
+
+		_ = wave.Run(d.calls.waves, len(some), some, func(name string) error {
+			if t := d.topics[name]; t != nil && t.replica != nil && !t.isBusy() && t.isStale(ctx, interval/2) {
+				d.remove(name)
+			}
+			return nil
+		})
+	}
+
+	i.sliceAt = time.Now().Add(min(restsPerSlice*time.Since(began), interval))
+	if nextRound := i.roundAt.Add(interval); len(i.remaining) == 0 && i.sliceAt.Before(nextRound) {
+		i.sliceAt = nextRound
+	}
+}
+
+// isStale reports whether the task should forget a table, because that is not as the task has left it. The cause is noticed again
+// when the leader's barrier opens the table. Its state is only checked if the last inspection has some age.
+func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
+	stored := t.replica.table
+	if stored.isReplaced(stored.identify(ctx)) {
+		if t.hasOnlyStoredRows() {
+			return true
+		}
+		stored.state.NeedLoad(causeReplaced)
+	}
+
+	// Any other error is reported by the next write, if it lasts.
+	return t.hasOnlyStoredRows() && time.Since(stored.inspectedAt) >= age && errclass.Is(stored.checkExistence(ctx), errclass.Conflict)
+}
+
+const causeReplaced = "somebody has restored or replaced the target's table"
+
+// isReplaced reports whether a streaming table has another identity than before. It notes the identity if none is known.
+func (t *storedTable) isReplaced(identity string) bool {
+	topic := t.state.Topic
+	t.catalog.identities[topic] = cmp.Or(t.catalog.identities[topic], identity)
+	isStreaming := t.state.Phase() == follow.Streaming && !t.state.IsDropped
+	return isStreaming && identity != "" && identity != t.catalog.identities[topic]
+}
+
+// checkIdentity makes a table wait for a load if it was replaced. The caller has to store the state.
+func (t *storedTable) checkIdentity(ctx context.Context) {
+	if t.isReplaced(t.identify(ctx)) {
+		t.state.NeedLoad(causeReplaced)
+	}
+}
+
+// checkFoundIdentity is checkIdentity for a table that has just been opened.
+func (t *storedTable) checkFoundIdentity(ctx context.Context) {
+	if t.calls.grouper == nil {
+		t.checkIdentity(ctx)
+	} else if t.exists && t.isReplaced(t.found.Identity) {
+		t.state.NeedLoad(causeReplaced)
+	}
+}
+
+func (t *storedTable) identify(ctx context.Context) string {
+	if t.topic == nil || !t.exists {
+		return ""
+	}
+	return t.calls.identify(ctx, t.name)
+}
+
+// forgetIdentity is called before a step that may replace the table, and before a load, which makes any table right.
+func (t *storedTable) forgetIdentity() { delete(t.catalog.identities, t.state.Topic) }
+
+func (t *topic) hasOnlyStoredRows() bool {
+	return t.replica != nil && t.replica.table.exists && !t.isBusy() && (t.hold == nil || t.replica.writer.isIdle)
+}

@@ -1,0 +1,132 @@
+package sink
+
+import (
+	"context"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// loader carries out the loads of a table, in ranges (ranges.go) or in blocks (blocks.go).
+type loader struct {
+	*parts
+	table  *storedTable
+	writer *tableWriter
+	schema *schemaChanger
+
+	// These are for lateswap.go.
+	swapAt     time.Time
+	swapPause  time.Duration
+	isOutdated bool // the replica has to be made again from the stored state
+}
+
+// begin begins the load of the record at an offset.
+func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record) error {
+	if r.Ranges != nil {
+		return ld.beginRanges(ctx, offset, r)
+	}
+	if r.Partial != "" {
+		return ld.beginPartial(ctx, r)
+	}
+	if err := ld.table.checkAdoptionFrom(ctx, r.Definition); err != nil {
+		return err
+	}
+	return ld.beginBlocks(ctx, r)
+}
+
+// end ends a load at its last record.
+func (ld *loader) end(ctx context.Context, r *tablestream.Record) error {
+	if r.Ranges != nil {
+		return ld.finishLoad(ctx)
+	}
+	return ld.endBlocks(ctx, r)
+}
+
+// prepareLoad does what precedes a load, and returns the state from which that begins.
+func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next tablestate.State, err error) {
+	if err := ld.writer.abandonRanges(r.Reason); err != nil {
+		return next, err
+	}
+	if err := ld.table.awaitApproval(r.Definition); err != nil {
+		return next, err
+	}
+	ld.table.warnOfDepartures(r.Definition)
+	if err := ld.writer.flushRows(ctx); err != nil {
+		return next, err
+	}
+	if err := ld.table.checkExistence(ctx); err != nil {
+		return next, err
+	}
+	if ld.table.state.Mode != contract.Mirror && ld.table.state.Live != nil {
+		if err := ld.schema.alter(ctx, r.Definition); err != nil {
+			return next, err
+		}
+	}
+	if ld.table.state.Gap.IsUnmarked() || len(r.Definition.Key) == 0 { // the load has to mark the gap, or keep the early changes
+		if err := ld.schema.createSuccessor(ctx, r); err != nil {
+			return next, err
+		}
+	}
+
+	ld.noteLoad(r)
+	ld.table.forgetIdentity()
+	ld.table.checkIdentity(ctx) // only notes the present one
+	next = ld.table.state
+	ld.chooseLoadStamp(&next)
+	if ld.designer.WantsFullSchema() { // the barrier comes again after the load, and then also waits for the indexes and constraints
+		next.Barrier = 0
+	}
+	return next, nil
+}
+
+// loadsInPlace reports whether a load writes into the table that exists, so that its past rows stay.
+func (ld *loader) loadsInPlace() bool { return ld.table.exists && ld.table.state.KeepsPastRows() }
+
+// finishLoad ends a load whose table has caught up, and swaps that in if it is a staging table. The last rows of a first load can
+// wait for the barrier that follows, which saves a commit for each small table.
+func (ld *loader) finishLoad(ctx context.Context) error {
+	if ld.table.state.Staged == nil {
+		ld.table.state.EndLoad()
+		return nil
+	}
+	if err := ld.writer.flushRows(ctx); err != nil || !ld.table.state.IsApplying() {
+		return err
+	}
+	if ld.catalog.holdsSwaps() && ld.table.state.Copy == tablestate.CopyReplacing {
+		return ld.holdSwap(ctx)
+	}
+	if ld.table.staysInStep() {
+		return ld.leaveSwapToCommit(ctx)
+	}
+	return ld.swap(ctx)
+}
+
+// swap puts the staging table in the place of the table.
+func (ld *loader) swap(ctx context.Context) error {
+	before, next, began := ld.table.state, ld.table.state, time.Now()
+	next.EndLoad()
+	next.Live, next.Staged = before.Staged, nil
+	if err := ld.table.guard(ctx); err != nil {
+		return err
+	}
+	err := ld.table.change(ctx, next, before.Live, ld.target.Swap)
+	if errclass.Is(err, errclass.Rejected) && before.Mode == contract.Mirror {
+		ld.awaitSwap(before, err, time.Since(began))
+		return nil
+	}
+
+	// A prepared table that refuses the rows is as it was. Without the guard, it stays paused at this step.
+	if errclass.Is(err, errclass.Blocked) && before.IsPrepared && ld.table.state.NeedsLoad {
+		if err := ld.table.write(ctx, before, nil); err != nil {
+			return err
+		}
+	}
+	if errclass.Is(err, errclass.Refused) {
+		ld.table.state.FailLoad(err, true)
+		return nil
+	}
+	return err
+}

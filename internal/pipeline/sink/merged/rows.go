@@ -1,0 +1,159 @@
+package merged
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// counterpart returns the index of the column that has the same source or role as one of another table, or -1.
+func counterpart(columns []contract.Column, of contract.Column) int {
+	if of.Source == "" && of.Role == "" { // the source has dropped it
+		return -1
+	}
+	return slices.IndexFunc(columns, func(c contract.Column) bool { return c.Source == of.Source && c.Role == of.Role })
+}
+
+// newBatch returns an empty batch with some columns of the table that is written in a state. Batches with the same
+// columns share their schema, since targets cache statements by it.
+func (t *sharedTable) newBatch(s *state, op contract.Op, has func(contract.Column) bool) (*contract.Batch, error) {
+	const maxSchemas = 256
+
+	e, err := t.describe(s)
+	if err != nil {
+		return nil, err
+	}
+
+	b, fields := &contract.Batch{Op: op, Schema: e.Schema}, connectapi.NewStruct("")
+	var ids strings.Builder
+	for _, c := range e.Columns {
+		if has(c) {
+			b.Columns = append(b.Columns, c)
+			fields.Field(c.Name, c.Type.Schema)
+			ids.WriteString(c.ID + " ")
+		}
+	}
+	if len(b.Columns) == len(e.Columns) {
+		return b, nil
+	}
+
+	if b.Schema = t.schemas[ids.String()]; b.Schema == nil {
+		if len(t.schemas) >= maxSchemas {
+			clear(t.schemas)
+		}
+		b.Schema, err = fields.Build()
+		t.schemas[ids.String()] = b.Schema
+	}
+	return b, err
+}
+
+// convert returns the batch of a part as one of the table.
+func (t *sharedTable) convert(s *state, server string, from *contract.Batch) (*contract.Batch, error) {
+	p, op := s.Parts[server], from.Op
+	if op == contract.Append && p.HasOlderRows && p.State.IsStaging() {
+		op = contract.Upsert
+	}
+	if !holds(s.Current(), p.State.Current()) { // another server has changed the table since the part was admitted
+		return nil, contract.ErrConflict
+	}
+
+	to, err := t.newBatch(s, op, func(c contract.Column) bool {
+		isWhole := op == contract.Append || op == contract.Upsert
+		return isWhole || counterpart(from.Columns, c) >= 0 || op == contract.Patch && c.Role == contract.RoleGeneration
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	fields := make([]fieldFunc, len(to.Columns))
+	for i, c := range to.Columns {
+		fields[i] = p.fieldFor(server, from.Columns, c)
+	}
+
+	size := 0
+	for _, row := range from.Rows {
+		size += len(row) + max(len(to.Columns)-len(from.Columns), 0) + 2*binary.MaxVarintLen64
+	}
+	data, values := make([]byte, 0, size), make([][]byte, len(from.Columns))
+
+	for _, row := range from.Rows {
+		in, start := connectapi.NewReader(row), len(data)
+		for i, c := range from.Columns {
+			values[i] = in.Value(c.Type.Schema).Encoded()
+		}
+
+		for i, c := range to.Columns {
+			if data, err = connectapi.AppendNested(data, connectapi.NewValue(c.Type.Schema, fields[i](values))); err != nil {
+				return nil, table.Reject(fmt.Errorf("column %s: %w", c.Name, err))
+			}
+		}
+		for o := range tablestream.Originals(in.Rest()).All() {
+			o.Column = counterpart(to.Columns, from.Columns[o.Column])
+			data = tablestream.Originals(data).Append(o)
+		}
+		to.Rows = append(to.Rows, data[start:len(data):len(data)])
+	}
+	return to, nil
+}
+
+// fieldFunc returns the encoded value of a table's column, given those of a part's row. It is valid until the next call.
+type fieldFunc func(values [][]byte) []byte
+
+func (p *part) fieldFor(server string, columns []contract.Column, c contract.Column) fieldFunc {
+	at := counterpart(columns, c)
+	switch {
+	case c.Role == contract.RoleGeneration:
+		generation := connectapi.AppendInt(nil, p.State.Generation)
+		return func([][]byte) []byte { return generation }
+	case at < 0:
+		return func([][]byte) []byte { return nil }
+	}
+
+	var null, memory []byte
+	if c.Source == tablestream.ShardColumn { // a truncation in a history is about one server
+		null = []byte(tablestream.ShardPrefix(server))
+	}
+	widen := p.widening(columns[at].Type, c)
+
+	return func(values [][]byte) []byte {
+		switch v := values[at]; {
+		case v == nil:
+			return null
+		case widen == nil:
+			return v
+		default:
+			memory = widen(memory[:0], v)
+			return memory
+		}
+	}
+}
+
+// widening returns the function that appends a part's value as one of a column, or nil if both are encoded alike.
+func (p *part) widening(from *table.Type, c contract.Column) func(dst, value []byte) []byte {
+	linear := func(factor, offset int64) func(dst, value []byte) []byte {
+		return func(dst, value []byte) []byte {
+			n, _ := binary.Varint(value)
+			return connectapi.AppendInt(dst, n*factor+offset)
+		}
+	}
+
+	switch to := c.Type; {
+	case c.Role == contract.RoleID:
+		return linear(1, p.RowBase)
+	case to.Unit != from.Unit:
+		return linear(int64(from.Unit/to.Unit), 0)
+	case to.Scale != from.Scale:
+		factor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(to.Scale-from.Scale)), nil)
+		return func(dst, value []byte) []byte {
+			return connectapi.AppendUnscaled(dst, new(big.Int).Mul(connectapi.ParseUnscaled(value), factor))
+		}
+	}
+	return nil
+}

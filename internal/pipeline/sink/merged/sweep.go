@@ -1,0 +1,162 @@
+package merged
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// Targets can only empty or replace a whole table. So the rows that a server no longer has are found by a scan, and are
+// deleted by their keys. Other servers go on writing meanwhile. The keys wait in a file, since there may be any number of
+// them, and since some targets take no write during a scan. The part's state stays as it is until the end, so an
+// interrupted sweep is repeated.
+
+// sweepBytes bounds the keys in one write.
+const sweepBytes = 4 << 20
+
+// canSweep reports whether mirrors have generations. Those of a copy do not, since the column would stay in its files.
+func (e *environment) canSweep() bool { return e.scanner != nil && e.cfg.Copy == "" }
+
+// sweep removes the rows of a server whose generation is not the given one, or marks them as deleted.
+func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int64) error {
+	file, err := os.CreateTemp("", "penstock-keys-")
+	if err != nil {
+		return fmt.Errorf("making a file for the keys of deleted rows: %w. Set TMPDIR to a folder that can be written", err)
+	}
+	defer file.Close()
+	os.Remove(file.Name())
+
+	out := gob.NewEncoder(file)
+	save := func(keys [][]byte) error { return out.Encode(keys) }
+	if err := t.findOlderRows(ctx, step.server, generation, save); err != nil {
+		return fmt.Errorf("finding the rows that the server no longer has: %w", err)
+	}
+
+	for in := gob.NewDecoder(io.NewSectionReader(file, 0, math.MaxInt64)); ; {
+		var keys [][]byte
+		if err := in.Decode(&keys); errors.Is(err, io.EOF) {
+			return t.checkSwept(ctx, step.server, generation)
+		} else if err != nil {
+			return fmt.Errorf("reading the keys of deleted rows: %w", err)
+		}
+		if err := t.remove(ctx, step, keys); err != nil {
+			return err
+		}
+	}
+}
+
+// checkSwept returns an error if deletes have missed their rows. It scans only a table whose key makes that possible.
+func (t *sharedTable) checkSwept(ctx context.Context, server string, generation int64) error {
+	whole, err := t.current()
+	if err != nil || !slices.ContainsFunc(whole.Columns, hasSpellings) {
+		return err
+	}
+	return t.findOlderRows(ctx, server, generation, func([][]byte) error {
+		return errUndeletable(whole, server, generation)
+	})
+}
+
+func errUndeletable(t *contract.Table, server string, generation int64) error {
+	return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows "+
+		"of server %s whose %s is not %d", t.Name, server, t.ColumnWith(contract.RoleGeneration).Name, generation)}
+}
+
+// findOlderRows passes on the encoded keys of the rows for sweep, some at a time.
+func (t *sharedTable) findOlderRows(ctx context.Context, server string, generation int64, emit func([][]byte) error) error {
+	whole, err := t.current()
+	if err != nil {
+		return err
+	}
+	if !t.canSweep() {
+		return errors.New("the target's plugin can't read rows. Use the mode mirror or history")
+	}
+
+	columns := slices.DeleteFunc(slices.Clone(whole.Columns), func(c contract.Column) bool {
+		return !c.IsKey && c.Source != tablestream.ShardColumn &&
+			c.Role != contract.RoleGeneration && c.Role != contract.RoleDeleted
+	})
+	encoders := make([]keyEncoder, len(columns))
+	for i, c := range columns {
+		if c.IsKey {
+			columns[i], encoders[i] = t.keyReading(c)
+		}
+	}
+
+	generationAt := counterpart(columns, contract.Column{Role: contract.RoleGeneration})
+	deletedAt := counterpart(columns, contract.Column{Role: contract.RoleDeleted})
+	current, size := strconv.FormatInt(generation, 10), 0
+	var keys [][]byte
+
+	err = t.scanner.Scan(ctx, whole, columns, nil, ofServer(server, func(row *tablescan.Row) error {
+		if string(row.Text(generationAt)) == current || deletedAt >= 0 && string(row.Text(deletedAt)) == "true" {
+			return nil
+		}
+
+		key, isValid := []byte{}, true
+		for i, encode := range encoders {
+			if encode != nil && isValid {
+				key, isValid = encode(key, row.Text(i))
+			}
+		}
+		if !isValid {
+			return errUndeletable(whole, server, generation)
+		}
+
+		if keys, size = append(keys, key), size+len(key); size < sweepBytes {
+			return nil
+		}
+		defer func() { keys, size = keys[:0], 0 }()
+		return emit(keys)
+	}))
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	return emit(keys)
+}
+
+// ofServer returns a function that passes on only the rows of one server. Their first column must be the shard.
+func ofServer(server string, emit func(*tablescan.Row) error) func(*tablescan.Row) error {
+	prefix := []byte(tablestream.ShardPrefix(server))
+	return func(row *tablescan.Row) error {
+		if !bytes.HasPrefix(row.Text(0), prefix) {
+			return nil
+		}
+		return emit(row)
+	}
+}
+
+// remove deletes the rows with some keys, or marks them. It does not store the step.
+func (t *sharedTable) remove(ctx context.Context, step *partStep, keys [][]byte) error {
+	t.stepping.Lock()
+	defer t.stepping.Unlock()
+	if err := t.prepare(ctx, step); err != nil {
+		return err
+	}
+
+	s, op := t.stored.Load().clone(), contract.Delete
+	if s.Mode == contract.SoftDelete {
+		op = contract.Patch
+		for i := range keys {
+			keys[i] = connectapi.AppendBool(connectapi.AppendNotNull(keys[i]), true)
+		}
+	}
+
+	b, err := t.newBatch(s, op, func(c contract.Column) bool { return c.IsKey || c.Role == contract.RoleDeleted })
+	if err != nil {
+		return err
+	}
+	b.Rows = keys
+	return t.write(ctx, s, partStep{server: step.server, batches: []*contract.Batch{b}})
+}

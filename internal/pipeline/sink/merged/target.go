@@ -1,0 +1,263 @@
+package merged
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"sync"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+)
+
+// Target is a [contract.Target] whose tables are the parts of another target's tables.
+// [Target.NameOf] names them. It is no [contract.Loader], so loaded rows reach it through the topics.
+type Target struct {
+	environment
+
+	mu     sync.Mutex
+	tables map[contract.Name]*sharedTable
+}
+
+// environment is what all tables share. It does not change.
+type environment struct {
+	cfg      contract.Config
+	real     contract.Target
+	scanner  contract.Scanner // nil if the real target is none
+	designer *shapes.Designer
+}
+
+// New returns a target that closes the real one with itself.
+func New(cfg contract.Config, target contract.Target) *Target {
+	e := environment{cfg: cfg, real: target, designer: shapes.NewDesigner(cfg, target, target.Traits())}
+	if e.scanner, _ = target.(contract.Scanner); e.canSweep() {
+		e.designer = e.designer.WithGenerations()
+	}
+	return &Target{environment: e, tables: map[contract.Name]*sharedTable{}}
+}
+
+// NameOf returns the name of the part that a topic has in a table. If g is nil, it returns the name of the table.
+func (g *Target) NameOf(name contract.Name, topic string) contract.Name {
+	if g == nil {
+		return name
+	}
+	server, _ := tablestream.CutServer(topic)
+	name.Table = tablestream.PartName(name.Table, server)
+	return name
+}
+
+// tableOf returns the table and the server of a part.
+func (g *Target) tableOf(name contract.Name) (_ *sharedTable, server string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	name.Table, server = tablestream.CutPartName(name.Table)
+	if g.tables[name] == nil {
+		g.tables[name] = &sharedTable{
+			environment: &g.environment,
+			name:        name,
+			latest:      map[string]*tablestream.Definition{},
+			refusals:    map[string]refusal{},
+		}
+		g.tables[name].stored.Store(&state{})
+	}
+	return g.tables[name], server
+}
+
+func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
+	t, server := g.tableOf(s.Table.Name)
+	decoded, err := tablestate.Decode(s.State.Data)
+	return t, &partStep{server: server, revision: s.State.Revision, state: decoded, isAwaited: s.IsAwaited}, err
+}
+
+// Traits returns those of the real target, except that each step on a part can be repeated, and that none fills a column.
+func (g *Target) Traits() contract.Traits {
+	traits := g.real.Traits()
+	traits.HasAtomicDDL, traits.FillsColumns = true, false
+	return traits
+}
+
+// Inspect returns the state of a part. The parts of another owner's table all count as existing, and as that owner's.
+func (g *Target) Inspect(ctx context.Context, name contract.Name) (exists bool, found contract.State, err error) {
+	t, server := g.tableOf(name)
+	if !t.isDefining.Load() {
+		t.stepping.Lock()
+		defer t.stepping.Unlock()
+		if err := t.read(ctx); err != nil {
+			return false, found, err
+		}
+	}
+
+	s := t.stored.Load()
+	p, isPart := s.Parts[server]
+	switch isOurs := s.Owner == g.cfg.Owner; {
+	case s.revision == 0:
+		return s.exists, found, nil
+	case !isPart && (isOurs || !s.exists):
+		return false, found, nil
+	case !isPart || t.isForeign(s):
+		p = part{Revision: 1, State: tablestate.State{Mode: s.Mode}}
+		fallthrough
+	case !isOurs:
+		copyOwner(&p.State, &s.State)
+	}
+
+	found.Revision = p.Revision
+	found.Data, err = tablestate.Encode(p.State)
+	return s.exists, found, err
+}
+
+// Create adds a part to its table.
+func (g *Target) Create(ctx context.Context, s *contract.Step) error { return g.Stage(ctx, s) }
+
+// Stage begins a load of a part.
+func (g *Target) Stage(ctx context.Context, s *contract.Step) error {
+	t, step, err := g.stepOf(s)
+	if err != nil {
+		return err
+	}
+	step.beginsLoad = true
+	return t.admit(ctx, step)
+}
+
+// Alter changes the columns of a part.
+func (g *Target) Alter(ctx context.Context, s *contract.Step) error {
+	t, step, err := g.stepOf(s)
+	if err != nil {
+		return err
+	}
+	return t.admit(ctx, step)
+}
+
+// errDefining makes a part wait in its topic, where it holds up no other table.
+var errDefining = errclass.Reclassify(errclass.Waiting, errors.New("it waits while the merged table is altered"))
+
+// Write writes rows of a part.
+func (g *Target) Write(ctx context.Context, s *contract.Step, batches []*contract.Batch) error {
+	t, step, err := g.stepOf(s)
+	switch step.batches = batches; {
+	case err != nil:
+		return err
+	case t.isDefining.Load():
+		return errDefining
+	case len(batches) > 0 && !holds(t.stored.Load().Current(), step.state.Current()):
+		return t.admit(ctx, step) // the engine calls Alter only if a native type changes
+	}
+	return t.commit(ctx, step)
+}
+
+// Swap ends a load of a part, and removes the rows that the load has not replaced.
+func (g *Target) Swap(ctx context.Context, s *contract.Step) error {
+	t, step, err := g.stepOf(s)
+	if err == nil && t.stored.Load().Parts[step.server].HasOlderRows {
+		err = t.sweep(ctx, step, step.state.Generation)
+	}
+	if err != nil {
+		return err
+	}
+	return t.commit(ctx, step)
+}
+
+// Sweep marks rows of a part as deleted.
+func (g *Target) Sweep(ctx context.Context, s *contract.Step, generation int64) error {
+	t, step, err := g.stepOf(s)
+	if err == nil {
+		err = t.sweep(ctx, step, generation)
+	}
+	if err != nil {
+		return err
+	}
+	return t.commit(ctx, step)
+}
+
+// Truncate asks for a load, as a source does when a table of a merged table is truncated.
+func (*Target) Truncate(context.Context, *contract.Step) error { return contract.ErrNeedsLoad }
+
+// Rename refuses to archive the past rows of a part, since those of other servers are in the same table.
+func (g *Target) Rename(_ context.Context, s *contract.Step) error {
+	t, _ := g.tableOf(s.From.Name)
+	return &contract.BlockedError{Err: errors.New("new rows do not fit beside its past rows. " + t.adviseRename())}
+}
+
+// Find finds rows of a part. No other part has their hashes, since those include the shard.
+func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string]int) (map[string][]int64, error) {
+	t, server := g.tableOf(of.Name)
+	if t.isDefining.Load() {
+		return nil, errDefining
+	}
+	whole, err := t.current()
+	if err != nil {
+		return nil, err
+	}
+	if whole.ColumnWith(contract.RoleHash) == nil { // a rebuild has given the table a key
+		return nil, contract.ErrConflict
+	}
+
+	t.stepping.Lock()
+	defer t.stepping.Unlock()
+
+	found, err := g.real.Find(ctx, whole, wanted)
+	for _, ids := range found {
+		for i := range ids {
+			ids[i] -= t.stored.Load().Parts[server].RowBase
+		}
+	}
+	return found, err
+}
+
+// IsTaken reports whether an inspected table has the parts of another table than that of a topic.
+func (g *Target) IsTaken(name contract.Name, topic string) bool {
+	t, _ := g.tableOf(name)
+	return t.isOfOtherStream(topic)
+}
+
+// Plan returns a [contract.BlockedError] if a part does not fit those for which Plan was called before.
+func (g *Target) Plan(name contract.Name, d *tablestream.Definition) error {
+	t, _ := g.tableOf(name)
+	joined, err := g.join(t.planned, d)
+	if err != nil {
+		return &contract.BlockedError{Err: err}
+	}
+	t.planned = joined
+	return nil
+}
+
+// Amend adds to the status of a part what the other parts mean for it. d is the part's latest definition.
+//
+// A mirror whose columns do not fit shows as paused, so that it gets no load. It still reads its topic, and so notices if
+// its server takes the change back.
+func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *connectapi.TableStatus) {
+	t, server := g.tableOf(name)
+	s := t.stored.Load()
+	if d == nil || !s.exists || t.isForeign(s) {
+		return
+	}
+	t.noteLatest(server, d)
+
+	if own := s.Parts[server].State; own.NeedsLoad && status.State == connectapi.TableStreaming {
+		status.State, status.NeedsLoad, status.Cause = connectapi.TableResyncing, true, own.Cause
+	}
+
+	var obstacle error
+	switch {
+	case status.NeedsLoad:
+		obstacle = t.obstacleOf(s, server, d)
+	case s.IsStaging() && status.State == connectapi.TableStreaming && g.cfg.Copy != pollspec.CopyLoads:
+		cause := "the rebuild of the merged table waits for " + cmp.Or(strings.Join(s.unloaded(), ", "), "its swap")
+		status.State, status.Loads = connectapi.TableResyncing, load.EncodeProgress(load.Progress{Cause: cause})
+		for _, other := range s.unloaded() {
+			obstacle = cmp.Or(obstacle, t.checkLoadable(s, other))
+		}
+	}
+
+	if obstacle != nil {
+		status.State, status.NeedsLoad, status.Cause = connectapi.TablePaused, false, obstacle.Error()
+	}
+}

@@ -1,0 +1,150 @@
+package merged
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// fakeTarget has one table without rows. Like MySQL, it stores a state only after its DDL, and refuses to repeat that.
+type fakeTarget struct {
+	contract.Scanner
+	state   contract.State
+	columns []string
+	failure error // of the next Write
+	crashes bool  // in the next Alter
+}
+
+func (*fakeTarget) Traits() contract.Traits       { return contract.Traits{} }
+func (*fakeTarget) ColumnName(name string) string { return name }
+
+func (*fakeTarget) ColumnType(c contract.Column) (string, table.Limits) {
+	return c.Type.String(), table.Limits{}
+}
+
+func (f *fakeTarget) Inspect(context.Context, contract.Name) (bool, contract.State, error) {
+	return f.columns != nil, f.state, nil
+}
+
+func (f *fakeTarget) Create(ctx context.Context, s *contract.Step) error { return f.Alter(ctx, s) }
+
+func (f *fakeTarget) Alter(ctx context.Context, s *contract.Step) error {
+	var columns []string
+	for _, c := range s.Table.Columns {
+		columns = append(columns, c.Name)
+	}
+	if slices.Equal(columns, f.columns) {
+		return errors.New("the table has these columns already")
+	}
+
+	if f.columns = columns; f.crashes {
+		f.crashes = false
+		return connectapi.Retry(errors.New("the connection is lost"), 0)
+	}
+	return f.Write(ctx, s, nil)
+}
+
+func (f *fakeTarget) Write(_ context.Context, s *contract.Step, _ []*contract.Batch) (err error) {
+	if err, f.failure = f.failure, nil; err == nil {
+		f.state = s.State
+	}
+	return err
+}
+
+func (f *fakeTarget) CheckColumns(_ context.Context, _ *contract.Table, columns []contract.Column) error {
+	if slices.ContainsFunc(columns, func(c contract.Column) bool { return !slices.Contains(f.columns, c.Name) }) {
+		return tablescan.ErrAltered
+	}
+	return nil
+}
+
+var testConfig = contract.Config{Owner: "shop/id/copy", Mode: contract.Mirror, Servers: []string{"eu", "us"}}
+
+// step returns a new task's target, and the next step on the part of a server, which has some columns besides its key.
+func (f *fakeTarget) step(t *testing.T, server string, columns ...string) (*Target, *contract.Step) {
+	d := &tablestream.Definition{Key: []int{0, 1}}
+	for _, name := range append([]string{tablestream.ShardColumn, "id"}, columns...) {
+		schema := tablestream.Schema{Schema: connectapi.StringSchema}
+		d.Columns = append(d.Columns, tablestream.Column{ID: "." + name, Name: name, Schema: schema})
+	}
+
+	g, topic := New(testConfig, f), "shop.id."+server+".table.shop.orders"
+	name := g.NameOf(contract.Name{Table: "orders"}, topic)
+	shape := shapes.NewDesigner(testConfig, f, f.Traits()).Evolve(nil, d).Next
+	_, found, err := g.Inspect(t.Context(), name)
+	must(t, err)
+	data, err := tablestate.Encode(tablestate.State{Owner: testConfig.Owner, Mode: testConfig.Mode, Topic: topic, Live: shape})
+	must(t, err)
+	return g, &contract.Step{Table: &contract.Table{Name: name}, State: contract.State{Revision: found.Revision + 1, Data: data}}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newSharedTable(t *testing.T) *fakeTarget {
+	f := &fakeTarget{}
+	for _, server := range testConfig.Servers {
+		g, s := f.step(t, server)
+		must(t, g.Create(t.Context(), s))
+	}
+	return f
+}
+
+func TestStateKeepsItsFormat(t *testing.T) {
+	golden.Compare(t, "state-v4.json", newSharedTable(t).state.Data)
+}
+
+func TestAnotherServerFinishesAnInterruptedAlteration(t *testing.T) {
+	f := newSharedTable(t)
+	for _, c := range []struct {
+		added []string
+		want  string
+	}{{[]string{"note"}, "_shard id note _generation"}, {nil, "_shard id _generation"}} {
+		f.crashes = true
+		if g, s := f.step(t, "eu", c.added...); g.Alter(t.Context(), s) == nil {
+			t.Fatal("the table was not altered")
+		}
+
+		g, s := f.step(t, "us")
+		must(t, g.Write(t.Context(), s, nil))
+		g, s = f.step(t, "eu", c.added...)
+		must(t, g.Alter(t.Context(), s))
+
+		stored, err := decodeState(f.state.Data)
+		must(t, err)
+		if strings.Join(f.columns, " ") != c.want || len(stored.Live.Columns) != len(f.columns) || len(stored.unloaded()) > 0 {
+			t.Errorf("the table has the columns %q, want %s. Its state is %s", f.columns, c.want, f.state.Data)
+		}
+	}
+}
+
+func TestAllServersLearnThatTheirTableWasRolledBack(t *testing.T) {
+	f := newSharedTable(t)
+	g, first := f.step(t, "eu")
+	_, second := f.step(t, "us")
+
+	f.failure = contract.ErrNeedsLoad
+	firstErr, secondErr := g.Write(t.Context(), first, nil), g.Write(t.Context(), second, nil)
+
+	stored, err := decodeState(f.state.Data)
+	must(t, err)
+	if !errors.Is(firstErr, contract.ErrNeedsLoad) || !errors.Is(secondErr, contract.ErrConflict) ||
+		len(stored.unloaded()) != 2 {
+		t.Errorf("the writes give %v and %v, and the state is %s", firstErr, secondErr, f.state.Data)
+	}
+}

@@ -1,0 +1,331 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// A plan says what a task would do with a table. It makes the decisions with the task's own functions, and stops before the
+// first step. So it does not know of the obstacles that only a step meets, such as a prepared table that does not fit.
+
+// planner makes plans.
+type planner struct{ *parts }
+
+// plan answers [tablescan.OpPlan].
+func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[string]tablescan.PlannedReplica, error) {
+	if r == nil {
+		return nil, errors.New("the request has no tables to plan")
+	}
+
+	replicas := map[string]tablescan.PlannedReplica{}
+	for _, stream := range r.Streams {
+		if stream.Definition == nil || pl.catalog.ignores(stream.Definition.Name) {
+			continue
+		}
+		if err := stream.Definition.Seal(); err != nil {
+			return nil, err
+		}
+
+		pl.designer.NoteLineages(stream.Definition.Name, stream.Structure)
+		planned, err := pl.planTable(ctx, stream, r.Databases)
+		if errclass.Is(err, errclass.Blocked) {
+			planned.Action, planned.Cause = tablescan.ActionPause, err.Error()
+		} else if err != nil {
+			return nil, fmt.Errorf("%w: table %s: %w", tablescan.ErrNoPlan, stream.Definition.Name, err)
+		}
+		if err := pl.planStructure(ctx, &planned, stream); err != nil {
+			return nil, fmt.Errorf("%w: table %s: %w", tablescan.ErrNoPlan, stream.Definition.Name, err)
+		}
+		replicas[stream.Topic] = planned
+	}
+	return replicas, nil
+}
+
+// planTable returns a *BlockedError if the table would pause, together with as much of its plan as is known.
+func (pl *planner) planTable(
+	ctx context.Context, stream tablescan.PlannedStream, sources []string,
+) (p tablescan.PlannedReplica, err error) {
+	if stream.Definition, err = pl.designer.Customize(stream.Definition); err != nil {
+		return p, err
+	}
+
+	d := stream.Definition
+	t, err := pl.catalog.find(ctx, stream.Topic, d)
+	if err != nil {
+		p.Table, p.Columns = pl.designer.TableNames(d.Name)[0].String(), pl.describeColumns(pl.designer.Evolve(nil, d).Next, stream.Domain)
+		return p, err
+	}
+	p.Table = t.name.String()
+	if err := pl.checkIsNotIn(ctx, t, sources); err != nil {
+		return p, err
+	}
+
+	if pl.shared != nil {
+		if err := pl.shared.Plan(t.name, d); err != nil {
+			return p, err
+		}
+	}
+
+	former, err := pl.findFormer(ctx, t, d)
+	switch {
+	case err != nil:
+		return p, err
+	case former != nil:
+		if err = pl.planChange(former, &p, stream); p.Action == tablescan.ActionKeep {
+			p.Action, p.Cause = tablescan.ActionAlter, "table "+former.name.String()+" is renamed"
+		}
+		return p, err
+	case t.mayAttach():
+		err = pl.planAttachment(ctx, t, &p, stream)
+		return p, err
+	case t.isOurs(stream.Topic):
+		err = pl.planChange(t, &p, stream)
+		return p, err
+	}
+
+	p.Action, p.Columns = tablescan.ActionCreate, pl.describeColumns(pl.designer.Evolve(nil, d).Next, stream.Domain)
+	pl.planLayout(&p, tablestate.State{}, d.Name, pl.designer.Evolve(nil, d).Next)
+	if !t.exists {
+		return p, nil
+	}
+
+	p.Action, p.Cause = tablescan.ActionAdopt, "the rows of the existing table are replaced"
+	if !t.state.KeepsPastRows() {
+		return p, t.survey(ctx, d)
+	}
+
+	p.Cause = "the past rows of the existing table are kept"
+	if reason := pl.catalog.whyNotContinued(t.state, d); reason != "" {
+		p.Cause = "the existing table is archived, because it " + reason
+	}
+	return p, nil
+}
+
+// findFormer returns the table that [schemaChanger.takeOver] would rename, or nil.
+func (pl *planner) findFormer(ctx context.Context, t *storedTable, d *tablestream.Definition) (*storedTable, error) {
+	if t.exists || d.FormerTopic == "" {
+		return nil, nil
+	}
+
+	for _, name := range pl.designer.TableNames(d.FormerName) {
+		if former, err := pl.catalog.inspect(ctx, name); err != nil || former.isOurs(d.FormerTopic) {
+			return former, err
+		}
+	}
+	return nil, nil
+}
+
+// planChange fills in the plan of a table that is ours.
+func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+	d, s := stream.Definition, &t.state
+	live := s.Live
+	if s.Staged != nil { // a resync is under way, after which the table has that shape
+		live = s.Staged
+	}
+
+	e := pl.designer.Evolve(live, live.WithoutNewMarks(d))
+	pl.designer.FillFor(&e, d, t.state.IsPrepared)
+	p.Columns = pl.describeColumns(e.Next, stream.Domain)
+	hasOtherLayout := pl.planLayout(p, *s, d.Name, e.Next)
+	if err := errors.Join(t.checkMode(), t.awaitApproval(d)); err != nil {
+		return err
+	}
+
+	switch {
+	case live != nil && e.WhyLoad != "":
+		p.Action, p.Cause = tablescan.ActionResync, e.WhyLoad
+	case s.IsDropped:
+		p.Action, p.Cause = tablescan.ActionResync, "the table is copied again after it was dropped or left out"
+	case stream.LoadReason != "":
+		p.Action, p.Cause = tablescan.ActionResync, stream.LoadReason
+	case s.HasLoad():
+		p.Action, p.Cause = tablescan.ActionKeep, "its load goes on"
+	case s.NeedsLoad || live == nil:
+		p.Action, p.Cause = tablescan.ActionResync, s.Cause
+	case len((&contract.Step{From: live.Table(), Table: e.Next.Table()}).Alterations()) > 0:
+		p.Action, p.Cause = tablescan.ActionAlter, "the table gets other columns"
+	case hasOtherLayout:
+		p.Action, p.Cause = tablescan.ActionAlter, "the table gets another layout, for which the target rewrites its own rows"
+	default:
+		p.Action = tablescan.ActionKeep
+	}
+	return nil
+}
+
+func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (columns []tablescan.ReplicaColumn) {
+	for _, stored := range s.Columns {
+		described := tablescan.ReplicaColumn{Name: stored.Name, Type: stored.Native, Role: string(stored.Role)}
+		for _, former := range append(slices.Clone(stored.FormerNames), stored.Source) {
+			if former = pl.target.ColumnName(former); former != stored.Name && pl.cfg.Mode == contract.History {
+				described.FormerNames = append(described.FormerNames, former)
+			}
+		}
+		if stored.IsOfSource() {
+			c := stored.Column()
+			c.Native = ""
+			_, limits := pl.target.ColumnType(c)
+			described.Source, described.Losses = stored.Source, limits.Losses(c.Type, source)
+			described.IsConverted = c.Conversion.To != "" || isConverted(c.Type, stored.Native)
+			described.Zone = c.Conversion.Zone
+		}
+		columns = append(columns, described)
+	}
+	return columns
+}
+
+var nativeArray = regexp.MustCompile(`(?i)\[\]|array|list|nested`)
+
+// plainTypes are the native types in which targets store the values for which they have no type of their own. Each comes with
+// the kinds that it is meant for. The first match counts.
+var plainTypes = []struct {
+	native *regexp.Regexp
+	isFor  func(table.Kind) bool
+}{
+	{regexp.MustCompile(`(?i)text|string|char|keyword`), func(k table.Kind) bool { return k == table.String }},
+	{regexp.MustCompile(`(?i)json`), func(k table.Kind) bool { return k == table.JSON }},
+	{regexp.MustCompile(`(?i)blob|binary|bytea`), func(k table.Kind) bool { return k == table.Bytes }},
+	{regexp.MustCompile(`(?i)decimal|numeric`), func(k table.Kind) bool { return k == table.Decimal }},
+	{regexp.MustCompile(`(?i)\b(tiny|small|big|u)?int(eger|\d*)\b|\blong\b`), table.Kind.IsInteger},
+}
+
+// isConverted reports whether a native type is meant for another kind of values, as text is for a UUID. A type that is only
+// wider, or has another name, is no conversion.
+func isConverted(t *table.Type, native string) bool {
+	for ; t.Kind == table.Array; t = t.Elem {
+		if !nativeArray.MatchString(native) {
+			return true
+		}
+	}
+	if hasParts := t.Kind == table.Struct || t.Kind == table.Map; hasParts && strings.ContainsAny(native, "<(") {
+		return false // the native type names those of its parts
+	}
+
+	for _, plain := range plainTypes {
+		if plain.native.MatchString(native) {
+			return !plain.isFor(t.Kind)
+		}
+	}
+	return false
+}
+
+// checkIsNotIn returns a *BlockedError if a copy would replace a table in one of the databases that it reads.
+func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []string) error {
+	identifier, canIdentify := t.target.(contract.DatabaseIdentifier)
+	if !canIdentify || !t.exists || t.state.Copy == tablestate.CopyCreating || len(sources) == 0 {
+		return nil
+	}
+
+	identity, err := identifier.IdentifyDatabase(ctx, t.name.Namespace)
+	at := slices.IndexFunc(strings.Split(identity, "\n"), func(line string) bool { return slices.Contains(sources, line) })
+	if err != nil || at < 0 {
+		return err
+	}
+
+	where := "the source's own database"
+	if at > 0 { // further lines name the links of a primary to its replicas
+		where = "the primary of the replica that the copy reads"
+	}
+	return &contract.BlockedError{Err: fmt.Errorf("table %s is in %s, and --replace would overwrite it. "+
+		"Choose another target", t.name, where)}
+}
+
+// planAttachment fills in the plan of a table that would be attached.
+func (pl *planner) planAttachment(
+	ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream,
+) error {
+	// The source is still the target of a pipeline, whose cutover will drop the columns that it has added.
+	d := *stream.Definition
+	if len(d.Key) == 1 && d.Columns[d.Key[0]].Name == "_"+string(contract.RoleID) {
+		d.Key = nil
+	}
+	if len(d.Key) == 0 {
+		d.Columns = slices.DeleteFunc(slices.Clone(d.Columns), func(c tablestream.Column) bool {
+			return c.Name == "_"+string(contract.RoleID) || c.Name == "_"+string(contract.RoleHash)
+		})
+	}
+
+	p.Action, p.Cause = tablescan.ActionKeep, "the table gets the changes from the cutover on, without a load"
+	t.beginWayBack(stream.Topic, d.Name)
+	l, err := t.newEncoder(t.name, pl.designer.Evolve(nil, &d).Next, false)
+	if err != nil {
+		return err
+	}
+	return pl.catalog.attacher().CheckFallback(ctx, l.Table)
+}
+
+// planStructure adds to the plan of a table the types of its full schema, and what the target would leave out of that.
+func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+	furnisher, canFurnish := pl.target.(contract.Furnisher)
+	if stream.Structure == nil || !canFurnish || !furnisher.WantsFullSchema() {
+		return nil
+	}
+	t, err := pl.catalog.find(ctx, stream.Topic, stream.Definition)
+	if errclass.Is(err, errclass.Blocked) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if t.mayAttach() || t.state.IsWayBack {
+		return nil
+	}
+	if t.exists && !t.isOurs(stream.Topic) && t.state.Live == nil {
+		if err := t.survey(ctx, stream.Definition); err != nil {
+			return nil //nolint:nilerr // the plan of the table has that obstacle
+		}
+	}
+	if t.exists && t.state.IsPrepared {
+		p.LeftOut = []tablestream.Omission{{Object: "the schema", Reason: "a prepared table keeps its own"}}
+		return nil
+	}
+
+	t.state.IsPrepared = false
+	l, err := t.newEncoder(t.name, pl.designer.Evolve(nil, stream.Definition).Next, false)
+	if err != nil {
+		return err
+	}
+	structure := *stream.Structure
+	structure.Omissions, structure.ReferencedBy = nil, nil // the source's plan has its own
+	if err := pl.catalog.nameRelatives(ctx, &structure); err != nil {
+		return err
+	}
+
+	types, omitted := furnisher.PlanStructure(l.Table, &structure)
+	p.LeftOut = append(structure.Omissions, omitted...)
+	for i, c := range l.Columns {
+		at := slices.IndexFunc(p.Columns, func(planned tablescan.ReplicaColumn) bool { return planned.Source == c.Source })
+		if at >= 0 && c.Role == "" {
+			p.Columns[at].Type = cmp.Or(types[i], p.Columns[at].Type)
+			p.Columns[at].IsConverted = p.Columns[at].IsConverted && types[i] == ""
+		}
+	}
+	return nil
+}
+
+// planLayout adds the layout of a table with some shape to its plan. It reports whether that is another than the state has.
+func (pl *planner) planLayout(p *tablescan.PlannedReplica, s tablestate.State, source contract.Name, next *shapes.Shape) (isEdited bool) {
+	before := s.Layout
+	s.ChooseLayout(pl.designer, source)
+
+	var l contract.Layout
+	l, p.LayoutProblems = pl.designer.ResolveLayout(s.Layout, next)
+	for _, f := range l.PartitionBy {
+		p.PartitionBy = append(p.PartitionBy, f.String())
+	}
+	for _, f := range l.SortBy {
+		p.SortBy = append(p.SortBy, f.String())
+	}
+	return !slices.Equal(before.PartitionBy, s.Layout.PartitionBy) || !slices.Equal(before.SortBy, s.Layout.SortBy)
+}

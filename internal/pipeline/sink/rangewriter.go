@@ -1,0 +1,211 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
+type rangeSession struct {
+	*parts
+	rows    [][]byte      // the memory of each batch
+	vectors columns.Batch // as the reader has sent them
+	fitted  columns.Batch // as the target gets them
+
+	// These are for the present commit.
+	table   *storedTable // only encodes rows; nil if no commit is open
+	buffer  *rowbuffer.Buffer
+	ranges  contract.RangeWriter
+	op      contract.Op
+	number  int64 // of the range whose rows are coming, or noRange
+	receipt tablestream.Receipt
+	began   tablestream.Record // has the time for the rows of a history
+	offer   load.Offer
+	own     columns.Batch // see ownVectors
+}
+
+const noRange = -1
+
+// Open implements [load.Writer].
+func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
+	s.Discard()
+	loader, isLoader := s.target.(contract.Loader)
+	if !isLoader {
+		return errors.New("its plugin can't load tables in ranges. Apply the pipeline again")
+	}
+
+	s.catalog.prefetch(ctx, []contract.Name{d.Name})
+	defer s.catalog.forgetPrefetched()
+	return s.open(ctx, d, loader.OpenRanges)
+}
+
+// openRanges is like [contract.Loader.OpenRanges].
+type openRanges func(context.Context, *contract.Load) (contract.RangeWriter, error)
+
+func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter openRanges) error {
+	t, err := s.findLoad(ctx, d)
+	if err != nil {
+		return err
+	}
+	loaded, isStaged := t.state.Loaded()
+	if t.encoder, err = t.newEncoder(t.name, loaded, isStaged); err != nil {
+		return err
+	}
+
+	l, round := &contract.Load{Table: t.encoder.Table, Generation: d.Generation}, t.state.Load.Round
+	l.MayOverlap = t.state.Load.MayOverlap && len(loaded.SourceKey) > 0
+	l.IsCurrent = func(stored contract.State) bool {
+		now, err := tablestate.Decode(stored.Data)
+		return err == nil && now.Generation == d.Generation && now.TakesRanges() && now.Load.Round == round
+	}
+	if s.ranges, err = openWriter(ctx, l); err != nil {
+		return t.failureOf(err)
+	}
+
+	s.buffer, t.state.Rows, t.state.MayOverlap = rowbuffer.NewBuffer(t.encoder), 0, false
+	s.buffer.Reuse(s.memory.spareData)
+	s.buffer.Stamp = t.state.RangeStamp().Text()
+	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{}, contract.Append
+	if l.MayOverlap {
+		s.op = contract.Upsert
+	}
+	return t.failureOf(s.makeOffer(ctx, l))
+}
+
+// findLoad returns the table of a load, or the failure that says why it takes no ranges.
+func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*storedTable, error) {
+	for _, name := range s.designer.TableNames(d.Name) {
+		t, err := s.catalog.inspect(ctx, name)
+		switch state := &t.state; {
+		case err != nil:
+			return nil, t.failureOf(err)
+		case state.Owner != s.cfg.Owner || state.Topic != d.Topic || state.Generation < d.Generation:
+		case !t.exists && state.Load != nil && state.Load.Done.Count() == 0: // some targets store the state before they create the table
+		case state.Generation == d.Generation && t.exists && state.Load == nil && !state.NeedsLoad:
+			return nil, &load.Failure{Kind: load.TargetDone}
+		case state.Generation > d.Generation || !t.exists || state.Load == nil:
+			return nil, &load.Failure{Kind: load.TargetLost, Message: cmp.Or(state.Cause, "it no longer has the rows that were loaded")}
+		case !state.TakesRanges() || state.Load.Round < d.Round:
+			return nil, &load.Failure{Kind: load.TargetBusy, Message: "it applies the changes that have come so far"}
+		case t.overwritesByNumber() && d.Task != 0 && state.Load.Task != d.Task:
+			return nil, &load.Failure{Kind: load.TargetBusy, Message: "it has yet to note the ranges from before a restart"}
+		default:
+			return t, nil
+		}
+	}
+	return nil, &load.Failure{Kind: load.TargetBehind, Message: "it has not prepared the table yet"}
+}
+
+// overwritesByNumber reports whether a repeated range replaces the rows of its first attempt by their numbers. If the source has
+// changed in between, a number then means another row, and an attempt that stops halfway loses one. So a range that is published
+// must not be written again. A restarted source does not know which of its ranges that is, and the stored state only knows when
+// the sink has read its StepResume.
+func (t *storedTable) overwritesByNumber() bool {
+	return t.state.Mode == contract.History && !t.traits.HasAtomicWrites
+}
+
+var errNotOpen = errors.New("the session has no load")
+
+// Add implements [load.Writer].
+func (s *rangeSession) Add(ctx context.Context, number int64, rows load.Rows) error {
+	t := s.table
+	if t == nil {
+		return errNotOpen
+	}
+	if s.enter(number); t.overwritesByNumber() && t.state.Load.Done.Has(number) {
+		return nil
+	}
+
+	switch rows.Format {
+	case load.InColumns:
+		return t.failureOf(s.addColumns(ctx, number, rows.Data))
+	case load.InNative:
+		return t.failureOf(s.addNative(ctx, number, rows))
+	}
+	return t.failureOf(s.addRows(ctx, number, rows))
+}
+
+func (s *rangeSession) addRows(ctx context.Context, number int64, rows load.Rows) error {
+	t, b := s.table, s.buffer
+	b.Reset()
+	s.began.Data, s.began.HasOriginals = rows.Data, rows.HasOriginals
+	if err := t.newBuilder(b).AddBlock(&s.began); err != nil {
+		return table.Reject(err)
+	}
+	if err := s.checkIDs(number); err != nil || !b.HasLoadedRows() {
+		return err
+	}
+
+	s.rows = b.AppendLoaded(s.rows[:0])
+	batch := &contract.Batch{Op: s.op, Columns: t.encoder.Columns, Schema: t.encoder.Schema, Rows: s.rows}
+	return s.ranges.Add(ctx, number, batch)
+}
+
+// enter begins a range, unless that has begun.
+func (s *rangeSession) enter(number int64) {
+	if s.number != number {
+		s.number, s.table.state.LastID, s.began.Millis = number, s.firstID(number), time.Now().UnixMilli()
+	}
+}
+
+// firstID returns the number before that of a range's first row.
+func (s *rangeSession) firstID(number int64) int64 {
+	return s.table.state.Load.FirstID + number*tablestate.IDsPerRange
+}
+
+// EndRange implements [load.Writer].
+func (s *rangeSession) EndRange(ctx context.Context, end load.RangeEnd) (wantsMore bool, err error) {
+	t := s.table
+	if t == nil {
+		return false, errNotOpen
+	}
+	s.enter(end.Number)
+
+	if t.encoder.ColumnWith(contract.RoleID) != nil {
+		if end.IsRepeated {
+			t.state.LastID += tablestate.IDsPerRange
+		}
+		s.receipt.LastID = max(s.receipt.LastID, t.state.LastID)
+	}
+	wantsMore, err = s.ranges.EndRange(ctx, end.Number)
+	return wantsMore, t.failureOf(err)
+}
+
+// Commit implements [load.Writer].
+func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err error) {
+	t := s.table
+	if t == nil {
+		return tablestream.Receipt{}, errNotOpen
+	}
+	defer s.Discard()
+
+	s.receipt.Rows = t.state.Rows
+	for _, c := range s.status.replaced {
+		s.receipt.Replaced = append(s.receipt.Replaced, *c)
+	}
+	s.receipt.Data, err = s.ranges.Commit(ctx)
+	return s.receipt, t.failureOf(err)
+}
+
+// Discard implements [load.Writer].
+func (s *rangeSession) Discard() {
+	if s.table == nil {
+		return
+	}
+
+	s.ranges.Close()
+	s.memory.spareData, s.buffer = s.buffer.Recycle(s.memory.spareData), nil
+	s.table, s.ranges, s.began.Data, s.rows = nil, nil, nil, nil
+	s.own, s.offer = columns.Batch{}, load.Offer{}
+	clear(s.status.replaced)
+}

@@ -1,0 +1,234 @@
+package sink
+
+import (
+	"context"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// take takes a record of the table's topic.
+func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+	if err := t.schema.customizeRecord(r); err != nil {
+		return err
+	}
+
+	s, stopsForLoad := &t.table.state, t.table.stopsForLoad()
+	s.IsOnlyCopy = r.Definition.IsOnlyCopy
+	if s.Offset == tablestate.UnknownOffset || s.History != origin.History {
+		t.jump(origin, r)
+	} else if origin.Offset != s.Offset {
+		if _, actions := t.progress().Next(origin.Offset, r); len(actions) == 0 {
+			return nil
+		}
+		t.jump(origin, r)
+	}
+
+	if err := t.audit(ctx, r); err != nil {
+		return err
+	}
+
+	if err := t.loader.finishCopy(ctx); err != nil {
+		return err
+	}
+
+	wasIdle := t.writer.isIdle
+	t.writer.isIdle = false
+	if err := t.apply(ctx, origin.Offset, r); err != nil {
+		return err
+	}
+	if stopsForLoad {
+		if err := t.table.checkInStep(r); err != nil {
+			return err
+		}
+	}
+	t.writer.isDirty = true
+	if r.Kind == tablestream.Describe {
+		t.writer.noteIdleness(ctx, wasIdle, r.Time())
+	}
+	return nil
+}
+
+func (t *replica) progress() follow.State {
+	p := t.table.state.Progress()
+	p.Target = t.cfg.TargetName
+	return p
+}
+
+// jump moves the table to a record before which it lacks others (I3).
+func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
+	s := &t.table.state
+	cause := t.waiting.causeOfJump(origin, s.Offset)
+	_ = t.writer.abandonRanges(cause) // the changes that have waited are gone too
+
+	if s.Offset == tablestate.UnknownOffset {
+		s.NeedLoad(cause)
+		if origin.Offset > 0 && r.Definition.FormerTopic != "" && s.Mode != contract.Mirror && t.waiting.skips[origin.Topic].Before > 0 {
+			t.table.warnOf(tablestate.Gap{Cause: cause}, false) // the table of its former name lacks them, and this one begins with its load
+		}
+	} else {
+		t.table.noteGap(cause)
+	}
+	s.History, s.Offset = origin.History, origin.Offset
+}
+
+// apply carries out the actions of the state machine for the table's next record. A step that it stores has the offset of the
+// record, so it has no effect when that comes again.
+func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record) error {
+	next, actions := t.progress().Next(offset, r)
+	if r.FollowsGap && next.MindsGaps { // the gap counts even if the rest of the record is void
+		t.table.noteGap(actions[0].Cause)
+		actions = actions[1:]
+	}
+
+	canTake, err := t.writer.hideColumns(r)
+	if err != nil {
+		return err
+	}
+	if canTake {
+		t.schema.takeLineages(r)
+		t.loader.noteForReplay(r)
+		for _, action := range actions {
+			if err := t.carryOut(ctx, action, offset, r); err != nil {
+				return err
+			}
+		}
+	}
+
+	t.table.state.Offset = offset + 1
+	if r.Barrier == next.Barrier { // a load may have reset an earlier one
+		t.table.state.Barrier = next.Barrier
+	}
+	return nil
+}
+
+func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int64, r *tablestream.Record) error {
+	switch s := &t.table.state; action.Kind {
+	case follow.NoteGap:
+		s.Position = action.Position
+		t.table.noteGap(action.Cause)
+	case follow.AskForLoad:
+		s.Position = action.Position
+		s.NeedLoad(action.Cause)
+	case follow.Describe:
+		return t.takeDescription(ctx, r)
+	case follow.Apply:
+		return t.takeChanges(ctx, r, action.Position)
+	case follow.Truncate:
+		return t.truncate(ctx, r)
+	case follow.Drop:
+		return t.drop(ctx, r, action.Cause)
+	case follow.BeginLoad:
+		return t.loader.begin(ctx, offset, r)
+	case follow.AddBlock:
+		return t.loader.takeBlock(ctx, r)
+	case follow.NoteRanges:
+		return t.loader.takeRanges(ctx, r.Ranges)
+	case follow.NoteResume:
+		s.EditLoad(func(l *tablestate.RangeLoad) { l.Task = r.Ranges.Task })
+	case follow.Rewind:
+		if err := t.loader.beginReplay(ctx, offset, r.Ranges); err != nil || s.Phase() != follow.Replaying {
+			return err
+		}
+		return t.apply(ctx, offset, r) // no changes have waited, so the replay is at its end
+	case follow.BeginRound:
+		return t.loader.beginRound(ctx, offset)
+	case follow.EndLoad:
+		return t.loader.end(ctx, r)
+	case follow.AbandonLoad:
+		if err := t.writer.abandonRanges(action.Cause); err != nil {
+			return err
+		}
+		s.NeedLoad(action.Cause)
+	}
+	return nil
+}
+
+func (t *replica) takeDescription(ctx context.Context, r *tablestream.Record) error {
+	if err := t.schema.follow(ctx, r); err != nil {
+		return err
+	}
+	if err := t.schema.attach(ctx, r); err != nil {
+		return err
+	}
+	if err := t.writer.commitMoment(ctx, r); err != nil {
+		return err
+	}
+	return t.fullSchema.takeStructure(ctx, r)
+}
+
+func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string) error {
+	if err := t.writer.abandonRanges(cause); err != nil {
+		return err
+	}
+	if err := t.fullSchema.release(ctx, r); err != nil {
+		return err
+	}
+	if err := t.writer.endGap(r); err != nil {
+		return err
+	}
+
+	s := &t.table.state
+	s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo
+	return nil
+}
+
+// takeChanges takes the changes of a record, of which the last has a position.
+func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last tablestream.Position) error {
+	add := (*rowbuffer.Builder).AddChanges
+	mayNameLoadedRow := t.table.state.Mode != contract.History && t.writer.buffer.HasLoadedRows()
+	_, canSpool := t.target.(contract.Spooler)
+	if canSpool && r.HasNewRows && t.cfg.Mode == contract.Mirror && t.writer.hidden == nil {
+		add, mayNameLoadedRow = (*rowbuffer.Builder).AddNewRows, false
+	}
+
+	// Only the stored state keeps late writers out, and says which numbers the loaded rows have.
+	followsRanges := t.table.stored.TakesRanges() && !t.table.state.TakesRanges()
+	if mayNameLoadedRow || followsRanges || t.writer.buffer.HasReceipts() && t.table.state.IsFollowing() {
+		if err := t.writer.flush(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.schema.follow(ctx, r); err != nil {
+		return err
+	}
+	if t.table.state.IsFollowing() {
+		if err := t.writer.fill(r, add); err != nil {
+			return err
+		}
+	}
+	if t.table.state.KeepsPastRows() && t.table.state.IsFollowing() {
+		t.table.state.ChangeMillis = r.Millis
+	}
+	t.table.state.Position = last
+	return nil
+}
+
+func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
+	if err := t.schema.follow(ctx, r); err != nil {
+		return err
+	}
+	if err := t.writer.flushRows(ctx); err != nil {
+		return err
+	}
+	if t.table.state.IsApplying() {
+		t.table.state.NeedLoad("the table was truncated during its load")
+	}
+
+	next := t.table.state
+	next.Position = r.Position
+	switch {
+	case !next.IsFollowing():
+		t.table.state = next
+	case next.Mode == contract.History:
+		t.table.state = next
+		return t.writer.fill(r, func(b *rowbuffer.Builder, r *tablestream.Record) error { return b.AddTruncation(r, "") })
+	default:
+		return t.writer.removeRows(ctx, next)
+	}
+	return nil
+}

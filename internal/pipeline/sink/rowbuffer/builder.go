@@ -1,0 +1,382 @@
+package rowbuffer
+
+import (
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// Builder adds the records of a table stream to a buffer, as the rows that the table's mode makes of them.
+type Builder struct {
+	State   *tablestate.State // the builder moves its position, and counts rows and their numbers in it
+	Encoder *Encoder
+	Buffer  *Buffer
+	Hidden  []int                   // the columns whose values must not be written
+	Keeper  contract.OriginalKeeper // nil if the target stores no originals
+
+	NoteReplaced func(connectapi.Condition) // is called for each value that the target can't hold
+}
+
+// truncated is the value of the column with RoleOp after which all earlier rows are gone.
+const truncated tablestream.Op = 't'
+
+// AddBlock adds the rows of a load to a table's buffer. An error means that they are malformed, or can't be written.
+func (rb *Builder) AddBlock(r *tablestream.Record) error {
+	enc := rb.Encoder
+	mayOverlap := (r.MayOverlap || rb.State.MayOverlap) && len(enc.Shape.SourceKey) > 0
+	for in := connectapi.NewReader(r.Data); in.Len() > 0; {
+		err := rb.readLoadedRow(&in, r.HasOriginals)
+		if err != nil {
+			return err
+		}
+
+		switch {
+		case rb.State.Mode == contract.History:
+			err = rb.addEvent(tablestream.Read, r.Millis, nil)
+		case mayOverlap:
+			err = rb.add(contract.Upsert, nil)
+		default:
+			rb.identify()
+			err = rb.addNew()
+		}
+		if err != nil {
+			return err
+		}
+
+		rb.State.Rows++
+		if enc.headColumns > 0 && len(rb.Buffer.entries) == 0 {
+			if err := rb.addUsualRows(&in); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readLoadedRow begins a row with the next one of a block.
+func (rb *Builder) readLoadedRow(in *connectapi.Reader, hasOriginals bool) error {
+	enc := rb.Encoder
+	if !hasOriginals {
+		enc.copyRow(in)
+		return in.Err()
+	}
+
+	enc.readRow(in)
+	originals, err := tablestream.ReadOriginals(in, len(enc.byID))
+	if err != nil {
+		return err
+	}
+	return rb.takeOriginals(originals)
+}
+
+// addUsualRows adds the next rows of a load, as long as none has a value that must be replaced. It copies each straight into the
+// buffer, which takes a fraction of the time. The row before them must have been such a row too: they take the values of the
+// columns that replicas add from it, except for their numbers.
+func (rb *Builder) addUsualRows(in *connectapi.Reader) error {
+	enc, b := rb.Encoder, rb.Buffer
+	firstOfTail, id := enc.headColumns, enc.indexOf(contract.RoleID)
+	if id == firstOfTail {
+		firstOfTail++
+	} else if id != none {
+		return nil
+	}
+	tail, err := enc.appendFrom(nil, firstOfTail, rb.NoteReplaced)
+	if err != nil {
+		return err
+	}
+
+	rest := in.Rest()
+	for len(rest) > 0 {
+		data, after, isUsual := enc.whole.Append(b.data, rest)
+		if !isUsual {
+			break
+		}
+		if id != none {
+			rb.State.LastID++
+			data = connectapi.AppendInt(data, rb.State.LastID)
+		}
+
+		b.data, rest = append(data, tail...), after
+		b.addLoaded()
+		rb.State.Rows++
+	}
+	in.Advance(in.Len() - len(rest))
+	return nil
+}
+
+// AddChanges adds the changes of a record that the table does not have yet. Its errors are those of AddBlock.
+func (rb *Builder) AddChanges(r *tablestream.Record) error {
+	for c, err := range r.All() {
+		if err != nil {
+			return err
+		}
+		if c.Position.Compare(rb.State.Position) <= 0 {
+			continue
+		}
+
+		rb.State.Position, rb.State.MayOverlap = c.Position, true
+		if len(rb.Hidden) > 0 {
+			c.Unavailable = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Unavailable, rb.Hidden))))
+		}
+		add := rb.addChange
+		if enc := rb.State.Load; enc != nil && c.Position.Compare(enc.Snapshot) <= 0 {
+			add = rb.addEarlyChange
+		}
+		if err := add(c, r.Millis); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addEarlyChange adds a change that has come between the start of a load and the position at which a table without a key was read.
+// The loaded rows have its effect already, so it belongs to the past rows before the load. In a history it gets one of the numbers
+// that were left free before the load's truncation. In the mode soft_delete, the load has marked all such rows as deleted.
+func (rb *Builder) addEarlyChange(c *tablestream.Change, millis int64) error {
+	s := rb.State
+	if s.Mode == contract.History {
+		lastID := s.LastID
+		s.LastID = s.Load.EarlyID
+		err := rb.addChange(c, millis)
+		s.EditLoad(func(enc *tablestate.RangeLoad) { enc.EarlyID = s.LastID })
+		s.LastID = lastID
+		return err
+	}
+	if c.Op == tablestream.Delete {
+		return nil
+	}
+
+	if err := rb.readChange(c); err != nil {
+		return err
+	}
+	rb.identify()
+	from := len(rb.Buffer.data)
+	err := rb.encode(true)
+	if err == nil {
+		rb.Buffer.add(contract.Append, from, nil)
+	}
+	return err
+}
+
+// readChange makes the row of a change the present one.
+func (rb *Builder) readChange(c *tablestream.Change) error {
+	enc, in := rb.Encoder, connectapi.NewReader(c.Row)
+	switch {
+	case len(enc.Shape.SourceKey) > 0 && c.Op == tablestream.Delete:
+		enc.readKey(&in)
+	case len(c.Unavailable) > 0, len(c.Originals) > 0:
+		enc.readRow(&in)
+	default:
+		enc.copyRow(&in)
+	}
+	if len(c.Originals) > 0 && in.Err() == nil {
+		if err := rb.takeOriginals(c.Originals); err != nil {
+			return err
+		}
+	}
+	for _, column := range c.Unavailable {
+		enc.values[column] = connectapi.Value{}
+	}
+	return in.Err()
+}
+
+func (rb *Builder) addChange(c *tablestream.Change, millis int64) error {
+	if err := rb.readChange(c); err != nil {
+		return err
+	}
+
+	switch hasKey, isDelete := len(rb.Encoder.Shape.SourceKey) > 0, c.Op == tablestream.Delete; {
+	case rb.State.Mode == contract.History:
+		return rb.addEvent(c.Op, millis, c.Unavailable)
+	case hasKey && isDelete:
+		return rb.addDelete()
+	case isDelete:
+		return rb.deleteEqualRow()
+	case !hasKey:
+		hash := string(rb.identify())
+		rb.Buffer.inserted[hash] = append(rb.Buffer.inserted[hash], rb.State.LastID)
+		return rb.add(contract.Append, nil)
+	case len(c.Unavailable) > 0:
+		return rb.add(contract.Patch, slices.Clone(c.Unavailable))
+	}
+	return rb.add(contract.Upsert, nil)
+}
+
+// identify gives the present row an id and a hash, if its table has no key. It returns the hash.
+func (rb *Builder) identify() (hash []byte) {
+	if len(rb.Encoder.Shape.SourceKey) > 0 {
+		return nil
+	}
+
+	rb.State.LastID++
+	rb.Encoder.setInt(contract.RoleID, rb.State.LastID)
+	if rb.Encoder.indexOf(contract.RoleHash) == none { // as in a one-off copy
+		return nil
+	}
+
+	hash = rb.Encoder.hash()
+	rb.Encoder.set(contract.RoleHash, hash)
+	return hash
+}
+
+// encode appends the present row to the buffer's data.
+func (rb *Builder) encode(isDeleted bool) (err error) {
+	enc := rb.Encoder
+	if rb.State.Mode == contract.SoftDelete {
+		enc.set(contract.RoleDeleted, connectapi.AppendBool(nil, isDeleted))
+		enc.setInt(contract.RoleGeneration, rb.State.Generation)
+	}
+	enc.set(contract.RoleSyncedAt, rb.Buffer.Stamp)
+	rb.Buffer.data, err = enc.appendRow(rb.Buffer.data, rb.NoteReplaced)
+	return err
+}
+
+func (rb *Builder) add(op contract.Op, missing []int) error {
+	from := len(rb.Buffer.data)
+	err := rb.encode(false)
+	if err == nil {
+		rb.Buffer.add(op, from, missing)
+	}
+	return err
+}
+
+// addNew adds the present row as one whose key is new, and that no change in the buffer will name.
+func (rb *Builder) addNew() error {
+	if len(rb.Buffer.entries) > 0 {
+		return rb.add(contract.Append, nil)
+	}
+
+	err := rb.encode(false)
+	if err == nil {
+		rb.Buffer.addLoaded()
+	}
+	return err
+}
+
+// addDelete deletes the row with the key of the present one, or marks it.
+func (rb *Builder) addDelete() error {
+	from := len(rb.Buffer.data)
+	switch err := rb.encode(true); {
+	case err != nil:
+		return err
+	case rb.State.Mode == contract.SoftDelete:
+		rb.Buffer.add(contract.Patch, from, rb.Encoder.allBut(contract.RoleDeleted, contract.RoleGeneration, contract.RoleSyncedAt))
+	default:
+		rb.Buffer.add(contract.Delete, from, nil)
+	}
+	return nil
+}
+
+// addEvent adds the present row to a history.
+func (rb *Builder) addEvent(op tablestream.Op, millis int64, unavailable []int) error {
+	enc := rb.Encoder
+	rb.State.LastID++
+	enc.setInt(contract.RoleID, rb.State.LastID)
+	enc.op[0] = byte(op)
+	enc.set(contract.RoleOp, enc.op[:])
+	enc.setInt(contract.RoleTime, millis)
+
+	if len(unavailable) > 0 {
+		var names []string
+		for _, column := range unavailable {
+			names = append(names, enc.Columns[column].Name)
+		}
+		enc.set(contract.RoleUnavailable, []byte(strings.Join(names, ",")))
+	}
+	return rb.addNew()
+}
+
+// deleteEqualRow deletes one of the rows that equal the present one. If the buffer has none, findRows looks for it later.
+func (rb *Builder) deleteEqualRow() error {
+	b, hash := rb.Buffer, string(rb.Encoder.hash())
+	b.DeletesRows = true
+
+	ids := b.inserted[hash]
+	if len(ids) == 0 && rb.State.IsWayBack && !rb.Encoder.IsStaged {
+		return rb.deleteByValues()
+	}
+	if len(ids) == 0 {
+		b.unfound[hash]++
+		if len(rb.Encoder.originals) > 0 {
+			b.fieldHashes[hash] = string(rb.Encoder.hashWith(nil))
+		}
+		return nil
+	}
+	b.inserted[hash] = ids[:len(ids)-1]
+	return rb.deleteByID(ids[len(ids)-1])
+}
+
+func (rb *Builder) deleteByID(id int64) error {
+	rb.Encoder.clearRow()
+	rb.Encoder.setInt(contract.RoleID, id)
+	return rb.addDelete()
+}
+
+// DeleteFound deletes the rows that the target has found for [Buffer.WantedHashes].
+//
+// A row that was written before its source sent originals has only its fields, and the hash of those. So if no row has the hash
+// with the originals, a row with the hash of the fields is deleted. Otherwise an upgrade would resync the table.
+func (rb *Builder) DeleteFound(found map[string][]int64) error {
+	b := rb.Buffer
+	var deleted []int64
+	for hash, count := range b.unfound {
+		ids := takeIDs(found, hash, count)
+		deleted, b.unfound[hash] = append(deleted, ids...), count-len(ids)
+	}
+	for hash, count := range b.unfound {
+		if fieldHash, hasOriginals := b.fieldHashes[hash]; hasOriginals {
+			ids := takeIDs(found, fieldHash, count)
+			ids = append(ids, takeIDs(b.inserted, fieldHash, count-len(ids))...)
+			deleted, count = append(deleted, ids...), count-len(ids)
+		}
+		if count > 0 && rb.State.IsOnlyCopy { // a load would repeat the same delete
+			rb.NoteReplaced(connectapi.Condition{
+				Code:     table.CodeDeletesLost,
+				Subject:  connectapi.Subject{Table: rb.Encoder.Name.String()},
+				Severity: connectapi.SeverityDataLoss,
+				Message:  "table " + rb.Encoder.Name.String() + " has no key, and no row that equals one which its source has deleted",
+				Count:    int64(count),
+			})
+		} else if count > 0 {
+			rb.State.NeedLoad("the source has deleted a row that the target does not have")
+		}
+	}
+
+	clear(b.unfound)
+	clear(b.fieldHashes)
+	for _, id := range deleted {
+		if err := rb.deleteByID(id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeIDs removes at most count of the ids with a hash, and returns them.
+func takeIDs(byHash map[string][]int64, hash string, count int) []int64 {
+	ids := byHash[hash]
+	if count = min(count, len(ids)); count > 0 {
+		byHash[hash] = ids[count:]
+	}
+	return ids[:count:count]
+}
+
+// deleteByValues buffers the deletion of one stored row that equals the present row.
+func (rb *Builder) deleteByValues() error {
+	rb.identify() // the number only tells it from the other rows in the buffer
+	return rb.add(contract.DeleteEqual, nil)
+}
+
+// AddTruncation adds the row to a history after which all earlier rows are gone. mark is GapMark or empty.
+func (rb *Builder) AddTruncation(r *tablestream.Record, mark string) error {
+	rb.Encoder.clearRow()
+	if mark != "" {
+		rb.Encoder.set(contract.RoleUnavailable, []byte(mark))
+	}
+	return rb.addEvent(truncated, r.Millis, nil)
+}

@@ -1,0 +1,36 @@
+package rowbuffer
+
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// AddNewRows is AddChanges for a mirror and a record with HasNewRows. It adds the rows as those of a load, which need
+// no lookup and can be spooled. A row without a key gets an empty hash, since no change will delete it.
+func (rb *Builder) AddNewRows(r *tablestream.Record) error {
+	enc, s := rb.Encoder, rb.State
+	for c, err := range r.All() {
+		if err != nil {
+			return err
+		}
+		if c.Position.Compare(s.Position) <= 0 {
+			continue
+		}
+		s.Position, s.MayOverlap = c.Position, true
+
+		in := connectapi.NewReader(c.Row)
+		if enc.copyUnhashedRow(&in); in.Err() != nil {
+			return in.Err()
+		}
+		if len(enc.Shape.SourceKey) == 0 {
+			s.LastID++
+			enc.setInt(contract.RoleID, s.LastID)
+			enc.set(contract.RoleHash, []byte{})
+		}
+		if err := rb.addNew(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

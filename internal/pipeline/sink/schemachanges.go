@@ -1,0 +1,397 @@
+package sink
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// schemaChanger gives a table the name and the columns of its source.
+type schemaChanger struct {
+	*parts
+	table         *storedTable
+	writer        *tableWriter
+	customization customization
+}
+
+// follow brings the table to the definition of a record that is no repeat, or makes it wait for a load.
+func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) error {
+	if err := sc.finishRenames(ctx); err != nil {
+		return err
+	}
+
+	d := r.Definition
+	if sc.table.state.IsDropped {
+		sc.table.state.IsDropped, sc.table.state.MovedTo = false, ""
+		sc.table.state.NeedLoad("the source has a table of this name again")
+	}
+	if sc.checkSchemaOption(); sc.table.state.IsFollowing() && sc.table.fitted != d && !sc.designer.IsUpToDate(sc.table.state.Current(), d) {
+		if err := sc.table.awaitApproval(d); err != nil {
+			return err
+		}
+		sc.table.warnOfDepartures(d)
+		if err := sc.writer.flushRows(ctx); err != nil {
+			return err
+		}
+		if sc.table.state.IsApplying() {
+			sc.table.state.NeedLoad("the table was altered during its load")
+		}
+		if !sc.table.state.IsFollowing() {
+			return nil
+		}
+		if err := sc.alter(ctx, d); err != nil {
+			return err
+		}
+	}
+
+	if err := sc.createSuccessor(ctx, r); err != nil {
+		return err
+	}
+	if sc.table.state.IsFollowing() {
+		sc.table.fitted = d
+	}
+	return nil
+}
+
+// approvalError is the obstacle of a table that waits for a user to approve a schema change.
+type approvalError struct{ change, approval string }
+
+func (e approvalError) Error() string {
+	return e.change + ", and schema changes need approval. Resume the table to accept that (" + e.approval + ")"
+}
+
+// awaitApproval returns an error if a definition is a schema change that a user has to approve first.
+func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
+	if t.cfg.SchemaChanges != contract.Pause || t.state.Live == nil {
+		return nil
+	}
+
+	var changes []string
+	if departed := t.state.Live.DepartedIn(d); departed != "" {
+		changes = append(changes, "it would lose the rows of "+departed+", which the source no longer merges into it")
+	}
+	if !t.state.Live.HasColumnsOf(d) {
+		changes = append(changes, "the source has changed its columns")
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+
+	approval := approvalOf(d)
+	if slices.Contains(t.cfg.Approved, approval) {
+		return nil
+	}
+	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), approval), ",")}
+	return &contract.BlockedError{
+		Err:    approvalError{strings.Join(changes, ", "), approval},
+		Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings},
+	}
+}
+
+// warnOfDepartures names the merged tables whose rows the table loses with a definition.
+func (t *storedTable) warnOfDepartures(d *tablestream.Definition) {
+	departed := t.state.Live.DepartedIn(d)
+	if departed == "" {
+		return
+	}
+
+	effect := "removes those rows"
+	if t.state.KeepsPastRows() {
+		effect = "keeps those rows only as past rows"
+	}
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeShardRemoved,
+		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Message: fmt.Sprintf("table %s has had the rows of %s, which the source has dropped or renamed, or which no rule merges "+
+			"any more. Its resync %s. With schema_changes: pause, it waits for your approval first", t.name, departed, effect),
+	})
+}
+
+// alter gives the table the columns of a definition. If that is not possible, a mirror waits for a load, and any other table
+// is put aside with its past rows. The buffer must be empty.
+func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) error {
+	old := sc.table.state.Live
+	if sc.designer.IsUpToDate(old, d) {
+		return nil
+	}
+
+	if sc.table.state.KeepsPastRows() && old.SecretID != "" && old.HasOtherSecretThan(d) {
+		return sc.archive(ctx, "has hashes of another secret than the pipeline now has, which new hashes would not match")
+	}
+
+	sc.table.checkIdentity(ctx) // the alteration forgets it
+	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
+	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
+	if next.Live = e.Next; e.WhyLoad != "" {
+		if d.IsOnlyCopy && next.Mode == contract.Mirror {
+			return holdChanges(fmt.Errorf("it can't be changed in place: %s", e.WhyLoad))
+		}
+		if sc.table.state.NeedLoad(e.WhyLoad); next.Mode == contract.Mirror {
+			return nil
+		}
+		next.NeedLoad(e.WhyLoad)
+	}
+	if !slices.Equal(old.KeyIDs(old.Key()), e.Next.KeyIDs(e.Next.Key())) {
+		return sc.archiveForSchemaChange(ctx)
+	}
+	if next.Mode == contract.History && !slices.Equal(old.KeyIDs(old.SourceKey), e.Next.KeyIDs(d.Key)) {
+		e.Next.FormerKeyUntil = next.LastID
+	}
+
+	sc.postponeRenames(&next)
+	step := contract.Step{From: old.Table(), Table: e.Next.Table()}
+	if len(step.Alterations()) == 0 {
+		sc.table.state = next
+		return sc.table.useShape()
+	}
+	ctx, err := sc.beginAlter(ctx, &step)
+	if err != nil {
+		return err
+	}
+
+	err = sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *contract.Step) error {
+		s.Fill = fill
+		return sc.target.Alter(ctx, s)
+	}))
+	if errclass.Is(err, errclass.NeedsLoad) && next.Mode != contract.Mirror {
+		return sc.archiveForSchemaChange(ctx)
+	}
+	return sc.writer.unlessLoadIsNeeded(err)
+}
+
+// allowsFills reports whether the older rows of the table may get the value of a new column. A table without a key finds its
+// rows by a hash of all their values, which would be outdated. And the columns of a prepared table are its user's. Neither
+// holds on the way back.
+func (sc *schemaChanger) allowsFills(d *tablestream.Definition) bool {
+	return sc.table.state.IsWayBack || len(d.Key) > 0 && !sc.table.state.IsPrepared
+}
+
+// beginAlter guards the table against an interruption of a step, and returns the context for that step.
+//
+// A table of the way back must not need a load because it has waited for its user. Its only DDL renames columns, which can
+// be repeated unless another column takes the old name. Without DDL, the step can be a part of the source's transaction.
+func (sc *schemaChanger) beginAlter(ctx context.Context, step *contract.Step) (context.Context, error) {
+	switch renames, reusesName := findRenames(step); {
+	case !sc.table.state.IsWayBack || reusesName:
+		return ctx, sc.table.guard(ctx)
+	case renames:
+		return ctx, nil
+	}
+	return sc.transactions.forRows(ctx, sc.table, false)
+}
+
+// findRenames reports whether a step renames a column, and whether another column then takes the old name.
+func findRenames(step *contract.Step) (renames, reusesName bool) {
+	for _, a := range step.Alterations() {
+		if a.From != nil && a.To != nil && a.From.Name != a.To.Name {
+			hasOldName := func(c contract.Column) bool { return c.ID != a.To.ID && strings.EqualFold(c.Name, a.From.Name) }
+			renames, reusesName = true, reusesName || slices.ContainsFunc(step.Table.Columns, hasOldName)
+		}
+	}
+	return renames, reusesName
+}
+
+// archiveForSchemaChange archives a table whose past rows can't get its new columns or key.
+func (sc *schemaChanger) archiveForSchemaChange(ctx context.Context) error {
+	return sc.archive(ctx, "can't follow a schema change in place")
+}
+
+// archive renames a table with past rows, and makes way for a new one. The reason follows the table's name in a sentence.
+func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
+	var name contract.Name
+	for number, isTaken := 1, true; isTaken; number++ {
+		name = sc.table.archiveName(number)
+		exists, stored, err := sc.target.Inspect(ctx, name)
+		if err != nil {
+			return err
+		}
+		isTaken = exists || stored.Revision != 0
+	}
+
+	archived := sc.table.state
+	archived.Topic, archived.IsDropped = "", true
+	if err := sc.table.rename(ctx, name, archived); err != nil {
+		return fmt.Errorf("renaming it to %s: %w", name, err)
+	}
+	sc.status.announce(connectapi.Condition{
+		Code:    contract.CodeArchived,
+		Subject: connectapi.Subject{Topic: sc.table.state.Topic, Table: sc.table.name.String()},
+		Message: fmt.Sprintf("table %s %s. Its past rows are now in %s", sc.table.name, reason, name),
+	})
+
+	sc.table.exists, sc.table.revision, sc.table.encoder, sc.table.fitted, sc.table.isContinued = false, 0, nil, nil, true
+	sc.table.state.Live, sc.table.state.Staged, sc.table.state.IsPrepared = nil, nil, false
+	sc.table.state.NeedLoad("the table " + reason)
+	sc.table.stored = sc.table.state
+	return nil
+}
+
+// errRenamePending makes a table wait for the records of its former name.
+var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it waits for the last changes under its former name"))
+
+// takeOver renames the table of a former name, if it has all changes up to the rename. It is called for the first record after
+// that. Otherwise the table stays, and the new name is loaded.
+//
+// If replica.tables has had only one of the two names at a time, the task has skipped records. The table is then renamed and
+// resynced.
+func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
+	for _, name := range sc.designer.TableNames(d.FormerName) {
+		former, err := sc.catalog.inspect(ctx, name)
+		s := former.state
+		switch {
+		case err != nil:
+			return err
+		case !former.exists || s.Owner != sc.cfg.Owner || s.Topic != d.FormerTopic || s.Live == nil || s.Mode != sc.cfg.Mode:
+			continue
+		case s.MovedTo == sc.table.state.Topic:
+		case s.IsDropped || s.Live.Epoch != d.Epoch:
+			continue
+		case sc.catalog.ignores(d.FormerName):
+		case origin.Offset > 0:
+			continue
+		case mayWait:
+			return errRenamePending
+		case s.KeepsPastRows(): // a new table would lack the changes until its load (I7)
+			return holdChanges(fmt.Errorf("it waits for the last changes under its former name %s", d.FormerName))
+		default:
+			continue
+		}
+
+		if s.TakesRanges() {
+			s.ForgetRanges("the table was renamed during its load")
+		}
+		if s.IsApplying() {
+			s.NeedLoad("the table was renamed during its load")
+		}
+		if s.MovedTo == "" || origin.Offset > 0 {
+			const cause = "it was renamed while the target's list of tables had only one of its names"
+			if s.NeedLoad(cause); s.KeepsPastRows() {
+				s.AddGap(cause)
+			}
+		}
+		s.Topic, s.History, s.Offset, s.Barrier = sc.table.state.Topic, origin.History, origin.Offset, 0
+		s.IsDropped, s.MovedTo, s.Staged = false, "", nil
+		s.IsJoining = s.IsJoining || sc.transactions.mayHaveGoneOnWithout(origin.Topic)
+		s.PassOnLayout(sc.designer, d)
+		former.topic = sc.table.topic
+		if err := former.rename(ctx, sc.table.name, s); errors.Is(err, errors.ErrUnsupported) && s.Mode == contract.Mirror {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("renaming %s: %w", name, err)
+		}
+
+		sc.table.state, sc.table.stored, sc.table.revision, sc.table.exists = s, s, former.revision, true
+		sc.table.warnOfGap()
+		return sc.table.useShape()
+	}
+	return nil
+}
+
+// takeLineages calls NoteLineages if a record has a structure.
+func (sc *schemaChanger) takeLineages(r *tablestream.Record) {
+	if !sc.designer.Converts() {
+		return
+	}
+	if structure, _ := r.Structure(); structure != nil { // a damaged one is reported when the table is described
+		sc.designer.NoteLineages(r.Definition.Name, structure)
+		sc.table.fitted = nil
+	}
+}
+
+// customization is the last definition that a table has received, and what [shapes.Designer.Customize] has made of it.
+type customization struct{ received, customized *tablestream.Definition }
+
+// customizeRecord replaces the definition of a record by the result of [shapes.Designer.Customize]. It keeps the last result,
+// since other code compares definitions by their pointers.
+func (sc *schemaChanger) customizeRecord(r *tablestream.Record) error {
+	if last := sc.customization; r.Definition != last.received && r.Definition != last.customized {
+		customized, err := sc.designer.Customize(r.Definition)
+		if err != nil {
+			return err
+		}
+		sc.customization = customization{r.Definition, customized}
+	}
+
+	r.Definition = sc.customization.customized
+	return nil
+}
+
+// createSuccessor creates a table that continues another, so that it can take changes before its load.
+func (sc *schemaChanger) createSuccessor(ctx context.Context, r *tablestream.Record) error {
+	if !sc.table.isContinued || sc.table.exists {
+		return nil
+	}
+
+	next := sc.table.state
+	next.FirstID = next.LastID + 1
+	return sc.createOrStage(ctx, next, r)
+}
+
+// createOrStage makes the empty table that a load fills.
+func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.State, r *tablestream.Record) error {
+	d := r.Definition
+	if !sc.table.exists {
+		next.Live = sc.designer.Evolve(nil, d).Next
+		if next.Claim.Millis != 0 {
+			next.CreatedMillis = time.Now().UnixMilli()
+		}
+		create := sc.calls.grouped(&contract.Call{Kind: contract.CallCreate}, sc.table.asLongStep(sc.target.Create))
+		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, create)))
+	}
+
+	next.Staged = sc.designer.Evolve(next.Live, d).Next
+	next.Staged.Layout = ""
+	var from *shapes.Shape
+	if next.IsPrepared {
+		from = next.Live
+	}
+	stage := sc.table.asLongStep(sc.target.Stage)
+	return sc.unlessRejected(ctx, sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, stage)))
+}
+
+// unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.
+func (sc *schemaChanger) unlessRejected(ctx context.Context, err error) error {
+	if isMisfit := sc.table.state.IsPrepared && errclass.Is(err, errclass.NeedsLoad); !isMisfit && !errclass.Is(err, errclass.Rejected) {
+		return err
+	}
+
+	if err := sc.table.rereadRevision(ctx); err != nil {
+		return err
+	}
+	return sc.writer.giveUpRows(err)
+}
+
+// approvalOf returns the text with which a user approves a definition.
+func approvalOf(d *tablestream.Definition) string {
+	text, _ := json.Marshal(d) // it has been decoded from JSON
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:6])
+}
+
+// warnOfLayout reports the fields of the table's layout that are left out.
+func (t *storedTable) warnOfLayout() {
+	s := t.state.Current()
+	if s == nil {
+		return
+	}
+	if _, problems := t.designer.ResolveLayout(t.state.Layout, s); problems != nil {
+		t.status.announce(connectapi.Condition{
+			Code:    contract.CodeLayoutIgnored,
+			Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+			Message: fmt.Sprintf("table %s: %s. Correct its rule", t.name, strings.Join(problems, "; ")),
+		})
+	}
+}

@@ -1,0 +1,162 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+)
+
+// NewSession returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. If the target is a
+// [contract.Scanner], the worker can verify its tables in the session. If it is a [contract.Loader], the worker can write ranges.
+func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner {
+	p := newParts(cfg, target)
+	s := &scanSession{parts: p, planner: planner{p}, ranges: rangeSession{parts: p}}
+	s.scanner, _ = p.target.(contract.Scanner)
+	s.messages.Writer = &s.ranges
+
+	s.router = calls.Router{
+		calls.Reads:   calls.OfReads(s.handle),
+		calls.Loads:   calls.WithoutRows(s.messages.Scan),
+		calls.Objects: calls.WithoutRows(dbobjects.Handler(s.handleObjects).Serve),
+	}
+	plans.OfTarget.Handle(s.router, func(ctx context.Context, r plans.Request) (result plans.Target, err error) {
+		result.Replicas, err = s.planner.plan(ctx, &r.Plan)
+		if err == nil {
+			result.RoundTrip = plans.MeasureRoundTrip(ctx, target)
+		}
+		return result, err
+	})
+	cutovers.Validate.Handle(s.router, s.validate)
+	cutovers.SetSequences.Handle(s.router, s.setSequences)
+	cutovers.AddDeferred.Handle(s.router, s.addDeferred)
+	cutovers.HandOver.Handle(s.router, s.handOver)
+	s.handleTags()
+	s.handleErasures()
+	return s
+}
+
+type scanSession struct {
+	*parts
+	router   calls.Router
+	planner  planner
+	scanner  contract.Scanner // nil if the target can't be read
+	ranges   rangeSession
+	messages load.WriterSession
+
+	topic      string
+	definition *tablestream.Definition
+}
+
+func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	result, err := s.router.Scan(ctx, request, send)
+	if connectapi.IsUnreachable(err) {
+		err = connectapi.NotConnectedError(err)
+	}
+	return result, err
+}
+
+func (s *scanSession) Close(ctx context.Context) error {
+	s.ranges.Discard()
+	s.messages.Close()
+	return s.target.Close(ctx)
+}
+
+func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
+	if r.Op == tablescan.OpOpen {
+		s.topic = r.Topic
+		if s.definition, err = s.designer.Customize(r.Definition); err != nil {
+			return result, err
+		}
+	}
+	if s.definition == nil {
+		return result, errors.New("the session has no table")
+	}
+	l, err := s.findEncoder(ctx)
+	if err != nil {
+		return result, err
+	}
+
+	columns := slices.Clone(l.Columns[:len(s.definition.Columns)])
+	if deleted := l.ColumnWith(contract.RoleDeleted); deleted != nil {
+		columns = append(columns, *deleted)
+	}
+
+	if keeper, isKeeper := s.target.(contract.OriginalKeeper); isKeeper && s.definition.Dialect != "" {
+		if err := keeper.CompareExactly(ctx, l.Table, s.definition, columns); err != nil {
+			return result, err
+		}
+	}
+
+	switch r.Op {
+	case tablescan.OpOpen:
+		if converter, isConverter := s.target.(contract.Converter); isConverter {
+			if err := converter.NoteNormalForms(ctx, l.Table, columns); err != nil {
+				return result, err
+			}
+		}
+		for i, c := range l.Shape.SourceColumns() {
+			limits := rowbuffer.LimitsOf(s.target, l.Table, c.Column())
+			limits.Forms, limits.NormalForm = string(columns[i].Forms), string(columns[i].NormalForm)
+			result.Limits = append(result.Limits, limits)
+		}
+		return result, s.scanner.CheckColumns(ctx, l.Table, l.Columns)
+	case tablescan.OpDigests, tablescan.OpRows:
+		return result, s.scanRows(ctx, l.Table, columns, out)
+	}
+	return result, fmt.Errorf("a sink has no operation %.40q", r.Op)
+}
+
+// findEncoder returns the encoder of the replica, if that follows the session's definition.
+func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, error) {
+	switch {
+	case s.cfg.Mode == contract.History:
+		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
+	case s.scanner == nil:
+		return nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
+	}
+
+	for _, name := range s.designer.TableNames(s.definition.Name) {
+		name = s.shared.NameOf(name, s.topic)
+		t, err := s.catalog.inspect(ctx, name)
+		switch state := &t.state; {
+		case err != nil:
+			return nil, err
+		case !t.exists || state.Owner != s.cfg.Owner || state.Topic != s.topic:
+		case state.Phase() != follow.Streaming || state.Live == nil || !state.Live.IsFor(s.definition):
+			return nil, tablescan.ErrChanged
+		default:
+			return t.newEncoder(name, state.Live, false)
+		}
+	}
+	return nil, tablescan.ErrMissing
+}
+
+func (s *scanSession) scanRows(ctx context.Context, t *contract.Table, columns []contract.Column, out *tablescan.Output) error {
+	filter, err := out.Begin(s.definition)
+	if err != nil {
+		return err
+	}
+
+	count := len(s.definition.Columns)
+	return s.scanner.Scan(ctx, t, columns, filter, func(row *tablescan.Row) error {
+		isDeleted := len(columns) > count && string(row.Text(count)) == "true"
+		if row.Truncate(count); isDeleted || !filter.Accepts(row) {
+			return nil
+		}
+		row.CheckVectors(s.definition)
+		return out.Add(row)
+	})
+}

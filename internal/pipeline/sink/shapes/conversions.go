@@ -1,0 +1,67 @@
+package shapes
+
+import (
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// A user may choose the types of some columns, and a foreign key then needs the type of its parent. Only the structure of a
+// table says what its columns refer to, and few records have one. So the task remembers the lineages in the last structure, and a
+// column whose type depends on its lineage stores that. It also keeps it while a migration has dropped the foreign key.
+//
+// A column that gets another conversion is treated like one whose type the source has changed.
+
+// NoteLineages remembers the lineages in the structure of a table, which may be nil.
+func (ds *Designer) NoteLineages(table contract.Name, s *tablestream.Structure) {
+	if s == nil {
+		return
+	}
+
+	lineages := map[string]contract.Lineage{}
+	for _, c := range s.Columns {
+		if len(c.Parents) > 0 || c.Identity != "" {
+			lineages[c.Name] = contract.Lineage{Parents: c.Parents, IsCounted: c.Identity != "" || c.RefersToIdentity}
+		}
+	}
+
+	if ds.lineages == nil || len(ds.lineages) > connectapi.MaxTables {
+		ds.lineages = map[contract.Name]map[string]contract.Lineage{}
+	}
+	ds.lineages[table] = lineages
+}
+
+// Converts reports whether a user can choose the types of the target's columns.
+func (ds *Designer) Converts() bool {
+	_, isConverter := ds.target.(contract.Converter)
+	return isConverter
+}
+
+// converted returns a column of a shape with the conversion that it should have now.
+func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
+	converter, isConverter := ds.target.(contract.Converter)
+	if !isConverter {
+		return c
+	}
+
+	if lineage, isKnown := ds.lineages[source][c.Source]; isKnown {
+		lineage.IsCounted = lineage.IsCounted && s.KnowsCounters || c.Lineage.IsCounted
+		c.Lineage = lineage
+	}
+
+	name, t := tablestream.ColumnName{Table: source, Column: c.Source}, table.TypeOf(c.Schema.Schema)
+	c.Conversion = converter.ConversionOf(name, t, c.Lineage)
+	if c.Conversion == converter.ConversionOf(name, t, contract.Lineage{}) {
+		c.Lineage = contract.Lineage{}
+	}
+	return c
+}
+
+// IsUpToDate reports whether a shape takes the rows of a definition, and has the conversions that it should.
+func (ds *Designer) IsUpToDate(s *Shape, d *tablestream.Definition) bool {
+	isOutdated := func(c Column) bool { return ds.converted(s, d.Name, c).Conversion != c.Conversion }
+	return s.IsFor(d) && s.HasSyncedAt() == ds.cfg.HasSyncedAt && !slices.ContainsFunc(s.SourceColumns(), isOutdated)
+}

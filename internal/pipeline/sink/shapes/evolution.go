@@ -1,0 +1,221 @@
+package shapes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+var roleSchemas = map[contract.Role]*connectapi.Schema{
+	contract.RoleID:          connectapi.Int64Schema,
+	contract.RoleHash:        connectapi.StringSchema,
+	contract.RoleDeleted:     connectapi.NewSchema(connectapi.TypeBoolean).MustBuild(),
+	contract.RoleGeneration:  connectapi.Int64Schema,
+	contract.RoleOp:          connectapi.StringSchema,
+	contract.RoleTime:        connectapi.NewSchema(connectapi.TypeInt64).Name(connectapi.TimestampName).Version(1).MustBuild(),
+	contract.RoleUnavailable: connectapi.StringSchema,
+	contract.RoleSyncedAt:    connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.ZonedTimestamp").Version(1).MustBuild(),
+}
+
+// rolesOf returns the columns that a mode adds to a table.
+func rolesOf(mode string, hasKey bool) (roles []contract.Role) {
+	if mode == contract.History {
+		return []contract.Role{contract.RoleID, contract.RoleOp, contract.RoleTime, contract.RoleUnavailable}
+	}
+	if !hasKey {
+		roles = append(roles, contract.RoleID, contract.RoleHash)
+	}
+	if mode == contract.SoftDelete {
+		roles = append(roles, contract.RoleDeleted, contract.RoleGeneration)
+	}
+	return roles
+}
+
+// evolution is the way from one shape to the next.
+type evolution struct {
+	Next *Shape
+
+	// WhyLoad says why the rows that the table has are not those of the source any more. It is empty if they are.
+	WhyLoad string
+
+	// backfilled has the new columns in which older rows have values, by their indexes. See [sink.storedTable.FillFor].
+	backfilled []int
+}
+
+func (e *evolution) needLoad(format string, args ...any) {
+	if e.WhyLoad == "" {
+		e.WhyLoad = fmt.Sprintf(format, args...)
+	}
+}
+
+// Evolve returns the shape for a definition. old is the present one, or nil.
+func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
+	if old == nil {
+		old = &Shape{Epoch: d.Epoch, IsFull: ds.WantsFullSchema(), KnowsCounters: ds.WantsFullSchema() && ds.Converts()}
+	}
+	e := evolution{Next: &Shape{Epoch: d.Epoch, SourceKey: d.Key, LastID: old.LastID, IsCompact: old.IsCompact}}
+	e.Next.SecretID, e.Next.IsFull, e.Next.Layout = d.SecretID, ds.WantsFullSchema(), old.Layout
+	e.Next.KnowsCounters, e.Next.FormerKeyUntil = old.KnowsCounters, old.FormerKeyUntil
+	e.Next.Departures = d.Departures.Count
+	if old.IsFull != e.Next.IsFull {
+		e.needLoad("%s", CauseOfSwitch(e.Next.IsFull))
+	}
+	if departed := old.DepartedIn(d); departed != "" {
+		e.needLoad("it loses the rows of %s, which the source no longer merges into it", departed)
+	}
+	if old.Epoch != d.Epoch {
+		e.needLoad("the source's table was replaced or rewritten, or its rule was edited")
+	}
+
+	for i := range d.Columns {
+		ds.addSourceColumn(&e, old, d, i)
+	}
+	if !slices.Equal(old.KeyIDs(old.SourceKey), e.Next.KeyIDs(d.Key)) {
+		e.needLoad("the table has another key")
+	}
+
+	for _, c := range old.Columns {
+		if c.Role != "" || slices.ContainsFunc(e.Next.Columns, func(other Column) bool { return other.ID == c.ID }) {
+			continue
+		}
+		if !c.IsKept && ds.findsRowsByHash(d) {
+			e.needLoad("column %s was dropped from a table without a key", c.Source)
+		}
+		if ds.cfg.Mode != contract.Mirror || ds.cfg.SchemaChanges == contract.KeepColumns {
+			c.IsKept, c.IsKey = true, false
+			e.Next.Columns = append(e.Next.Columns, c)
+		}
+	}
+
+	roles := rolesOf(ds.cfg.Mode, len(d.Key) > 0)
+	if ds.cfg.Copy != "" && ds.traits.CopiesPlainly {
+		roles = slices.DeleteFunc(roles, func(role contract.Role) bool { return role == contract.RoleHash })
+	}
+	if ds.addsGenerations {
+		roles = append(roles, contract.RoleGeneration)
+	}
+	if ds.cfg.HasSyncedAt {
+		if roles = append(roles, contract.RoleSyncedAt); !old.HasSyncedAt() {
+			e.needLoad("the table gets the column _synced_at")
+		}
+	}
+	for _, role := range roles {
+		c := Column{
+			Source: "_" + string(role),
+			Schema: tablestream.Schema{Schema: roleSchemas[role]},
+			Role:   role,
+			IsKey:  role == contract.RoleID,
+		}
+		if i := slices.IndexFunc(old.Columns, func(c Column) bool { return c.Role == role }); i >= 0 {
+			c = old.Columns[i]
+		}
+		ds.addColumn(e.Next, c)
+	}
+
+	ds.nameColumns(e.Next.Columns)
+	return e
+}
+
+func (ds *Designer) findsRowsByHash(d *tablestream.Definition) bool {
+	return len(d.Key) == 0 && ds.cfg.Mode != contract.History
+}
+
+// addSourceColumn adds a column of a definition to the next shape, in the place of the one that it was.
+func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Definition, index int) {
+	of := d.Columns[index]
+	c := Column{Source: of.Name, SourceID: of.ID, Schema: of.Schema, IsKey: ds.cfg.Mode != contract.History && slices.Contains(d.Key, index)}
+
+	at := slices.IndexFunc(old.SourceColumns(), func(was Column) bool {
+		return old.Epoch == d.Epoch && was.SourceID == of.ID || old.Epoch != d.Epoch && was.Source == of.Name
+	})
+	if at < 0 {
+		if of.IsBackfilled {
+			e.backfilled = append(e.backfilled, index)
+		}
+		ds.addColumn(e.Next, ds.converted(old, d.Name, c))
+		return
+	}
+
+	was := old.Columns[at]
+	c.FormerNames, c.Lineage = ds.formerNamesAfter(was, of.Name), was.Lineage
+	c = ds.converted(old, d.Name, c)
+	from, to := table.TypeOf(was.Schema.Schema), table.TypeOf(of.Schema.Schema)
+	identifiesRows := c.IsKey || ds.findsRowsByHash(d)
+	isWider := holdsAllOf(to, from) && (!identifiesRows || to.Scale == from.Scale && to.Unit == from.Unit)
+	if contract.NeedsOriginals(from) != contract.NeedsOriginals(to) && old.IsFull == e.Next.IsFull {
+		e.needLoad("the values of column %s are written in another form from now on", of.Name)
+	}
+	if c.Conversion != was.Conversion {
+		isWider, was.Native = false, ""
+		e.needLoad("column %s gets another type in the target", of.Name)
+	}
+	if !isWider {
+		e.needLoad("column %s has changed from %s to %s", of.Name, from, to)
+	}
+
+	if isWider || ds.cfg.Mode == contract.Mirror { // else past rows keep their values in the old column
+		c.ID = was.ID
+		if was.Source == of.Name {
+			c.Name = was.Name
+		}
+		if was.IsKey == c.IsKey && was.Schema.Equal(of.Schema.Schema) && old.IsFull == e.Next.IsFull {
+			c.Native = was.Native
+		}
+	}
+	ds.addColumn(e.Next, c)
+}
+
+// addColumn adds a column to a shape, and gives it an id and a type unless it has them.
+func (ds *Designer) addColumn(s *Shape, c Column) {
+	if c.ID == 0 {
+		s.LastID++
+		c.ID = s.LastID
+	}
+	if c.Native = cmp.Or(c.Conversion.To, c.Native); c.Native == "" {
+		column := c.Column()
+		column.IsCompact = s.IsCompact
+		c.Native, _ = ds.target.ColumnType(column)
+	}
+	s.Columns = append(s.Columns, c)
+}
+
+// Compact returns a shape whose columns have the smallest types.
+func (ds *Designer) Compact(wide *Shape) *Shape {
+	compact := *wide
+	compact.Columns, compact.IsCompact = nil, true
+	for _, c := range wide.Columns {
+		c.Native = ""
+		ds.addColumn(&compact, c)
+	}
+	return &compact
+}
+
+// holdsAllOf reports whether each value of one type is the same value in a wider one.
+func holdsAllOf(wider, t *table.Type) bool {
+	switch {
+	case t.Kind.IsInteger():
+		return wider.Kind.IsInteger() && wider.Kind >= t.Kind && wider.IsUnsigned == t.IsUnsigned
+	case wider.Kind != t.Kind || wider.Schema.Type() != t.Schema.Type():
+		return false
+	case t.Kind == table.Decimal:
+		return wider.Scale >= t.Scale && wider.Precision-wider.Scale >= t.Precision-t.Scale
+	case t.Kind == table.Array:
+		return t.Elem.Schema.AsOptional().Equal(wider.Elem.Schema.AsOptional())
+	case t.Kind == table.Map, t.Kind == table.Struct:
+		return t.Schema.AsOptional().Equal(wider.Schema.AsOptional())
+	}
+	return wider.Unit <= t.Unit && wider.Length == t.Length && wider.IsPoint == t.IsPoint
+}
+
+// CauseOfSwitch returns why a table needs a load when it gains or loses the full schema.
+func CauseOfSwitch(isFull bool) string {
+	if isFull {
+		return "the target now has the full schema"
+	}
+	return "the target no longer has the full schema"
+}

@@ -1,0 +1,93 @@
+package shapes
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// WithSuffix returns a name and a suffix, with as much of the name as there is room for.
+func (ds *Designer) WithSuffix(name, suffix string) string {
+	if room := ds.traits.MaxNameBytes - len(suffix); ds.traits.MaxNameBytes > 0 && len(name) > room {
+		name = strings.ToValidUTF8(name[:max(room, 0)], "")
+	}
+	return name + suffix
+}
+
+// TableNames returns the names that a table may have, the better one first. The last has a hash, so that no other table gets
+// it. A name that had to be changed always has that, since it may be the real name of another table.
+func (ds *Designer) TableNames(source tablestream.Name) []contract.Name {
+	plain := ds.target.TableName(source)
+	if ds.WithSuffix(plain.Namespace, "") != plain.Namespace {
+		plain.Namespace = ds.WithSuffix(plain.Namespace, "_"+contract.Name{Namespace: source.Namespace}.Hash())
+	}
+
+	hashed := contract.Name{Namespace: plain.Namespace, Table: ds.WithSuffix(plain.Table, "_"+source.Hash())}
+	if !strings.EqualFold(ds.WithSuffix(plain.Table, ""), source.Table) {
+		return []contract.Name{hashed}
+	}
+	return []contract.Name{plain, hashed}
+}
+
+// nameColumns gives each column a name of its own. Those that have one keep it, then those get theirs that the target allows as
+// they are, and the rest get a similar one. A kept column gives way to the first two.
+func (ds *Designer) nameColumns(columns []Column) {
+	taken := map[string]bool{}
+	take := func(name string) bool {
+		if ds.traits.IgnoresCase {
+			name = strings.ToLower(strings.ToUpper(name)) // MariaDB also takes a dotless ı for an i
+		}
+		isFree := !taken[name]
+		taken[name] = true
+		return isFree
+	}
+
+	isNamed := make([]bool, len(columns))
+	for i, c := range columns {
+		if isNamed[i] = c.Name != "" && !c.IsKept; isNamed[i] {
+			take(c.Name)
+		}
+	}
+	for i, c := range columns {
+		isAllowed := ds.WithSuffix(ds.target.ColumnName(c.Source), "") == c.Source
+		if !isNamed[i] && c.IsOfSource() && isAllowed && take(c.Source) {
+			columns[i].Name, isNamed[i] = c.Source, true
+		}
+	}
+	for i, c := range columns {
+		isNamed[i] = isNamed[i] || c.IsKept && take(c.Name)
+	}
+
+	for i, c := range columns {
+		if isNamed[i] {
+			continue
+		}
+		similar := ds.target.ColumnName(c.Source)
+		name := ds.WithSuffix(similar, "")
+		for number := 2; !take(name); number++ {
+			name = ds.WithSuffix(similar, "_"+strconv.Itoa(number))
+		}
+		columns[i].Name = name
+	}
+}
+
+// KeepNamesOf gives the columns of a new shape the names that they have in an older one.
+func (s *Shape) KeepNamesOf(old *Shape) {
+	for i, c := range s.Columns {
+		if at := slices.IndexFunc(old.Columns, func(was Column) bool { return was.ID == c.ID }); at >= 0 {
+			s.Columns[i].Name = old.Columns[at].Name
+		}
+	}
+}
+
+// ResetNames names the columns of a new shape after those of the source.
+func (ds *Designer) ResetNames(s *Shape) {
+	s.Columns = slices.Clone(s.Columns)
+	for i := range s.SourceColumns() {
+		s.Columns[i].Name = ""
+	}
+	ds.nameColumns(s.Columns)
+}

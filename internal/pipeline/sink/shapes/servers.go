@@ -1,0 +1,19 @@
+package shapes
+
+import (
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// WithGenerations returns a designer whose mirrors also have the column with [contract.RoleGeneration].
+func (ds *Designer) WithGenerations() *Designer {
+	marking := *ds
+	marking.addsGenerations = ds.cfg.Mode == contract.Mirror
+	return &marking
+}
+
+// Holds reports whether each value of one schema is also a value of a wider one.
+func Holds(wider, s tablestream.Schema) bool {
+	return wider.Equal(s.Schema) || holdsAllOf(table.TypeOf(wider.Schema), table.TypeOf(s.Schema))
+}

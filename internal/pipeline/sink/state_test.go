@@ -1,0 +1,320 @@
+package sink
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+var update = flag.Bool("update", false, "write the fixture of a new version")
+
+// plainTarget has only names and types.
+type plainTarget struct{ contract.Target }
+
+func (plainTarget) ColumnName(name string) string { return strings.ReplaceAll(name, " ", "_") }
+
+func (p plainTarget) TableName(name contract.Name) contract.Name {
+	return contract.Name{Table: strings.ToLower(p.ColumnName(name.Table))}
+}
+
+func (plainTarget) Inspect(context.Context, contract.Name) (bool, contract.State, error) {
+	return false, contract.State{}, nil
+}
+
+func (plainTarget) ColumnType(c contract.Column) (string, table.Limits) {
+	return c.Type.String(), table.Limits{}
+}
+
+func (plainTarget) Traits() contract.Traits {
+	return contract.Traits{MaxNameBytes: 16, IgnoresCase: true}
+}
+
+func plainParts(cfg contract.Config) *parts {
+	return newParts(cfg, plainTarget{})
+}
+
+// define returns a table without a key. Each column is ID:NAME.
+func define(columns ...string) *tablestream.Definition {
+	d := &tablestream.Definition{Name: contract.Name{Table: "t"}, Epoch: "e"}
+	for _, column := range columns {
+		id, name, _ := strings.Cut(column, ":")
+		d.Columns = append(d.Columns, tablestream.Column{ID: id, Name: name, Schema: tablestream.Schema{Schema: connectapi.Int32Schema}})
+	}
+	return d
+}
+
+func TestTheStateOfVersion1(t *testing.T) {
+	const path = "testdata/state-v1.json"
+	w := plainParts(contract.Config{Mode: contract.SoftDelete})
+	live := w.designer.Evolve(w.designer.Evolve(nil, define("1:a", "2:b")).Next, define("2:c")).Next
+	want := tablestate.State{
+		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: contract.SoftDelete, Topic: "shop.table.db.t", History: "h", Offset: 7,
+		Position: tablestream.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
+		MayOverlap: true, HasLoaded: true, Rows: 8, ExpectedRows: 9, NeedsLoad: true, IsRejected: true, Cause: "why", IsDropped: true, MovedTo: "to",
+	}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := tablestate.Decode(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+
+	l, err := (&storedTable{parts: w}).newEncoder(contract.Name{Table: "t"}, got.Live, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	builder := rowbuffer.Builder{State: &tablestate.State{Mode: contract.SoftDelete}, Encoder: l, Buffer: rowbuffer.NewBuffer(l)}
+	if err := builder.AddBlock(&tablestream.Record{Data: connectapi.AppendInt(nil, 3)}); err != nil {
+		t.Fatal(err)
+	}
+	const hash = "f3bdd041b8c39d80315df4f8ec681fd2" // of the bytes 4, 2 and 6
+	if row := builder.Buffer.AppendLoaded(nil)[0]; !bytes.Contains(row, []byte(hash)) {
+		t.Errorf("the row %q lacks the hash %s", row, hash)
+	}
+
+	if _, err := tablestate.Decode([]byte(`{"version": 5}`)); err == nil || !strings.Contains(err.Error(), "Upgrade") {
+		t.Errorf("a later version gives %v", err)
+	}
+}
+
+func TestTheStateOfVersion2(t *testing.T) {
+	const path = "testdata/state-v2.json"
+	live := plainParts(contract.Config{Mode: contract.Mirror}).designer.Evolve(nil, define("1:a")).Next
+	want := tablestate.State{Version: 2, Owner: "shop", Mode: contract.Mirror, Topic: "shop.table.db.t", Offset: 7, Live: live, Generation: 6}
+	want.Load = &tablestate.RangeLoad{
+		Round: 1, Start: 3, From: tablestream.Position{1, 2, 3}, HasChanges: true, MayOverlap: true,
+		Done: tablestate.RangeSet{Below: 2, Others: []int64{4}}, FirstID: 8, LastID: 9, End: 10, WasOutdated: true,
+	}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := tablestate.Decode(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+
+	got.Load = nil
+	if after, err := tablestate.Encode(got); err != nil || !bytes.HasPrefix(after, []byte(`{"version":1,`)) {
+		t.Errorf("after the load, the state is %s (%v)", after, err)
+	}
+}
+
+func TestColumnsGetNamesOfTheirOwn(t *testing.T) {
+	w := plainParts(contract.Config{Mode: contract.Mirror, SchemaChanges: contract.KeepColumns})
+	first := w.designer.Evolve(nil, define("1:a b", "2:a_b", "3:A_B", "4:_row_number", "5:a very long name, the first", "6:a very long name, the last")).Next
+	second := w.designer.Evolve(first, define("1:a b", "7:a_b")).Next
+
+	for s, want := range map[*shapes.Shape]string{
+		first:  "a_b_2 a_b A_B_3 _row_number a_very_long_name a_very_long_na_2 _row_number_2 _row_hash",
+		second: "a_b_2 a_b a_b_4 A_B_3 _row_number a_very_long_name a_very_long_na_2 _row_number_2 _row_hash",
+	} {
+		var got []string
+		for _, c := range s.Columns {
+			got = append(got, c.Name)
+		}
+		if !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+}
+
+func TestColumnsThatOnlyMatchInUpperCaseCollide(t *testing.T) {
+	s := plainParts(contract.Config{}).designer.Evolve(nil, define("1:i", "2:ı")).Next
+
+	if got := s.Columns[1].Name; got != "ı_2" {
+		t.Errorf("the second column is named %s", got)
+	}
+}
+
+func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
+	names := plainParts(contract.Config{})
+	for source, count := range map[string]int{"Orders": 2, "order items": 1, "seventeen_letters": 1} {
+		got := names.designer.TableNames(contract.Name{Table: source})
+		if last := got[len(got)-1].Table; len(got) != count || len(last) > 16 || !strings.HasSuffix(last, contract.Name{Table: source}.Hash()) {
+			t.Errorf("%s gets %v", source, got)
+		}
+	}
+}
+
+func TestAnEmptyTargetKeepsANameForTheOlderTable(t *testing.T) {
+	d := &tablestream.Definition{
+		Name:      contract.Name{Namespace: "archive", Table: "users"},
+		Namesakes: []contract.Name{{Namespace: "public", Table: "users"}},
+	}
+	for tables, want := range map[string]string{"": "users_" + d.Name.Hash(), "archive.*": "users"} {
+		got, err := plainParts(contract.Config{Tables: strings.Fields(tables)}).catalog.find(t.Context(), "topic", d)
+
+		if err != nil || got.name.Table != want {
+			t.Errorf("with the tables %q it gets %v, want %s: %v", tables, got, want, err)
+		}
+	}
+}
+
+func TestTheStateOfAnAdoptedTable(t *testing.T) {
+	const path = "testdata/state-v2-adopted.json"
+	d := define("1:a")
+	d.SecretID = "0123456789abcdef0123"
+	want := tablestate.State{
+		Version:       2,
+		Owner:         "shop/new/copy",
+		FormerOwners:  []string{"shop/old/copy"},
+		Claim:         tablestate.Claim{Claim: tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, Adopts: true},
+		CreatedMillis: 1767225000000,
+		Mode:          contract.History,
+		Live:          plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, d).Next,
+		SkipsChanges:  true,
+	}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := tablestate.Decode(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+}
+
+func TestAStateWithPostponedRenamesIsRead(t *testing.T) {
+	stored, err := os.ReadFile("testdata/state-v3-old-names.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := tablestate.Decode(stored)
+
+	if err != nil || !got.HasOldNames || got.Live.Columns[0].Name == got.Live.Columns[0].Source {
+		t.Errorf("got %+v and %v", got, err)
+	}
+}
+
+func TestAStateWithAFormerKeyIsRead(t *testing.T) {
+	stored, err := os.ReadFile("testdata/state-v1-former-key.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := tablestate.Decode(stored)
+
+	if err != nil || got.Live.FormerKeyUntil != 7 {
+		t.Errorf("got %+v and %v", got, err)
+	}
+}
+
+func TestAStateKnowsWhichDeparturesAreNew(t *testing.T) {
+	stored, err := os.ReadFile("testdata/state-v1-departures.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, err := tablestate.Decode(stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	d := &tablestream.Definition{Epoch: "other"}
+	for i, want := range []string{"", "", "c", "c, d", "c, d, e", "c, d, e, f", "c, d, e, f, g", "d, e, f, g, h and 1 more"} {
+		d.Departures = d.Departures.With(tablestream.Name{Table: string(rune('a' + i))})
+		if got := state.Live.DepartedIn(d); got != want {
+			t.Errorf("after %d departures, the new ones are %q, want %q", i+1, got, want)
+		}
+	}
+}
+
+func TestTheStateOfVersion3(t *testing.T) {
+	const path = "testdata/state-v3.json"
+	want := tablestate.State{
+		Version: 3,
+		Owner:   "shop",
+		Mode:    contract.History,
+		Live:    plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, define("1:a")).Next,
+	}
+	want.Gap, want.ChangeMillis, want.FailedLoads = tablestate.Gap{Cause: "why", FromMillis: 1, UntilMillis: 2}, 2, 1
+	want.Load = &tablestate.RangeLoad{Start: 3, End: 4, Task: 5, KeepsEarly: true, EarlyID: 6, Snapshot: tablestream.Position{7, 8}}
+	want.IsWayBack, want.Live.KnowsCounters = true, true
+	want.Live.Columns[0].Conversion = contract.Conversion{To: "timestamptz", Zone: "Asia/Tokyo"}
+	want.Live.Columns[0].Lineage = contract.Lineage{Parents: []tablestream.ColumnName{{Table: contract.Name{Table: "p"}, Column: "id"}}, IsCounted: true}
+	wantText, _ := json.MarshalIndent(want, "", "  ")
+	if *update {
+		_ = os.WriteFile(path, wantText, 0o600)
+	}
+
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := tablestate.Decode(stored)
+	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
+		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
+	}
+	if encoded, err := tablestate.Encode(got); err != nil || !bytes.HasPrefix(encoded, []byte(`{"version":3,`)) {
+		t.Errorf("it is stored as %s (%v)", encoded, err)
+	}
+}
+
+func TestAHistoryThatAnEarlierReleaseHasLeftBehindHasAGap(t *testing.T) {
+	for _, flag := range []string{"rejected", "gap"} {
+		got, err := tablestate.Decode([]byte(`{"version": 2, "mode": "history", "live": {}, "needs_load": true, "` + flag + `": true}`))
+
+		got.MigrateGap()
+
+		if err != nil || !got.Gap.IsUnmarked() || got.IsFollowing() != (flag == "rejected") {
+			t.Errorf("with %s, the state is %+v (%v)", flag, got, err)
+		}
+	}
+}
+
+func TestAStateHasVersion2OnlyWithAMemberThatVersion1Lacks(t *testing.T) {
+	for name, c := range map[string]struct {
+		state tablestate.State
+		want  int
+	}{
+		"the members of version 1": {tablestate.State{FormerOwners: []string{"old"}, Live: &shapes.Shape{}, Staged: &shapes.Shape{}}, 1},
+		"fidelity":                 {tablestate.State{Fidelity: "dates"}, 1},
+		"claim":                    {tablestate.State{Claim: tablestate.Claim{Claim: tablestream.Claim{Millis: 1}}}, 2},
+		"created_ms":               {tablestate.State{CreatedMillis: 1}, 2},
+		"gap":                      {tablestate.State{SkipsChanges: true}, 2},
+		"joining":                  {tablestate.State{IsJoining: true}, 2},
+		"prepared":                 {tablestate.State{IsPrepared: true}, 2},
+		"hash_key_id":              {tablestate.State{Live: &shapes.Shape{SecretID: "id"}}, 2},
+		"compact":                  {tablestate.State{Staged: &shapes.Shape{IsCompact: true}}, 2},
+	} {
+		data, err := tablestate.Encode(c.state)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got, err := tablestate.Decode(data); err != nil || got.Version != c.want {
+			t.Errorf("with %s the version is %d (%v), want %d", name, got.Version, err, c.want)
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+)
+
+// writeOnly is a target without atomic writes.
+type writeOnly struct {
+	contract.Target
+	write func() error
+}
+
+func (w writeOnly) Write(context.Context, *contract.Step, []*contract.Batch) error { return w.write() }
+
+type idleWorker struct{ connectapi.SinkContext }
+
+func (idleWorker) RequestCommit() {}
+
+func (idleWorker) Report(string, map[string]float64) {}
+
+func (idleWorker) ReportActivity(string) {}
+
+// Another table's writer may report meanwhile, and the leader would then start a resync.
+func TestATableNeedsNoLoadUnlessItsGuardedWriteFails(t *testing.T) {
+	l := &rowbuffer.Encoder{Table: &contract.Table{}}
+	r := newReplica(&storedTable{parts: plainParts(contract.Config{}), encoder: l})
+	r.writer.buffer = &rowbuffer.Buffer{Encoder: l, DeletesRows: true}
+	_, err := table.Open(t.Context(), idleWorker{}, table.Options{}, func(task *table.Task) (table.Writer, error) {
+		r.task = task
+		return &dispatcher{parts: r.parts}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	needsLoad := func() bool {
+		var status connectapi.TableStatus
+		r.describe(&status)
+		return status.NeedsLoad
+	}
+
+	errGone := errors.New("the server is gone")
+	r.target = writeOnly{write: func() error {
+		if needsLoad() {
+			t.Error("the table needs a load while it is written")
+		}
+		if r.table.stored.NeedsLoad { // the guard
+			return errGone
+		}
+		return nil
+	}}
+	if err := r.writer.writeBuffer(t.Context()); !errors.Is(err, errGone) || !needsLoad() {
+		t.Errorf("the error is %v, and it is %t that the table needs a load", err, needsLoad())
+	}
+}

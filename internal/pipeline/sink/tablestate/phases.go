@@ -1,0 +1,236 @@
+package tablestate
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+)
+
+// This file converts a stored state to and from that of the state machine (package follow), and adds to each of its transitions
+// what only a replica stores. No other file changes the phase of a state. The callers run the steps of the target, and store the
+// state with those.
+
+// Phase returns where the table stands in its loads.
+func (s *State) Phase() follow.Phase {
+	switch {
+	case s.Load != nil && s.Load.End == 0:
+		return follow.Copying
+	case s.IsLoading && s.IsSwapRefused:
+		return follow.AwaitingSwap
+	case s.IsLoading && s.Load != nil:
+		return follow.Replaying
+	case s.IsLoading:
+		return follow.InBlocks
+	case s.NeedsLoad:
+		return follow.AwaitingLoad
+	}
+	return follow.Streaming
+}
+
+// Progress returns the state of the state machine, without its Target.
+func (s *State) Progress() follow.State {
+	p := follow.State{
+		MindsGaps:  s.HasLoaded && (s.Mode != contract.Mirror || s.IsWayBack),
+		Offset:     s.Offset,
+		Position:   s.Position,
+		Barrier:    s.Barrier,
+		IsDropped:  s.IsDropped,
+		Phase:      s.Phase(),
+		Generation: s.Generation,
+	}
+	if l := s.Load; l != nil {
+		p.Round = follow.Round{Number: l.Round, Start: l.Start, From: l.From, End: l.End}
+	}
+	return p
+}
+
+// setProgress stores the result of a transition, apart from NeedsLoad.
+func (s *State) setProgress(p follow.State) {
+	s.Generation, s.Position, s.IsDropped, s.IsLoading = p.Generation, p.Position, p.IsDropped, p.Phase >= follow.Replaying
+	if p.Phase != follow.Copying && p.Phase != follow.Replaying {
+		s.Load = nil
+		return
+	}
+
+	s.Load = cmp.Or(s.Load, &RangeLoad{})
+	s.EditLoad(func(l *RangeLoad) {
+		l.Round, l.Start, l.From, l.End = p.Round.Number, p.Round.Start, p.Round.From, p.Round.End
+	})
+}
+
+// HasLoad reports whether a load has begun and has not ended.
+func (s *State) HasLoad() bool { return s.Phase() >= follow.Copying }
+
+// TakesRanges reports whether writers are storing the ranges of a load.
+func (s *State) TakesRanges() bool { return s.Phase() == follow.Copying }
+
+// IsApplying reports whether the records of the topic go to a table whose load has not ended.
+func (s *State) IsApplying() bool { return s.Phase() >= follow.Replaying }
+
+// IsStaging reports whether changes are written to the staging table.
+func (s *State) IsStaging() bool { return s.Staged != nil && (!s.TakesRanges() || s.Live == nil) }
+
+// Current returns the shape of the table that changes are written to, or nil if there is none.
+func (s *State) Current() *shapes.Shape {
+	if s.IsStaging() {
+		return s.Staged
+	}
+	return s.Live
+}
+
+// IsFollowing reports whether changes are written. A mirror that waits for a load does not need them, while the other
+// modes keep them as past rows. While writers store ranges, only an old table beside a staging table gets them.
+// An adopted table skips the changes before its load, since its former owner may already have written them.
+func (s *State) IsFollowing() bool {
+	if s.TakesRanges() {
+		return s.Staged != nil && s.Live != nil && !s.NeedsLoad
+	}
+	if s.NeedsLoad {
+		return s.NeedsEachChange() && s.Staged == nil && !s.SkipsChanges
+	}
+	return s.Current() != nil
+}
+
+// IsCurrent reports whether the table that readers see has all changes that it has taken.
+func (s *State) IsCurrent() bool {
+	return s.IsFollowing() && !s.NeedsLoad && !s.IsLoading && !s.IsDropped
+}
+
+// Loaded returns the shape of the table that a load fills, and whether that is the staging table.
+func (s *State) Loaded() (_ *shapes.Shape, isStaged bool) {
+	if s.Staged != nil {
+		return s.Staged, true
+	}
+	return s.Live, false
+}
+
+// BeginLoad forgets the last load, for the one that the record at the state's offset begins.
+func (s *State) BeginLoad(r *tablestream.Record) {
+	if !s.NeedsLoad || s.IsRejected {
+		s.Cause = r.Reason
+	}
+	s.Load = nil
+	s.setProgress(s.Progress().BeginLoad(s.Offset, r))
+	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
+	s.MayOverlap, s.NeedsLoad, s.IsRejected, s.IsSwapRefused, s.SkipsChanges = false, false, false, false, false
+	if s.Mode != contract.Mirror {
+		s.ChangeMillis = r.Millis
+	}
+}
+
+// BeginCopy begins a load in ranges at the mark with an offset. An old table that was current goes on taking the changes.
+func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) {
+	position, isOutdated := s.Position, !wasCurrent || s.IsRejected
+	s.Offset = offset
+	s.BeginLoad(r)
+	s.Load.FirstID = s.LastID
+	s.Offset, s.NeedsLoad = offset+1, isOutdated
+	if wasCurrent && s.Mode == contract.Mirror { // a source that is restarted may repeat changes that the old table has
+		s.Position = position
+	}
+}
+
+// SkipRepeats follows BeginCopy for a table with past rows, which has the changes up to a position.
+//
+// A source that is restarted may begin a load at its last offset, and then repeat those changes. The replay must skip them, or they
+// would become past rows again. The ranges are read after the changes were first sent, so they have their effect. Only positions of
+// the same epoch are compared, since a source that has lost its state may count from the start.
+func (s *State) SkipRepeats(reached tablestream.Position) {
+	if reached.Compare(s.Position) > 0 {
+		s.Position = reached
+		s.EditLoad(func(l *RangeLoad) { l.From = reached })
+	}
+}
+
+// BeginReplay ends a round of ranges at the mark with an offset, and goes back to the position at which the round has begun.
+func (s *State) BeginReplay(offset int64, mark *tablestream.RangeMark) {
+	s.setProgress(s.Progress().BeginReplay(offset))
+	l := s.Load // a new copy
+	l.WasOutdated, s.NeedsLoad, s.IsRejected = s.NeedsLoad, false, false
+
+	s.LastID = max(s.LastID, l.LastID)
+	if mark.Step != tablestream.StepEnd && s.Mode == contract.History { // the ranges that follow come before all changes
+		s.LastID = max(s.LastID, l.FirstID+idsPerLoad)
+	}
+	switch {
+	case mark.Snapshot.Compare(l.From) <= 0:
+	case l.KeepsEarly:
+		l.Snapshot = mark.Snapshot
+	default:
+		s.Position = mark.Snapshot
+	}
+}
+
+// BeginRound ends a replay at the mark with an offset, and lets the writers store further ranges.
+func (s *State) BeginRound(offset int64) {
+	s.setProgress(s.Progress().BeginRound(offset))
+	s.NeedsLoad, s.Offset = s.Load.WasOutdated, offset+1
+	s.EditLoad(func(l *RangeLoad) { l.HasChanges, l.MayOverlap = false, s.Mode != contract.History })
+}
+
+// RefuseSwap notes that the table has refused the rows of its staging table.
+func (s *State) RefuseSwap(cause error) {
+	s.PostponeSwap(fmt.Sprintf("%.800s. Remove the obstacle in the target, or correct the row in the source", cause))
+}
+
+// PostponeSwap moves the table to the phase AwaitingSwap. The cause is empty if the sink itself holds the swap back.
+func (s *State) PostponeSwap(cause string) {
+	s.Load, s.IsLoading, s.IsSwapRefused, s.Cause = nil, true, true, cause
+}
+
+// ForgetRanges drops the load of a table that takes ranges. Writers may have stored rows that were not published, so
+// later rows get numbers above all that those can have.
+func (s *State) ForgetRanges(cause string) {
+	if l := s.Load; s.Staged == nil {
+		s.LastID = max(s.LastID, l.FirstID+(l.Done.Count()+load.MaxOpenRanges)*IDsPerRange)
+	}
+	s.setProgress(s.Progress().AbandonLoad())
+	s.NeedLoad(cause)
+}
+
+// NeedLoad notes that the table which gets the changes needs a load. The first cause stays. It ends the present load, unless
+// that takes ranges: its replay will then meet the same cause if that concerns the new table too.
+func (s *State) NeedLoad(cause string) {
+	s.setProgress(s.Progress().NeedLoad())
+	if !s.NeedsLoad {
+		s.NeedsLoad, s.Cause = true, cause
+	}
+}
+
+// EndLoad notes that a load has ended, and with it any gap that it has marked.
+func (s *State) EndLoad() {
+	s.setProgress(s.Progress().EndLoad())
+	s.HasLoaded, s.Cause = true, ""
+	s.FailedLoads, s.IsSwapRefused = 0, false
+	if !s.Gap.IsUnmarked() {
+		s.Gap = Gap{}
+	}
+}
+
+// SkipLoad notes that the table has all rows up to a record without a load.
+func (s *State) SkipLoad(r *tablestream.Record) {
+	s.BeginLoad(r)
+	s.EndLoad()
+}
+
+// maxFailedLoads is how many loads in a row the target may spoil before the table shows as failed.
+const maxFailedLoads = 3
+
+// FailLoad makes a table wait for a load after an error of its target. isSpoiled says that the error has ended a load.
+func (s *State) FailLoad(cause error, isSpoiled bool) {
+	if isSpoiled {
+		s.FailedLoads++
+	}
+	s.NeedsLoad = false
+	s.NeedLoad(fmt.Sprintf("%.1000s", cause))
+	s.IsRejected = !errclass.Is(cause, errclass.NeedsLoad) || s.FailedLoads >= maxFailedLoads
+}
+
+// IsHeld reports whether the swap waits for the second step of a copy or for a commit of the way back, and was not refused.
+func (s *State) IsHeld() bool { return s.Phase() == follow.AwaitingSwap && s.Cause == "" }

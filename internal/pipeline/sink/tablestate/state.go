@@ -1,0 +1,142 @@
+package tablestate
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+)
+
+// These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
+// hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
+const FirstVersion, loadsVersion, gapsVersion, latestVersion = 1, 2, 3, 4
+
+// SharedVersion is the version of a table that several servers share. Its state has further members, see package shared.
+const SharedVersion = 4
+
+// State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
+type State struct {
+	Version      int      `json:"version"`
+	Owner        string   `json:"owner"`
+	FormerOwners []string `json:"former_owners,omitempty"` // from which it was adopted
+	Claim        Claim    `json:"claim,omitzero"`          // with which the owner has created or taken it
+	Mode         string   `json:"mode"`
+
+	// CreatedMillis is when a pipeline with a claim has created the table. See [sink.catalog.mayTake].
+	CreatedMillis int64 `json:"created_ms,omitempty"`
+
+	Copy CopyState `json:"copy,omitempty"` // see copies.go
+
+	IsPrepared bool   `json:"prepared,omitempty"` // see Table.IsPrepared
+	IsWayBack  bool   `json:"fallback,omitempty"` // see Table.IsFallback
+	Fidelity   string `json:"fidelity,omitempty"` // see Auditor
+
+	Layout   tablestream.Layout `json:"layout,omitzero"`    // as the rules have it, see tablelayout.go
+	LayoutOf contract.Name      `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
+
+	Topic    string               `json:"topic"`
+	History  string               `json:"history,omitempty"`
+	Offset   int64                `json:"offset"` // of the next record
+	Position tablestream.Position `json:"position"`
+	Barrier  int64                `json:"barrier,omitempty"`
+	LastID   int64                `json:"last_id,omitempty"`  // in the column with RoleID
+	FirstID  int64                `json:"first_id,omitempty"` // in that column, if the table continues another
+
+	Live   *shapes.Shape `json:"live,omitempty"`   // nil while an adopted table still has its former columns
+	Staged *shapes.Shape `json:"staged,omitempty"` // of the staging table
+
+	Clock Clock `json:"clock,omitzero"`
+
+	// The members from here to IsSwapRefused are those of the state machine in phases.go.
+	Generation   int64 `json:"generation,omitempty"`
+	IsLoading    bool  `json:"loading,omitempty"`
+	MayOverlap   bool  `json:"may_overlap,omitempty"` // the table may have rows of the blocks that follow
+	HasLoaded    bool  `json:"loaded,omitempty"`      // a load has ended
+	Rows         int64 `json:"rows,omitempty"`
+	ExpectedRows int64 `json:"expected_rows,omitempty"`
+
+	Load *RangeLoad `json:"load,omitempty"` // nil unless a load in ranges is under way. IsLoading is set only in its replay
+
+	// NeedsLoad says that the table lacks rows or changes. Unless it takes ranges, it waits for a load.
+	NeedsLoad  bool   `json:"needs_load,omitempty"`
+	IsRejected bool   `json:"rejected,omitempty"` // that is because a row could not be written
+	Cause      string `json:"cause,omitempty"`    // of the load that is needed or running
+
+	FailedLoads   int  `json:"failed_loads,omitempty"` // that the target has spoiled in a row
+	IsSwapRefused bool `json:"swap_refused,omitempty"` // see lateswap.go; it only counts with IsLoading
+
+	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
+	SkipsChanges bool `json:"gap,omitempty"`
+
+	// These are for the modes with past rows, see gaps.go. ChangeMillis is a time up to which the table has all changes.
+	Gap          Gap   `json:"missing,omitzero"`
+	ChangeMillis int64 `json:"change_ms,omitempty"`
+
+	// IsJoining says that a target which keeps transactions whole writes the table on its own, until it has caught up with the others.
+	IsJoining bool `json:"joining,omitempty"`
+
+	// HasOldNames says that a table of the way back has yet to follow the rename of a column.
+	HasOldNames bool `json:"old_names,omitempty"`
+
+	// IsOnlyCopy is that of the last record's definition. See onlycopy.go.
+	IsOnlyCopy bool `json:"-"`
+
+	IsDropped bool   `json:"dropped,omitempty"`
+	MovedTo   string `json:"moved_to,omitempty"`
+}
+
+// NeedsEachChange reports whether a later load may not make up for a change that the table skips.
+func (s *State) NeedsEachChange() bool { return s.KeepsPastRows() || s.IsOnlyCopy && s.Live != nil }
+
+// KeepsPastRows reports whether the table may have rows that the source no longer has.
+func (s *State) KeepsPastRows() bool { return s.Mode != contract.Mirror && s.Live != nil }
+
+// fitsVersion1 reports whether the state has no member that version 1 lacks. A plugin of that version would ignore such a member,
+// and erase it with its next write. Fidelity does not count, since a table without it is only audited again. Nor do the members
+// without which a table is only loaded again, or describes its next gap less exactly.
+func (s *State) fitsVersion1() bool {
+	fits := func(s *shapes.Shape) bool { return s == nil || !s.IsCompact && s.SecretID == "" && !s.IsFull }
+	hasClaim := s.Claim != Claim{} || s.CreatedMillis != 0
+	return s.Load == nil && !hasClaim && !s.SkipsChanges && !s.IsJoining && !s.IsPrepared && fits(s.Live) && fits(s.Staged)
+}
+
+// fitsVersion2 reports whether a plugin of version 2 would neither hide a gap of the table, nor skip or repeat its changes,
+// nor write them in another way.
+func (s *State) fitsVersion2() bool {
+	hasEarlyChanges := s.Load != nil && s.Load.Snapshot != tablestream.Position{}
+	if s.IsWayBack || s.Live.HasConversions() || s.Staged.HasConversions() {
+		return false
+	}
+	return s.Gap == Gap{} && !hasEarlyChanges && !(s.IsRejected && s.KeepsPastRows())
+}
+
+// Encode returns a state in the lowest version of the format that holds it.
+func Encode(s State) ([]byte, error) {
+	switch {
+	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
+		s.Version = latestVersion
+	case !s.fitsVersion2():
+		s.Version = gapsVersion
+	case !s.fitsVersion1():
+		s.Version = loadsVersion
+	default:
+		s.Version = FirstVersion
+	}
+	return json.Marshal(s)
+}
+
+// Decode reads a stored state of any version.
+func Decode(data []byte) (s State, err error) {
+	if err := json.Unmarshal(data, &s); err != nil {
+		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
+	}
+	if s.Version < FirstVersion || s.Version > latestVersion {
+		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, latestVersion)
+	}
+	return s, nil
+}
+
+// UnknownOffset is that of a table of which no record was read.
+const UnknownOffset = -1

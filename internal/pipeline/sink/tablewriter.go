@@ -1,0 +1,221 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// tableWriter buffers the rows of a table, writes them, and handles those that the target refuses.
+type tableWriter struct {
+	*parts
+	table *storedTable
+
+	buffer  *rowbuffer.Buffer // nil: no row waits
+	counted int               // of the buffer's size, in memory.bufferedBytes
+	hidden  []int             // the columns whose values in the present record must not be written
+
+	isDirty bool              // the table's state differs from the stored one
+	due     time.Time         // when it is to be stored; zero if it is not dirty
+	oldest  time.Time         // of the changes in the buffer
+	lag     time.Duration     // at the last commit
+	shown   *tablestate.State // in place of the stored state, while that is only the guard of a write; or nil
+
+	// These are for idle.go.
+	isIdle    bool      // only the offset and the barrier differ, and need not be stored yet
+	idleSince time.Time // of the first record that is not stored
+}
+
+// flush stores the buffer and the state.
+func (w *tableWriter) flush(ctx context.Context) error {
+	err := w.writeBuffer(ctx)
+	if errclass.Is(err, errclass.Refused) {
+		if err := w.giveUpBuffer(ctx, err); err != nil {
+			return err
+		}
+		err = w.writeBuffer(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	if w.buffer != nil && !w.buffer.HasReceipts() {
+		w.lag = max(time.Since(w.oldest), 0)
+	}
+	w.dropBuffer()
+	w.isDirty, w.isIdle, w.due = false, false, time.Time{}
+	return nil
+}
+
+// giveUpBuffer handles a refusal of the buffer. If it returns nil, the table waits for a load, and its buffer is empty.
+func (w *tableWriter) giveUpBuffer(ctx context.Context, cause error) error {
+	switch {
+	case w.buffer.HasReceipts(), !w.table.state.KeepsPastRows() && !w.table.state.IsFollowing():
+		return w.giveUpRanges(cause)
+	case w.table.state.NeedsEachChange() && errclass.Is(cause, errclass.NeedsLoad):
+		return w.noteDamage(ctx, cause)
+	}
+	return w.giveUpRows(cause)
+}
+
+// flushRows stores the buffer, if it has rows.
+func (w *tableWriter) flushRows(ctx context.Context) error {
+	if w.buffer == nil {
+		return nil
+	}
+	return w.flush(ctx)
+}
+
+func (w *tableWriter) writeBuffer(ctx context.Context) error {
+	switch {
+	case w.table.encoder == nil: // there is nowhere to store a state, and nothing that it would describe
+		w.table.stored = w.table.state
+		w.status.noteChange()
+		return nil
+	case w.buffer == nil && w.table.state.TakesRanges() && reflect.DeepEqual(w.table.state, w.table.stored): // as after Create or Stage
+		return nil
+	case w.buffer == nil:
+		return w.table.write(ctx, w.table.state, nil)
+	case w.buffer.Spool != nil:
+		return w.commitSpool(ctx)
+	case w.buffer.HasReceipts():
+		return w.commitReceipts(ctx)
+	}
+
+	if err := w.findRows(ctx); err != nil {
+		return err
+	}
+	if err := w.table.storeClock(ctx); err != nil {
+		return err
+	}
+	if w.buffer.DeletesRows && !w.traits.HasAtomicWrites { // a second attempt would delete other equal rows
+		guarded, unguarded := w.table.stored, w.table.stored
+		w.shown = &unguarded
+		defer func() { w.shown = nil; w.status.noteChange() }()
+		guarded.NeedLoad("a write of the target's table was interrupted")
+		if err := w.table.write(ctx, guarded, nil); err != nil {
+			return err
+		}
+	}
+
+	batches, err := w.buffer.Batches()
+	if err != nil {
+		return err
+	}
+	if err := w.table.write(ctx, w.table.state, batches); err != nil {
+		return err
+	}
+	for _, b := range batches {
+		metric := contract.RowsMetric
+		if b.Op == contract.Delete {
+			metric = contract.DeletesMetric
+		}
+		w.task.Meter.Add(w.table.name.String(), metric, int64(len(b.Rows)))
+	}
+	return nil
+}
+
+func (w *tableWriter) dropBuffer() {
+	if b := w.buffer; b != nil {
+		if b.Spool != nil {
+			b.Spool.Close()
+			w.memory.spools--
+		}
+		w.memory.spareData = b.Recycle(w.memory.spareData)
+	}
+
+	w.uncountBuffer()
+	w.buffer = nil
+}
+
+// uncountBuffer takes the buffer out of the task's memory, which other tables can then use.
+func (w *tableWriter) uncountBuffer() {
+	w.memory.bufferedBytes, w.counted = w.memory.bufferedBytes-w.counted, 0
+}
+
+// fill adds the rows of a record to the buffer.
+func (w *tableWriter) fill(r *tablestream.Record, add func(*rowbuffer.Builder, *tablestream.Record) error) error {
+	if w.buffer == nil {
+		w.buffer, w.oldest = rowbuffer.NewBuffer(w.table.encoder), r.Time()
+		w.buffer.Stamp = w.table.nextStamp()
+		if len(r.Data) >= tablestream.BlockBytes/4 { // more is likely to follow
+			w.buffer.Reuse(w.memory.spareData)
+			w.memory.spareData = nil
+		}
+	}
+	if err := add(w.builder(), r); err != nil {
+		return w.giveUpRows(err)
+	}
+	w.countBuffer()
+	return nil
+}
+
+func (w *tableWriter) countBuffer() {
+	size := w.buffer.Size()
+	w.memory.bufferedBytes, w.counted = w.memory.bufferedBytes+size-w.counted, size
+}
+
+// builder returns what adds rows to the buffer.
+func (w *tableWriter) builder() *rowbuffer.Builder {
+	builder := w.table.newBuilder(w.buffer)
+	builder.Hidden = w.hidden
+	return builder
+}
+
+// removeRows removes all rows of a mirror, or marks them as deleted.
+func (w *tableWriter) removeRows(ctx context.Context, next tablestate.State) error {
+	ctx, err := w.transactions.forRows(ctx, w.table, true)
+	switch {
+	case err != nil:
+		return err
+	case next.Mode == contract.SoftDelete:
+		return w.table.sweep(ctx, next, 0)
+	case contract.TransactionOf(ctx) == nil:
+		if err := w.table.guard(ctx); err != nil {
+			return err
+		}
+	}
+	return w.unlessLoadIsNeeded(w.table.change(ctx, next, nil, w.target.Truncate))
+}
+
+// findRows deletes the older rows that the buffer only knows by their hashes.
+func (w *tableWriter) findRows(ctx context.Context) error {
+	wanted := w.buffer.WantedHashes()
+	if wanted == nil {
+		return nil
+	}
+	ctx, err := w.transactions.forRows(ctx, w.table, true)
+	if err != nil {
+		return err
+	}
+
+	found, err := w.calls.find(ctx, w.table.encoder.Table, wanted)
+	if err != nil && contract.TransactionOf(ctx) != nil {
+		err = abort(err)
+	}
+	if err != nil {
+		return fmt.Errorf("finding the rows to delete: %w", err)
+	}
+
+	// A target without atomic writes may have rows of this buffer from an earlier attempt.
+	for hash, ids := range found {
+		found[hash] = slices.DeleteFunc(ids, func(id int64) bool { return id > w.table.stored.LastID })
+	}
+	return w.builder().DeleteFound(found)
+}
+
+// unlessLoadIsNeeded returns the error of a step, unless a load gets past it. The table then waits for one.
+func (w *tableWriter) unlessLoadIsNeeded(err error) error {
+	if !errclass.Is(err, errclass.Refused) {
+		return err
+	}
+	return w.giveUpRows(err)
+}

@@ -1,0 +1,201 @@
+package source
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/joined"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+)
+
+// Operation is the kind of a change. The zero value means that the kind is unknown.
+type Operation byte
+
+// These are the operations. They have the values of cdc.Operation.
+const (
+	Read     Operation = 'r' // by a load
+	Insert   Operation = 'c'
+	Update   Operation = 'u'
+	Delete   Operation = 'd'
+	Truncate Operation = 't'
+)
+
+// Change is a change of one row, or the truncation of a table.
+type Change struct {
+	Table         tablestream.Name
+	TableNumber   uint32
+	Layout        *tableread.Layout
+	Operation     Operation
+	Before, After *rules.Row       // nil if the log has none
+	Origin        connectapi.Value // see [Event]
+
+	IsBeforePartial bool // Before has only the columns that identify the row in the log
+	IsRepeated      bool // it was sent before a restart in the middle of its transaction
+}
+
+// ChangeWriter applies the rules to the changes of the log, and adds them to their streams.
+type ChangeWriter struct {
+	events   EventWriter // may be nil
+	settings *tableread.Settings
+
+	tables    *Catalog
+	streams   *Streams
+	out       *streamWriter
+	loads     *Loads
+	cascades  *Cascades
+	documents *joined.Set
+
+	activity       tablescan.Activity
+	removed, added tablestream.Change // keep their memory from one change to the next
+	detail         tablestream.Detail
+}
+
+// At sets the position of the following changes and versions: the place of their transaction in the log, and an index that
+// grows within the transaction. Both must be the same whenever the log is read. Each change needs its own index, below 2^60.
+func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
+	out := w.out
+	out.isInTransaction, out.millis = true, committed.UnixMilli()
+	out.outbox.CommittedAt = committed
+	isOtherLog := out.enterLog(place)
+	out.at = tablestream.Position{out.fileOf(place), 2*place.Offset + 1, slotCount * index}
+	if isOtherLog {
+		w.streams.invalidateKeyless()
+	}
+}
+
+// EndTransaction is called when the source has returned from a transaction.
+func (w *ChangeWriter) EndTransaction() {
+	w.out.isInTransaction = false
+	w.out.commits.endTransaction()
+}
+
+// Add adds a change of the log to the stream of its table.
+func (w *ChangeWriter) Add(c *Change) {
+	t := w.tables.find(c.Table, c.TableNumber)
+	w.noteActivity(t)
+	if c.Operation == Truncate {
+		w.cascades.NoteReplaced(cascadeID(c.Table))
+	} else {
+		w.cascades.noteChange(t, c)
+	}
+
+	switch {
+	case c.IsRepeated || t == nil || t.stream == nil || !t.stream.isFlowing():
+	case c.Operation == Truncate && t.stream.isMerged:
+		w.streams.rewrite(t, fmt.Sprintf("the shard %s was truncated", t.Name))
+	case c.Operation == Truncate:
+		w.out.send(t.stream, tablestream.Header{Kind: tablestream.Truncate, Position: w.out.position(deleteSlot)}, nil)
+		w.loads.restart(t.stream)
+		w.documents.ReloadThoseOf(t.Name, fmt.Sprintf("table %s was truncated", t.Name))
+		if w.events != nil && !t.stream.isSilent {
+			_ = w.mirror(t.stream, Event{Operation: Truncate, Origin: c.Origin}) // it has no row
+		}
+	case !t.fits(c.Layout):
+		w.tables.MarkStale(t.Name, t.Number)
+	case t.stream.isSilent:
+		w.documents.Note(c.forDocuments(t.Name))
+	default:
+		w.documents.Note(c.forDocuments(t.Name))
+		if err := w.addRowChange(t, c); err != nil {
+			w.streams.fail(t.stream, err, "")
+		}
+	}
+}
+
+func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
+	p, before, after := t.projection, c.Before, c.After
+	isBeforeWhole := before != nil && !c.IsBeforePartial && len(before.Unavailable) == 0
+	hasNewKey := c.Operation == Update && (!p.HasKey() || before != nil && !p.HaveEqualKeys(before, after))
+	if lacksValues(p, c, hasNewKey) {
+		w.streams.invalidate(t, "the binlog or WAL lacks values of a changed row")
+		return nil
+	}
+
+	wasThere := c.Operation != Insert && (!isBeforeWhole || p.Matches(before))
+	isThere := c.Operation != Delete && p.Matches(after)
+	removes := wasThere && (!isThere || hasNewKey)
+
+	var err error
+	if removes {
+		encode, originalsOf := p.AppendRow, w.settings.OriginalsOf
+		if p.HasKey() {
+			encode, originalsOf = p.AppendKey, w.settings.KeyOriginalsOf
+		}
+		w.removed.Op = tablestream.Delete
+		w.removed.Row, err = encode(w.removed.Row[:0], cmp.Or(before, after))
+		w.removed.Originals = originalsOf(w.removed.Originals, p, cmp.Or(before, after))
+	}
+	if isThere && err == nil {
+		w.added.Op, w.added.Unavailable = tablestream.Update, p.AppendUnavailable(w.added.Unavailable[:0], after)
+		if c.Operation == Insert || hasNewKey {
+			w.added.Op = tablestream.Insert
+		}
+		w.added.Row, err = p.AppendRow(w.added.Row[:0], after)
+		w.added.Originals = w.settings.OriginalsOf(w.added.Originals, p, after)
+	}
+	if err = cmp.Or(err, w.checkSize(&w.removed), w.checkSize(&w.added)); err != nil {
+		return err
+	}
+
+	if w.settings.Details != "" {
+		w.addWithDetails(t, c, rowEffect{removes: removes, adds: isThere, wasThere: wasThere, isBeforeWhole: isBeforeWhole})
+	} else {
+		if removes {
+			w.out.appendChange(t.stream, &w.removed, deleteSlot)
+		}
+		if isThere {
+			w.out.appendChange(t.stream, &w.added, insertSlot)
+		}
+	}
+
+	if w.events != nil {
+		return w.mirrorChange(t, c, removes, isThere)
+	}
+	return nil
+}
+
+// lacksValues reports whether the log has left out values without which a replica can't follow a change.
+func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
+	before, after := c.Before, c.After
+	if after != nil && len(after.Unavailable) > 0 {
+		isNewRow := c.Operation == Insert || hasNewKey
+		if p.NeedsWholeRows() || p.LacksKey(after) || isNewRow && len(p.AppendUnavailable(nil, after)) > 0 {
+			return true
+		}
+	}
+
+	switch {
+	case c.Operation == Insert:
+		return false
+	case before == nil:
+		return !p.HasKey() || c.Operation == Delete
+	case !p.HasKey():
+		return c.IsBeforePartial || len(before.Unavailable) > 0
+	}
+	return p.LacksKey(before)
+}
+
+// checkSize returns an error if a row is too large for a record, and releases the row's buffers in that case.
+func (w *ChangeWriter) checkSize(c *tablestream.Change) error {
+	size := len(c.Row) + len(c.Originals)
+	if size <= w.settings.MaxRowBytes {
+		return nil
+	}
+
+	c.Row, c.Originals = nil, nil
+	return w.settings.RowTooLarge(size)
+}
+
+// noteActivity counts a change of a table, which may be nil.
+func (w *ChangeWriter) noteActivity(t *sourceTable) {
+	if t != nil && t.stream != nil {
+		w.activity.Changes++
+		w.activity.LastTable = t.Name
+	}
+}

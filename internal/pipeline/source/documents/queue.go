@@ -1,0 +1,353 @@
+package documents
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+)
+
+const (
+	// pageRows is how many rows a change may lead to on one level before it becomes a task, and how many a task finds at once.
+	pageRows = 10_000
+
+	taskValues = 1000 // that one step of a task takes
+
+	// These bound the values, each with valueOverhead.
+	maxQueuedBytes = 48 << 20
+	maxStoredBytes = 16 << 10
+	valueOverhead  = 48
+)
+
+// These errors mean that the queue has lost changes, so that all documents have to be read again.
+var (
+	ErrTooManyChanges = errors.New("too many of its rows have changed at once")
+	ErrLacksValues    = errors.New("the binlog or WAL lacks the join columns of a changed row")
+)
+
+// Queue has the changes whose documents were not read yet. Each is a value of a node's join columns, or a key of the root.
+//
+// Changes are fresh at first, and all of those are followed at once. One that leads to many documents becomes a [Task]. Tasks
+// advance in small steps, and take turns.
+type Queue struct {
+	plan *Plan
+
+	fresh      []map[tablescan.Tuple]bool // for each node
+	freshCount int
+	freshBytes int
+	freshMark  int64 // of the oldest
+
+	tasks     []*Task
+	taskBytes int
+
+	mark  int64 // see Mark
+	texts texts
+}
+
+// Task is work that is left of some changes. Its exported fields are stored.
+type Task struct {
+	Node   int               `json:"node"`
+	Values []tablescan.Tuple `json:"values"`
+	After  []string          `json:"after,omitempty"` // the key up to which the parents of the first taskValues are done
+
+	mark     int64
+	bytes    int
+	hasBegun bool
+	waitsFor *Task // an equal one that had begun
+
+	next *Task    // for the parents up to last; nil if they were not read yet
+	last []string // nil: all that are left
+}
+
+// Use sets the plan, which may be nil. It clears the queue unless the new plan has the same epoch as the old one.
+func (q *Queue) Use(p *Plan) {
+	isSame := p != nil && q.plan != nil && p.Definition.Epoch == q.plan.Definition.Epoch
+	if q.plan = p; !isSame {
+		q.Clear()
+	}
+}
+
+// Clear forgets all changes.
+func (q *Queue) Clear() {
+	*q = Queue{plan: q.plan, mark: q.mark}
+	if q.plan != nil {
+		q.fresh = make([]map[tablescan.Tuple]bool, len(q.plan.nodes))
+	}
+}
+
+// Fresh returns the number of fresh changes.
+func (q *Queue) Fresh() int { return q.freshCount }
+
+// HasTasks reports whether Advance has work.
+func (q *Queue) HasTasks() bool { return len(q.tasks) > 0 }
+
+// Mark returns a number for the changes that were noted so far.
+func (q *Queue) Mark() int64 {
+	q.mark++
+	return q.mark - 1
+}
+
+// HasPassed reports whether the documents for all changes up to a mark were emitted.
+func (q *Queue) HasPassed(mark int64) bool {
+	return (q.freshCount == 0 || q.freshMark > mark) && !slices.ContainsFunc(q.tasks, func(t *Task) bool { return t.mark <= mark })
+}
+
+// Change is a change of a row.
+type Change struct {
+	Table         tablestream.Name
+	Before, After *rules.Row // either may be nil
+
+	// LacksBefore is set if the log has only the replica identity of the old row. Before is then nil if the identity is unchanged.
+	LacksBefore bool
+}
+
+// Note queues a change, unless it concerns no column of the documents.
+func (q *Queue) Note(c Change) error {
+	for _, n := range q.plan.nodes {
+		if n.table.Name != c.Table || n.ignores(c) {
+			continue
+		}
+		if c.LacksBefore && !n.isLogged {
+			return ErrLacksValues
+		}
+
+		for _, source := range [...]*rules.Row{c.Before, c.After} {
+			if source == nil {
+				continue
+			}
+			if slices.ContainsFunc(source.Unavailable, func(column int) bool { return slices.Contains(n.columns, column) }) {
+				return ErrLacksValues
+			}
+			q.add(n, q.texts.tupleOf(n, n.columns, source))
+		}
+	}
+
+	if q.freshBytes+q.taskBytes > maxQueuedBytes {
+		return ErrTooManyChanges
+	}
+	return nil
+}
+
+func (n *node) ignores(c Change) bool {
+	if c.Before == nil || c.After == nil || c.LacksBefore || n.watched == nil {
+		return false
+	}
+	return !slices.ContainsFunc(n.watched, func(column int) bool {
+		isUnchanged := slices.Contains(c.After.Unavailable, column)
+		return !isUnchanged && (slices.Contains(c.Before.Unavailable, column) || !bytes.Equal(c.Before.Value(column), c.After.Value(column)))
+	})
+}
+
+func (q *Queue) add(n *node, value tablescan.Tuple) {
+	if value == "" || q.fresh[n.index][value] {
+		return
+	}
+	if q.fresh[n.index] == nil {
+		q.fresh[n.index] = map[tablescan.Tuple]bool{}
+	}
+	if q.freshCount == 0 {
+		q.freshMark = q.mark
+	}
+	q.fresh[n.index][value] = true
+	q.freshCount, q.freshBytes = q.freshCount+1, q.freshBytes+len(value)+valueOverhead
+}
+
+func sizeOf(values []tablescan.Tuple) (size int) {
+	for _, value := range values {
+		size += len(value) + valueOverhead
+	}
+	return size
+}
+
+func (q *Queue) freshOf(n *node) []tablescan.Tuple {
+	return slices.Sorted(maps.Keys(q.fresh[n.index]))
+}
+
+func (q *Queue) dropFresh(n *node, values []tablescan.Tuple) {
+	q.fresh[n.index], q.freshCount, q.freshBytes = nil, q.freshCount-len(values), q.freshBytes-sizeOf(values)
+}
+
+// Follow emits the documents for all fresh changes, or makes tasks of them. After an error, those that are left are still fresh.
+func (q *Queue) Follow(ctx context.Context, b *Builder, emit Emit) error {
+	for _, n := range slices.Backward(q.plan.nodes) {
+		values := q.freshOf(n)
+		if err := q.followNode(ctx, b, n, values, emit); err != nil {
+			return err
+		}
+		q.dropFresh(n, values)
+	}
+	return nil
+}
+
+func (q *Queue) followNode(ctx context.Context, b *Builder, n *node, values []tablescan.Tuple, emit Emit) error {
+	if len(values) > pageRows {
+		q.addTask(n, values, q.freshMark)
+		return nil
+	}
+	if n.parent == nil {
+		for keys := range slices.Chunk(values, batchRoots) {
+			if err := b.Refresh(ctx, keys, emit); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+
+	query, err := b.nextParents(ctx, n, values, nil)
+	if err != nil {
+		return err
+	}
+	if query.Last != nil {
+		const maxApart = 16 // tasks of their own keep small changes from waiting for a large one
+		for some := range slices.Chunk(values, (len(values)+maxApart-1)/maxApart) {
+			q.addTask(n, some, q.freshMark)
+		}
+		return nil
+	}
+
+	parents, err := b.readParents(ctx, n, query)
+	for _, value := range parents {
+		q.add(n.parent, value)
+	}
+	return err
+}
+
+// passesOn reports whether the values of a node are also those of its parent.
+func (n *node) passesOn() bool {
+	return slices.Equal(n.parentColumns, n.parent.columns) && n.isExact()
+}
+
+// nextParents returns the query for a page of the rows that embed those with some values of a node.
+func (b *Builder) nextParents(ctx context.Context, n *node, values []tablescan.Tuple, after []string) (q Query, err error) {
+	if n.passesOn() {
+		return Query{Values: values}, nil
+	}
+
+	q = newQuery(Columns{n.parent.table, n.parentColumns}, n.spellings(values))
+	if q.After = after; len(q.Values) > 0 {
+		q.Last, err = b.reader.NextBound(ctx, q, pageRows)
+	}
+	return q, err
+}
+
+// readParents returns the values that the rows of a query from nextParents have for the parent of a node.
+func (b *Builder) readParents(ctx context.Context, n *node, q Query) ([]tablescan.Tuple, error) {
+	if n.passesOn() || len(q.Values) == 0 {
+		return q.Values, nil
+	}
+
+	found, size, isWanted := map[tablescan.Tuple]bool{}, 0, n.matcher(q.Values)
+	err := b.reader.Read(ctx, q, func(source *rules.Row) error {
+		value := b.texts.tupleOf(n.parent, n.parent.columns, source)
+		if value != "" && !found[value] && isWanted(b.texts.tupleOf(n.parent, n.parentColumns, source)) {
+			found[value], size = true, size+len(value)+valueOverhead
+		}
+		if size > maxQueuedBytes { // a table without a key has no pages
+			return ErrTooManyChanges
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.Sorted(maps.Keys(found)), nil
+}
+
+// Postpone makes tasks of all fresh changes.
+func (q *Queue) Postpone() {
+	for i := 0; q.freshCount > 0; i++ {
+		n := q.plan.nodes[i]
+		values := q.freshOf(n)
+		q.addTask(n, values, q.freshMark)
+		q.dropFresh(n, values)
+	}
+}
+
+// addTask adds a task, unless an equal one has not begun. So a row that changes all the time has at most two.
+func (q *Queue) addTask(n *node, values []tablescan.Tuple, mark int64) {
+	if len(values) == 0 {
+		return
+	}
+
+	added := &Task{Node: n.index, Values: values, mark: mark, bytes: sizeOf(values)}
+	for _, t := range q.tasks {
+		if t.Node != n.index || !slices.Equal(t.Values, values) {
+			continue
+		}
+		if !t.hasBegun {
+			t.mark = min(t.mark, mark)
+			return
+		}
+		added.waitsFor = t
+	}
+	q.tasks, q.taskBytes = append(q.tasks, added), q.taskBytes+added.bytes
+}
+
+// Advance runs one step of the first task that is ready, and moves that task to the back. A failed step is repeated later.
+func (q *Queue) Advance(ctx context.Context, b *Builder, emit Emit) error {
+	i := slices.IndexFunc(q.tasks, func(t *Task) bool { return t.waitsFor == nil || len(t.waitsFor.Values) == 0 })
+	t := q.tasks[i]
+	t.hasBegun, t.waitsFor = true, nil
+	err := q.step(ctx, b, t, emit)
+
+	if q.tasks = slices.Delete(q.tasks, i, i+1); len(t.Values) > 0 {
+		q.tasks = append(q.tasks, t)
+	} else {
+		q.taskBytes -= t.bytes
+	}
+	return err
+}
+
+func (q *Queue) step(ctx context.Context, b *Builder, t *Task, emit Emit) error {
+	n, values := q.plan.nodes[t.Node], t.Values[:min(len(t.Values), taskValues)]
+	if n.parent == nil {
+		err := b.Refresh(ctx, values, emit)
+		if err == nil {
+			t.Values = t.Values[len(values):]
+		}
+		return err
+	}
+
+	if t.next == nil {
+		query, err := b.nextParents(ctx, n, values, t.After)
+		if err != nil {
+			return err
+		}
+		parents, err := b.readParents(ctx, n, query)
+		if err != nil {
+			return err
+		}
+		t.next, t.last = &Task{Node: n.parent.index, Values: parents}, query.Last
+	}
+
+	if err := q.step(ctx, b, t.next, emit); err != nil || len(t.next.Values) > 0 {
+		return err
+	}
+	if t.next, t.After = nil, t.last; t.last == nil {
+		t.Values = t.Values[len(values):]
+	}
+	return nil
+}
+
+// Tasks returns the tasks for an offset. It reports false if they are too many for that, or have hidden values.
+func (q *Queue) Tasks() (_ []*Task, canBeStored bool) {
+	isSecret := func(t *Task) bool { return q.plan.nodes[t.Node].isSecret }
+	return q.tasks, q.taskBytes <= maxStoredBytes && !slices.ContainsFunc(q.tasks, isSecret)
+}
+
+// Restore adds the tasks that were stored with the plan's epoch. It reports false if one does not fit the plan.
+func (q *Queue) Restore(tasks []*Task) bool {
+	for _, t := range tasks {
+		if t == nil || t.Node < 0 || t.Node >= len(q.plan.nodes) {
+			return false
+		}
+		t.hasBegun, t.bytes = t.After != nil, sizeOf(t.Values)
+		q.tasks, q.taskBytes = append(q.tasks, t), q.taskBytes+t.bytes
+	}
+	return true
+}

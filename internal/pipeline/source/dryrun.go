@@ -1,0 +1,311 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/documents"
+	"github.com/penstockio/penstock/internal/pipeline/source/joined"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+)
+
+// A pipeline's plan comes from a dry run of its source task. The dry run starts from the offset and the tables that the
+// real task has stored, and defines the tables as the database has them now. The engine then makes its usual decisions.
+// The task is never started, so it reads no log, and the engine's records are discarded.
+
+// Inventory holds what a plan needs to know about a database besides the definitions of its tables.
+type Inventory struct {
+	Sizes      map[tablestream.Name]tablescan.Size // of the captured tables
+	Uncaptured []tablestream.Name                  // the tables that the rules or the lists of tables leave out
+	Changes    []tablescan.SourceChange            // that the task would make in the database
+	Domain     table.Domain                        // of the values in its tables
+	Databases  []string                            // see [tablescan.SourcePlan]
+}
+
+// Plan makes a dry run, in place of [Engine.Open]. define passes all tables and omissions to the engine.
+func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ *tablescan.SourcePlan, err error) {
+	run := &dryRun{engine: e}
+	e.documents.onSurveyed = run.recordIdentityChange
+	if err := e.Open(ctx); err != nil {
+		return nil, err
+	}
+	err = e.defineAll(func() (err error) {
+		run.inventory, err = define()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	e.state.isCaughtUp = true
+	if err := e.documents.Survey(ctx, true); err != nil {
+		return nil, err
+	}
+	if err := run.addStructures(); err != nil {
+		return nil, err
+	}
+	e.Statuses.showUnmatchedRules()
+	e.Statuses.showFilterWarnings()
+
+	plan := run.describe()
+	run.sampleVectors(ctx, plan)
+	return plan, nil
+}
+
+// dryRun turns what an engine has decided into a plan.
+type dryRun struct {
+	engine    *Engine
+	inventory Inventory
+}
+
+// recordIdentityChange makes a joined table add the change of its replica identity to the plan instead of executing it.
+func (d *dryRun) recordIdentityChange(name tablestream.Name, t *joined.Surveyed) {
+	if t.CompleteIdentity == nil {
+		return
+	}
+
+	t.CompleteIdentity = func() error {
+		change := tablescan.SourceChange{Kind: "replica identity", Name: name.String(), Detail: t.IdentityStatement}
+		if !slices.Contains(d.inventory.Changes, change) {
+			d.inventory.Changes = append(d.inventory.Changes, change)
+		}
+		return nil
+	}
+}
+
+// addStructures reads the full schema for a plan, and adds the objects that belong to no table to its omissions.
+func (d *dryRun) addStructures() error {
+	if d.engine.Structures == nil {
+		return nil
+	}
+	if err := d.engine.Structures.readDue(); err != nil {
+		return err
+	}
+
+	others, err := d.engine.Structures.reader.ListOtherObjects(refsOf(d.engine.Tables.live()))
+	for _, other := range others {
+		if !slices.ContainsFunc(d.engine.Omissions.all, func(listed Omission) bool { return listed.Table == other.Table }) {
+			d.engine.Omissions.all = append(d.engine.Omissions.all, other)
+		}
+	}
+	return err
+}
+
+func (d *dryRun) describe() *tablescan.SourcePlan {
+	plan := &tablescan.SourcePlan{Changes: d.inventory.Changes, Databases: d.inventory.Databases}
+	for _, s := range d.engine.streams.sorted() {
+		if !s.isSilent && !s.isDropped() {
+			plan.Tables = append(plan.Tables, d.describeStream(s))
+		}
+	}
+
+	for _, name := range d.inventory.Uncaptured {
+		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: name.String(), Reason: d.whyUncaptured(name)})
+	}
+	for _, o := range d.engine.Omissions.all {
+		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: o.String(), Reason: o.Reason})
+	}
+
+	for _, c := range d.engine.status.Conditions() {
+		isOfTable := c.Code == CodeTablePaused || c.Code == CodeTableFailed
+		if c.Severity != connectapi.SeverityInfo && !isOfTable {
+			plan.Warnings = append(plan.Warnings, c.Message)
+		}
+	}
+	return plan
+}
+
+func (d *dryRun) whyUncaptured(name tablestream.Name) string {
+	reason := d.engine.rules.WhyLeftOut(name)
+	if d.engine.Tables.byName[name] != nil {
+		reason += keptRows
+	}
+	return reason
+}
+
+func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
+	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
+	t.Topic, t.Definition, t.Domain, t.SlowLoad = s.route.Topic, s.definition, d.inventory.Domain, s.whyRows()
+	if d.engine.Structures != nil {
+		t.Structure = d.engine.Structures.structureOf(s)
+	}
+	if s.load.IsRequired && s.load.isRepeated {
+		t.LoadReason = s.load.Reason
+	}
+
+	for _, member := range s.members {
+		t.Sources = append(t.Sources, member.Name.String())
+		t.Size = sum(t.Size, d.sizeOf(member.Name))
+		t.Columns = d.addSourceColumns(t.Columns, &member.Table)
+		t.IsFiltered = t.IsFiltered || member.projection != nil && member.projection.HasFilter()
+		if member.projection != nil && t.Prefilter == "" {
+			t.Prefilter = member.projection.Prefilter(&member.Table, d.engine.db.Dialect())
+		}
+	}
+
+	rule := "add"
+	if document := s.document; document != nil {
+		rule, t.Size = "", unknownSize
+		for _, member := range d.engine.documents.Members(document.Spec) {
+			t.Sources = append(t.Sources, member.Table.Name.String())
+		}
+		if document.Root != nil {
+			t.Size.Rows = d.sizeOf(document.Root.Name).Rows
+		}
+	}
+
+	for _, c := range cmp.Or(s.definition, &tablestream.Definition{}).Columns {
+		isListed := func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name && listed.Rule != "exclude" }
+		if !slices.ContainsFunc(t.Columns, isListed) {
+			t.Columns = append(t.Columns, tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: rule})
+		}
+	}
+	return t
+}
+
+// addSourceColumns adds those columns of a table that no other table of its stream has.
+func (d *dryRun) addSourceColumns(columns []tablescan.PlannedColumn, t *rules.Table) []tablescan.PlannedColumn {
+	for i, c := range t.Columns {
+		if !slices.ContainsFunc(columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name }) {
+			column := tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: d.engine.rules.MaskOf(t, i)}
+			columns = append(columns, column)
+		}
+	}
+	return columns
+}
+
+var unknownSize = tablescan.Size{Rows: -1, Bytes: -1}
+
+func (d *dryRun) sizeOf(name tablestream.Name) tablescan.Size {
+	if size, isKnown := d.inventory.Sizes[name]; isKnown {
+		return size
+	}
+	return unknownSize
+}
+
+func sum(a, b tablescan.Size) tablescan.Size {
+	add := func(x, y int64) int64 {
+		if x < 0 || y < 0 {
+			return -1
+		}
+		return x + y
+	}
+	return tablescan.Size{Rows: add(a.Rows, b.Rows), Bytes: add(a.Bytes, b.Bytes)}
+}
+
+// lengthParameter has the declared length of a column in its schema.
+const lengthParameter = "__debezium.source.column.length"
+
+// describeType returns the type of a column as its database names it, if the schema has that name.
+func describeType(schema *connectapi.Schema) string {
+	t := table.TypeOf(schema)
+	name := strings.ToLower(t.SourceType())
+	length, hasLength := schema.Parameter(lengthParameter)
+
+	switch {
+	case name == "":
+		return t.String()
+	case t.Kind == table.Array:
+		return strings.TrimSuffix(strings.TrimPrefix(name, "_"), "[]") + "[]"
+	case t.HasScale && t.Precision > 0 && (name == "decimal" || name == "numeric"):
+		return fmt.Sprintf("%s(%d,%d)", name, t.Precision, t.Scale)
+	case strings.HasSuffix(name, "char") && hasLength && len(length) < 10: // PostgreSQL reports no limit as 2^31 - 1
+		return name + "(" + length + ")"
+	}
+	return name
+}
+
+// sampledRows is how many rows a plan reads of a table with vectors.
+const sampledRows = 200
+
+// sampleVectors adds the lengths of the texts in the first rows to each planned table that has vectors. It leaves them out for a
+// source that can't read rows without a task, and for a table that can't be read, since they only serve an estimate.
+func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) {
+	joiner := d.engine.documents.joiner
+	if joiner == nil {
+		return
+	}
+
+	for i := range plan.Tables {
+		t := &plan.Tables[i]
+		if t.Definition == nil || len(t.Definition.Vectors) == 0 || t.Problem != "" {
+			continue
+		}
+
+		stream, reader := d.engine.streams.byTopic[t.Topic], tableread.JoinReader{Open: joiner.PrepareJoin()}
+		sample := &tablescan.TextSample{Bytes: make([]int64, len(t.Definition.Vectors))}
+		if err := sampleTexts(ctx, &reader, stream, sample); err == nil {
+			t.Texts, sample.IsWhole = sample, sample.IsWhole && len(stream.members) <= 1
+		}
+		reader.Close()
+	}
+}
+
+func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStream, sample *tablescan.TextSample) error {
+	count := func(row []byte) error {
+		in := connectapi.NewReader(row)
+		_, texts, err := s.definition.ReadVectorTexts(&in)
+		for i, t := range texts {
+			sample.Bytes[i] += int64(len(t.Text))
+		}
+		return err
+	}
+
+	if s.document != nil {
+		builder := s.document.NewBuilder(reader)
+		if err := readFirstRows(ctx, reader, s.document.Plan.Root(), sample, builder.Add); err != nil {
+			return err
+		}
+		return builder.Flush(ctx, func(_, document []byte) error {
+			if document == nil {
+				return nil
+			}
+			return count(document)
+		})
+	}
+
+	t := s.members[0]
+	source := &documents.Table{Table: t.Table, Number: t.Number, Note: t.Note}
+	return readFirstRows(ctx, reader, source, sample, func(row *rules.Row) error {
+		if !t.projection.Matches(row) {
+			return nil
+		}
+		encoded, err := t.projection.AppendRow(nil, row)
+		if err != nil {
+			return err
+		}
+		return count(encoded)
+	})
+}
+
+func readFirstRows(
+	ctx context.Context, reader *tableread.JoinReader, t *documents.Table, sample *tablescan.TextSample,
+	each func(*rules.Row) error,
+) error {
+	opened, err := reader.Table(ctx, t)
+	if err != nil {
+		return err
+	}
+	if len(opened.Key) == 0 { // its scan has no bounds
+		return tablescan.ErrNoKey
+	}
+
+	scan := opened.Scan(tableread.Request{})
+	last, err := scan.NextBound(nil, sampledRows)
+	if err != nil {
+		return err
+	}
+	sample.IsWhole = last == nil
+	return scan.Read(ctx, tableread.Chunk{Last: last}, func(_ *tableread.Layout, row *rules.Row) error {
+		sample.Rows++
+		return each(row)
+	})
+}

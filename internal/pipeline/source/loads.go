@@ -1,0 +1,373 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+)
+
+// This file has the state machine of a stream's load. Nothing else changes a phase.
+//
+//	from         to           transition  when
+//	any          loadQueued   queue       a table is new or stale, a load restarts, or the loader can't start one at once
+//	loadQueued   loadIdle     handOver    a snapshot has defined the tables, and the scheduler takes the load over
+//	loadQueued   loadSending  begin       a snapshot sends the first rows through the topic
+//	loadSending  loadIdle     end         it has sent the last ones
+//	any          loadIdle     cancel      the stream is dropped or paused, or has failed
+//	loadIdle     any          restore     a task starts with jobs in its offset
+//
+// A load in ranges does not hold up its stream, which is idle meanwhile. The scheduler of internal/pipeline/load tracks its ranges.
+type loadPhase uint8
+
+const (
+	loadIdle loadPhase = iota
+	loadQueued
+	loadSending
+)
+
+// Load describes the load of a stream that has jobs.
+type Load struct {
+	Topic   string
+	Targets []string // empty: all
+	Reason  string
+
+	// IsRequired is set if the replicas are known to be wrong. The changes before such a load are dropped.
+	IsRequired bool
+
+	// These are set when it begins to send rows.
+	Generation int64
+	Definition string // its digest
+}
+
+// Job is a source table that waits for a snapshot. The snapshot defines the table, and also reads its rows if they are
+// loaded through a topic.
+type Job struct {
+	Table TableRef
+	Load  Load
+	Rows  int64 // that were sent
+}
+
+// JobQueue holds the pending jobs. The host stores the queue with each offset, and opens a snapshot when it is not empty.
+type JobQueue interface {
+	IsEmpty() bool
+	All() []Job
+	Has(topic string) bool
+	TablesOf(topic string) []TableRef
+	Add(job Job)
+	Remove(matches func(topic string) bool)
+}
+
+// Loader moves the rows of loads. It is a [RangeLoader], or a topicloads.Loader.
+type Loader interface {
+	// Start begins to load a stream whose tables are defined. It reports false if it needs a snapshot for that.
+	Start(topic string, r load.Request) bool
+
+	// Restore takes over the loads in ranges that an earlier task has left, by their topics.
+	Restore(requests map[string]load.Request) error
+
+	// Step does the work that is due between two transactions.
+	Step(ctx context.Context, log Log) error
+
+	// Serve responds to a worker's request for ranges. It is safe for concurrent use.
+	Serve(ctx context.Context, request []byte) ([]byte, error)
+}
+
+// loadState is what a stream knows of its load.
+type loadState struct {
+	Load
+	phase      loadPhase
+	isRepeated bool // sinks may have had the table before
+	mayOverlap bool // it was interrupted, so some of its rows may be sent twice
+
+	rows, expectedRows int64
+}
+
+func (l *loadState) hasJobs() bool      { return l.phase != loadIdle }
+func (l *loadState) dropsChanges() bool { return l.phase == loadQueued && l.IsRequired }
+
+// Loads decides when the streams are loaded.
+type Loads struct {
+	jobs      JobQueue
+	logger    *slog.Logger
+	scheduler *load.Scheduler
+	settings  *tableread.Settings
+	state     *taskState
+
+	tables   *Catalog
+	streams  *Streams
+	out      *streamWriter
+	cascades *Cascades
+	statuses *StatusTable
+	loader   Loader
+	isPolled bool       // see [Engine.UsePolling]
+	hashes   HashKeeper // nil in a copy, and with a log
+}
+
+// Use sets the loader. It is called once, before [Engine.Open].
+func (l *Loads) Use(loader Loader) { l.loader = loader }
+
+// IsLoading reports whether a table has a load that is queued or running.
+func (l *Loads) IsLoading(name tablestream.Name) bool {
+	t := l.tables.find(name, 0)
+	return t != nil && t.stream != nil && (t.stream.load.hasJobs() || l.scheduler.LoadsFor(t.stream.route.Topic) != "")
+}
+
+// Request starts or queues loads of the streams with the given topics, or of all streams if topics is empty.
+func (l *Loads) Request(topics []string, r load.Request) {
+	for _, s := range l.streams.withTopics(topics) {
+		l.request(s, r)
+	}
+}
+
+// RequestTable starts or queues a load of a source table into all targets. The table must be in [Catalog.All].
+func (l *Loads) RequestTable(name tablestream.Name, reason string) {
+	l.request(l.tables.byName[name].stream, load.Request{Reason: reason})
+}
+
+// request starts or queues a load, unless the stream has no rows to send now.
+func (l *Loads) request(s *tableStream, r load.Request) {
+	if s.isDropped() || s.isSilent || s.obstacle.cause != "" {
+		return
+	}
+
+	wasLoading := l.scheduler.LoadsFor(s.route.Topic) != ""
+	isDefined := !s.load.hasJobs() && (s.canBeRead() || s.document != nil)
+	r.Reason = shortReason(r.Reason)
+	if isDefined && l.loader.Start(s.route.Topic, r) {
+		s.load.isRepeated = s.load.isRepeated || !wasLoading
+		l.statuses.markOutdated()
+		return
+	}
+	l.queue(s, Load{Targets: r.Targets, Reason: r.Reason})
+}
+
+// repair is like request for a table whose replicas were found to be wrong. If loads need a request, it only tells the sinks.
+func (l *Loads) repair(s *tableStream, r load.Request) {
+	if l.settings.LoadsOnRequest && len(s.members) > 0 {
+		l.Resync(s.members[0].Name, r.Reason)
+	} else {
+		l.request(s, r)
+	}
+}
+
+func shortReason(reason string) string { return fmt.Sprintf("%.200s", reason) }
+
+// Resync is like [Catalog.MarkStale] for a table that is defined, but the status shows the given reason.
+func (l *Loads) Resync(name tablestream.Name, reason string) {
+	l.tables.MarkStale(name, 0)
+	l.streams.settle()
+
+	if t := l.tables.find(name, 0); t != nil && t.stream != nil && t.stream.load.hasJobs() {
+		l.cancel(t.stream)
+		l.require(t.stream, reason)
+	}
+}
+
+// require queues a load for a stream whose replicas are known to be wrong.
+func (l *Loads) require(s *tableStream, reason string) {
+	l.queue(s, Load{Reason: reason, IsRequired: true})
+}
+
+// queue queues a load of the whole stream. A load that is already queued or running is merged into the new one.
+func (l *Loads) queue(s *tableStream, next Load) {
+	old, isRepeated := s.load, s.isSent
+	running, isRunning := l.scheduler.RequestOf(s.route.Topic)
+	if isRunning {
+		old.Targets, old.Reason = running.Targets, running.Reason
+	}
+	if isRunning || old.hasJobs() {
+		if len(next.Targets) == 0 || len(old.Targets) == 0 {
+			next.Targets = nil
+		} else {
+			next.Targets = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.Targets, old.Targets))))
+		}
+		next.Reason, isRepeated = cmp.Or(old.Reason, next.Reason), old.isRepeated
+	}
+	l.cancel(s)
+
+	next.Topic, next.Reason, next.IsRequired = s.route.Topic, shortReason(next.Reason), next.IsRequired || old.IsRequired
+	s.load = loadState{Load: next, phase: loadQueued, isRepeated: isRepeated}
+	for _, t := range s.members {
+		l.jobs.Add(Job{Table: t.ref(), Load: next})
+	}
+	if d := s.document; d != nil && d.Root != nil {
+		l.jobs.Add(Job{Table: TableRef{d.Root.Name, d.Root.Number}, Load: next})
+	}
+	l.statuses.markOutdated()
+}
+
+// cancel ends the load of a stream, if it has one.
+func (l *Loads) cancel(s *tableStream) {
+	l.scheduler.Cancel(s.route.Topic)
+	if s.load.hasJobs() {
+		l.jobs.Remove(func(topic string) bool { return topic == s.route.Topic })
+		s.load = loadState{}
+	}
+}
+
+// restart makes the load of a stream begin again, if it has one.
+func (l *Loads) restart(s *tableStream) {
+	if s.load.hasJobs() {
+		l.queue(s, Load{Targets: s.load.Targets, Reason: s.load.Reason})
+	} else {
+		l.scheduler.Restart(s.route.Topic)
+	}
+}
+
+// keep restarts a stream's load if the stream now has other rows, or a queued table was renamed. Otherwise the load
+// continues, and its readers get a fresh description of the tables.
+func (l *Loads) keep(s *tableStream, hasOtherRows bool) {
+	isRenamed := func(queued TableRef) bool {
+		t := l.tables.find(queued.Name, queued.Number)
+		return t == nil || t.Name != queued.Name
+	}
+
+	if hasOtherRows || s.load.hasJobs() && slices.ContainsFunc(l.jobs.TablesOf(s.route.Topic), isRenamed) {
+		l.restart(s)
+	} else {
+		l.scheduler.Refresh(s.route.Topic)
+	}
+}
+
+// Fail fails the stream with a topic if it has jobs. A key that is not unique pauses the stream instead.
+func (l *Loads) Fail(topic string, cause error, statement string) {
+	s := l.streams.byTopic[topic]
+	if repeated, ok := errors.AsType[*tableread.RepeatedKeyError](cause); ok {
+		l.streams.pauseForRepeatedKey(s, repeated)
+	} else if s != nil && s.load.hasJobs() {
+		l.streams.fail(s, cause, statement)
+	}
+}
+
+// handOver starts the loads whose tables a snapshot has defined, and removes all jobs.
+func (l *Loads) handOver() {
+	l.jobs.Remove(func(string) bool { return true })
+	for _, s := range l.streams.sorted() {
+		if !s.load.hasJobs() {
+			continue
+		}
+
+		l.noteGap(s)
+		isUnwanted := s.load.IsRequired && l.settings.LoadsOnRequest
+		s.load.phase, s.load.IsRequired = loadIdle, false
+		switch {
+		case !s.canBeRead():
+			l.streams.fail(s, ErrTableGone, "")
+		case isUnwanted:
+			l.streams.describeLater(s)
+		case !s.isSilent:
+			l.loader.Start(s.route.Topic, load.Request{Targets: s.load.Targets, Reason: s.load.Reason})
+			l.streams.describeLater(s) // a sink takes a while to find a new topic
+		}
+	}
+}
+
+// begin is called before a snapshot sends the rows of one of a stream's tables. It reports whether that table is the first.
+func (l *Loads) begin(s *tableStream, t *sourceTable) (isFirst bool) {
+	id := cascadeID(t.Name)
+	if s.document != nil {
+		id = documentID(s.document)
+	}
+
+	state, awaitsRepair := &s.load, l.cascades.NoteReplaced(id)
+	if state.phase == loadSending {
+		return false
+	}
+	if awaitsRepair { // a target with the new rows could not tell what the others lack
+		state.Targets = nil
+	}
+
+	state.phase, state.Generation, state.Definition, state.rows = loadSending, l.out.nextTime(), s.digest, 0
+	s.isInvalid, s.hasGap = false, false
+	l.noteGap(s)
+
+	l.out.send(s, tablestream.Header{
+		Kind:         tablestream.LoadBegin,
+		Position:     l.out.position(describeSlot),
+		Reason:       state.Reason,
+		Generation:   state.Generation,
+		Targets:      state.Targets,
+		ExpectedRows: state.expectedRows,
+	}, nil)
+	return true
+}
+
+// end is called when a snapshot has sent the rows of all of a stream's tables.
+func (l *Loads) end(s *tableStream) {
+	state := s.load
+	header := tablestream.Header{Kind: tablestream.LoadEnd, Position: l.out.position(describeSlot), Generation: state.Generation}
+	l.out.send(s, header, nil)
+
+	if !s.isSilent {
+		l.logger.Info("a table is loaded", "table", s.name.String(), "rows", state.rows, "reason", state.Reason)
+	}
+	s.load = loadState{rows: state.rows, expectedRows: state.rows}
+}
+
+// noteGap is called when a stream stops waiting for its load. If it has dropped its changes meanwhile, its next record says so.
+func (l *Loads) noteGap(s *tableStream) {
+	if s.load.IsRequired && !l.out.hasNoLog() {
+		s.gapReason = cmp.Or(s.load.Reason, "the source has not sent them")
+	}
+}
+
+// resumeInterrupted resumes the loads that an earlier snapshot has begun, and restarts those that can't be resumed.
+func (l *Loads) resumeInterrupted() {
+	for _, s := range l.streams.sorted() {
+		lacksKey := slices.ContainsFunc(s.members, func(t *sourceTable) bool { return len(t.Key) == 0 })
+		if s.load.phase == loadSending && (lacksKey || l.isPolled || s.load.Definition != s.digest) {
+			l.restart(s)
+		}
+		s.load.mayOverlap = s.load.phase == loadSending
+	}
+}
+
+// restore recovers the loads of an earlier task. It removes the jobs that belong to no stream.
+func (l *Loads) restore() error {
+	l.jobs.Remove(func(topic string) bool {
+		s := l.streams.byTopic[topic]
+		return s == nil || s.isDropped()
+	})
+
+	for _, job := range l.jobs.All() {
+		s := l.streams.byTopic[job.Load.Topic]
+		s.load = loadState{Load: job.Load, phase: loadQueued, rows: s.load.rows + job.Rows}
+		if job.Load.Generation != 0 {
+			s.load.phase = loadSending
+		}
+	}
+	return l.loader.Restore(l.tables.store.loads)
+}
+
+// idleStream returns the stream with a topic, or nil if that is dropped or has jobs.
+func (l *Loads) idleStream(topic string) *tableStream {
+	if s := l.streams.byTopic[topic]; s != nil && !s.isDropped() && !s.load.hasJobs() {
+		return s
+	}
+	return nil
+}
+
+// Requeue forgets a stored load in ranges, and has it begin again.
+func (l *Loads) Requeue(topic string, r load.Request) {
+	if s := l.idleStream(topic); s != nil {
+		l.request(s, r)
+	}
+	l.tables.store.noteLoad(topic, nil)
+}
+
+// checkpoint copies the scheduler's progress into the [State] for the next offset.
+func (l *Loads) checkpoint() {
+	c := l.scheduler.Checkpoint()
+	l.state.Loads, l.state.LoadsVersion = c.Progress, c.Version
+	for topic, request := range c.Requests {
+		l.tables.store.noteLoad(topic, request)
+		l.statuses.markOutdated()
+	}
+}

@@ -1,0 +1,222 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+)
+
+// A repair sends rows again while the stream goes on:
+//
+//  1. A watch begins to note the keys whose changes the stream sends.
+//  2. The rows are read, with all changes that were sent before.
+//  3. The stream reaches the end of the log. A row whose key the watch lacks is now exactly as it was read, and is sent.
+
+// watch notes the keys of a stream's changes. Except for end, it belongs to the task's goroutine.
+type watch struct {
+	definition *tablestream.Definition
+	encoder    *tablescan.Encoder
+	hashes     map[uint64]struct{} // nil: any key may have changed
+	key        []byte
+	hasEnded   atomic.Bool
+}
+
+// end lets the stream forget the watch, which may be nil.
+func (w *watch) end() {
+	if w != nil {
+		w.hasEnded.Store(true)
+	}
+}
+
+func (w *watch) has(key tablescan.Tuple) bool {
+	if len(w.definition.Key) == 0 {
+		key = key.WithoutOriginals()
+	}
+
+	_, isNoted := w.hashes[xxhash.Sum64String(string(key))]
+	return isNoted || w.hashes == nil
+}
+
+func (w *watch) note(d *tablestream.Definition, c *tablestream.Change) {
+	const maxKeys = 1 << 20
+	if d != w.definition || w.hashes == nil || len(w.hashes) >= maxKeys || w.encoder.KeyNeedsOriginals() {
+		w.hashes = nil
+		return
+	}
+
+	read := w.encoder.RowWithOriginals
+	if c.Op == tablestream.Delete && len(d.Key) > 0 {
+		read = w.encoder.KeyWithOriginals
+	}
+	row, err := read(c.Row, c.Originals)
+	if err != nil {
+		w.hashes = nil
+		return
+	}
+	if w.key = row.AppendKey(w.key[:0], d.Key); len(d.Key) == 0 {
+		w.key = append(w.key[:0], tablescan.Tuple(w.key).WithoutOriginals()...)
+	}
+	w.hashes[xxhash.Sum64(w.key)] = struct{}{}
+}
+
+// noteChange records the key of a change in the stream's watches. With nil, it marks all keys as changed.
+func (s *tableStream) noteChange(c *tablestream.Change) {
+	if len(s.watches) == 0 {
+		return
+	}
+
+	s.watches = slices.DeleteFunc(s.watches, func(w *watch) bool { return w.hasEnded.Load() })
+	for _, w := range s.watches {
+		if c == nil {
+			w.hashes = nil
+		} else {
+			w.note(s.definition, c)
+		}
+	}
+}
+
+func (s *scanSession) beginWatch(ctx context.Context) (*watch, error) {
+	encoder, err := tablescan.NewEncoder(s.definition, s.limits)
+	if err != nil {
+		return nil, err
+	}
+
+	w := &watch{definition: s.definition, encoder: encoder, hashes: map[uint64]struct{}{}}
+	_, err = onStream(ctx, s, atOnce, func(_ context.Context, _ Log, stream *tableStream) (struct{}, error) {
+		stream.watches = append(slices.DeleteFunc(stream.watches, func(w *watch) bool { return w.hasEnded.Load() }), w)
+		return struct{}{}, nil
+	})
+	if err != nil {
+		w.end()
+	}
+	return w, err
+}
+
+func (s *scanSession) findChanged(ctx context.Context, keys []tablescan.Tuple) ([]int, error) {
+	w := s.watch
+	return onStream(ctx, s, atOnce, func(_ context.Context, _ Log, stream *tableStream) (changed []int, _ error) {
+		isWatched := slices.Contains(stream.watches, w)
+		for i, key := range keys {
+			if !isWatched || w.has(key) {
+				changed = append(changed, i)
+			}
+		}
+		return changed, nil
+	})
+}
+
+// maxRepairBytes limits the rows that are held at a time.
+const maxRepairBytes = 32 << 20
+
+var errRepairTooLarge = errors.New("the rows of a repair take too much memory")
+
+// repair sends the rows with some keys, and deletes for the keys without one. Repairs take turns, since one would leave a
+// key to the stream for which another has just sent an older row.
+func (s *scanSession) repair(ctx context.Context, r *tablescan.Request) error {
+	if len(s.definition.Key) == 0 {
+		return tablescan.ErrNoKey
+	}
+	if err := s.engine.repairing.Lock(ctx); err != nil {
+		return err
+	}
+	defer s.engine.repairing.Unlock()
+
+	for keys, size := r.Keys, len(r.Keys); len(keys) > 0; {
+		switch err := s.repairSome(ctx, r, keys[:min(size, len(keys))]); {
+		case errors.Is(err, errRepairTooLarge) && size > 1:
+			size = max(size/4, 1)
+		case err != nil:
+			return err
+		default:
+			keys = keys[min(size, len(keys)):]
+		}
+	}
+	return nil
+}
+
+func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys []tablescan.Tuple) error {
+	d := s.definition
+	filter, err := r.Filter(d, &tablescan.Match{Values: keys})
+	if err != nil {
+		return err
+	}
+	w, err := s.beginWatch(ctx)
+	if err != nil {
+		return err
+	}
+	defer w.end()
+
+	rows, size := map[tablescan.Tuple]tablestream.Change{}, 0
+	read := tableread.Request{NeedsStreamed: true, NeedsOriginals: w.encoder.KeyNeedsOriginals(), Filter: filter}
+	err = s.read(ctx, read, 0, func(encoded tablestream.Change, texts *tablescan.Row) error {
+		if size += len(encoded.Row) + len(encoded.Originals); size > maxRepairBytes && len(rows) > 0 {
+			return errRepairTooLarge
+		}
+
+		update := tablestream.Change{Op: tablestream.Update, Row: bytes.Clone(encoded.Row)}
+		if s.engine.settings.SendsOriginals {
+			update.Originals = bytes.Clone(encoded.Originals)
+		}
+		rows[tablescan.Tuple(texts.AppendKey(nil, d.Key))] = update
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	e := s.engine
+	_, err = onStream(ctx, s, atEndOfLog, func(ctx context.Context, _ Log, stream *tableStream) (none struct{}, _ error) {
+		if w.hashes == nil || !slices.Contains(stream.watches, w) {
+			return none, tablescan.ErrChanged
+		}
+
+		unchanged := slices.DeleteFunc(slices.Clone(keys), w.has)
+		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, unchanged)
+		for _, key := range unchanged {
+			if err := e.changes.addRepair(ctx, stream, key, rows[key]); err != nil {
+				return none, err
+			}
+		}
+		return none, e.outbox.Flush(ctx)
+	})
+	return err
+}
+
+// addRepair adds an update, or a delete if that has no row.
+func (w *ChangeWriter) addRepair(ctx context.Context, s *tableStream, key tablescan.Tuple, change tablestream.Change) error {
+	d := s.definition
+	encodedKey, isValid := tablescan.EncodeKey(d, key)
+	e := Event{Operation: Update}
+	if isValid {
+		e.Key = connectapi.NewValue(d.KeySchema(), encodedKey)
+	}
+
+	switch {
+	case change.Row != nil:
+		e.After = connectapi.NewValue(d.RowSchema(), change.Row)
+	case isValid:
+		change, e.Operation, e.Before = tablestream.Change{Op: tablestream.Delete, Row: encodedKey}, Delete, e.Key
+	default: // only a resync can remove such a row
+		return nil
+	}
+
+	if err := w.checkSize(&change); err != nil {
+		return err
+	}
+	w.out.appendChange(s, &change, insertSlot)
+	if w.events != nil && s.document == nil {
+		if err := w.mirror(s, e); err != nil {
+			return err
+		}
+	}
+	return w.out.outbox.FlushIfFull(ctx)
+}

@@ -1,0 +1,225 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+)
+
+// These are the codes of the conditions about a table stream, besides those of package tablestream.
+const (
+	CodeTablePaused      = "table-paused"      // no rows of a table are sent until a user has done something
+	CodeTableFailed      = "table-failed"      // a table can't be read, and is tried again with exponential backoff
+	CodeExpressionFailed = "expression-failed" // where or add has failed on some rows
+)
+
+// StatusTable publishes the status of the tables.
+type StatusTable struct {
+	rules     *rules.Set
+	scheduler *load.Scheduler
+	state     *taskState
+	status    *connectapi.Status
+
+	tables   *Catalog
+	streams  *Streams
+	cascades *Cascades
+
+	isOutdated      bool
+	wasLoading      bool
+	shownAt         time.Time
+	areRulesChecked bool
+	loadsWaitFor    string
+	filterWarnings  rules.ShownWarnings
+
+	replacement           string // why the database looks restored or replaced; empty if it does not
+	isReplacementAccepted bool
+}
+
+func (st *StatusTable) markOutdated()  { st.isOutdated = true }
+func (st *StatusTable) noteRedefined() { st.isOutdated, st.areRulesChecked = true, false }
+
+// NoteProgress is called periodically while a snapshot sends rows.
+func (st *StatusTable) NoteProgress() {
+	st.markOutdated()
+	st.publishIfDue(time.Now())
+}
+
+// SetLoadsWaiting shows in the status of the tables what their queued loads wait for, such as "the end of transaction 7". With an
+// empty text they wait for nothing.
+func (st *StatusTable) SetLoadsWaiting(reason string) {
+	if reason != st.loadsWaitFor {
+		st.loadsWaitFor, st.isOutdated = reason, true
+	}
+}
+
+func (st *StatusTable) publishIfDue(now time.Time) {
+	const timePerTable = 500 * time.Microsecond // since each list has all tables
+	minInterval := max(250*time.Millisecond, time.Duration(len(st.streams.byTopic))*timePerTable)
+	maxInterval := max(5*time.Second, 2*minInterval)
+
+	isLoading := st.scheduler.IsBusy()
+	isAwaited := st.wasLoading != isLoading // copiers wait for the first load, and a command may wait for the last
+	st.wasLoading = isLoading
+
+	age := now.Sub(st.shownAt)
+	mayHaveChanged := st.isOutdated || isLoading
+	if isAwaited || mayHaveChanged && age >= minInterval || age >= maxInterval {
+		st.Publish()
+	}
+}
+
+// Publish reports the status of all tables now.
+func (st *StatusTable) Publish() {
+	st.isOutdated, st.shownAt = false, time.Now()
+
+	// An empty list says that there are no tables. That is known only when the task has caught up.
+	var tables []connectapi.TableStatus
+	if st.state.isCaughtUp {
+		tables = []connectapi.TableStatus{}
+	}
+
+	held := st.cascades.HeldBarriers(st.cascades)
+	for _, s := range st.streams.sorted() {
+		if s.isSilent {
+			continue
+		}
+		status := st.statusOf(s)
+		status.Barrier = min(status.Barrier, cmp.Or(held[status.Topic], status.Barrier))
+		tables = append(tables, status)
+		for _, t := range s.members {
+			st.showFailures(t)
+		}
+	}
+
+	st.showUnmatchedRules()
+	st.showFilterWarnings()
+	st.status.SetTables(tables)
+}
+
+func (st *StatusTable) statusOf(s *tableStream) connectapi.TableStatus {
+	status := connectapi.TableStatus{
+		Topic:        s.route.Topic,
+		Table:        s.name.String(),
+		State:        connectapi.TableStreaming,
+		Barrier:      st.state.barrierOf(s),
+		Rows:         s.load.rows,
+		ExpectedRows: s.load.expectedRows,
+	}
+
+	switch {
+	case s.isDropped():
+		status.State = connectapi.TableDropped
+	case st.replacement != "":
+		status.State, status.Cause = connectapi.TablePaused, st.replacement
+	case s.obstacle.cause != "":
+		status.State, status.Cause = s.obstacle.state, s.obstacle.cause
+	case s.load.hasJobs() && s.load.isRepeated:
+		status.State, status.Cause = connectapi.TableResyncing, s.load.Reason
+	case s.load.hasJobs():
+		status.State = connectapi.TableLoading
+	default:
+		st.describeRanges(s, &status)
+		return status
+	}
+
+	if status.State == connectapi.TableLoading || status.State == connectapi.TableResyncing {
+		status.LoadsFor = cmp.Or(strings.Join(s.load.Targets, ","), connectapi.AllTargets)
+		if st.loadsWaitFor != "" {
+			status.Cause = "its load waits for " + st.loadsWaitFor
+		}
+	}
+	return status
+}
+
+// describeRanges adds the loads in ranges of a stream to its status.
+func (st *StatusTable) describeRanges(s *tableStream, status *connectapi.TableStatus) {
+	loads := st.scheduler.Status(s.route.Topic, time.Now())
+	if loads.For == "" {
+		return
+	}
+
+	status.State, status.LoadsFor, status.Loads = connectapi.TableLoading, loads.For, load.EncodeProgress(loads.Loads...)
+	status.Rows, status.ExpectedRows = loads.Rows, loads.ExpectedRows
+	if s.load.isRepeated {
+		status.State, status.Cause = connectapi.TableResyncing, loads.Reason
+	}
+}
+
+// showFailures reports on how many rows a table's expressions have failed. It omits the errors, since they may quote values.
+func (st *StatusTable) showFailures(t *sourceTable) {
+	if t.projection == nil {
+		return
+	}
+
+	for column, count := range t.projection.Failures {
+		effect := "where has failed on some rows, which are left out"
+		if column != "" {
+			effect = fmt.Sprintf("the expression of column %s has failed on some rows, which have null there", column)
+		}
+		st.status.Add(connectapi.Condition{
+			Code:     CodeExpressionFailed,
+			Subject:  connectapi.Subject{Table: t.Name.String(), Column: column},
+			Severity: connectapi.SeverityWarning,
+			Message: fmt.Sprintf("table %s: %s. It may have met null, which it can test for as in row.a != null && row.a > 0, "+
+				"or a value of another type", t.Name, effect),
+			Count: count,
+		})
+	}
+	clear(t.projection.Failures)
+}
+
+func (st *StatusTable) showUnmatchedRules() {
+	if st.areRulesChecked || !st.state.HasBegun {
+		return
+	}
+	st.areRulesChecked = true
+
+	var tables []*rules.Table
+	for _, t := range st.tables.live() {
+		tables = append(tables, &t.Table)
+	}
+
+	subject := connectapi.Subject{Setting: tablestream.RulesKey}
+	if err := errors.Join(st.rules.Warnings(tables)...); err == nil {
+		st.status.Clear(tablestream.CodeRuleUnmatched, subject)
+	} else {
+		st.status.Set(connectapi.Condition{
+			Code:     tablestream.CodeRuleUnmatched,
+			Subject:  subject,
+			Severity: connectapi.SeverityWarning,
+			Message:  fmt.Sprintf("%.1200s. Correct the rules", strings.ReplaceAll(err.Error(), "\n", "; ")),
+		})
+	}
+}
+
+// ShowReplacement shows all tables as paused, because the database looks restored or replaced.
+func (st *StatusTable) ShowReplacement(reason string) {
+	st.replacement = fmt.Sprintf("the database looks restored or replaced: %.1000s. If it is the right one, resume the "+
+		"pipeline, and all tables are resynced from it", reason)
+	st.status.Set(connectapi.Condition{
+		Code:     tablestream.CodeSourceReplaced,
+		Severity: connectapi.SeverityError,
+		Message:  st.replacement,
+	})
+	st.Publish()
+}
+
+// AcceptReplacement is called when a user resumes the whole pipeline.
+func (st *StatusTable) AcceptReplacement() { st.isReplacementAccepted = st.replacement != "" }
+
+// IsReplacementAccepted reports whether a user has accepted the database that looks replaced.
+func (st *StatusTable) IsReplacementAccepted() bool { return st.isReplacementAccepted }
+
+func (st *StatusTable) endReplacement() {
+	if st.replacement != "" {
+		st.replacement, st.isReplacementAccepted, st.isOutdated = "", false, true
+		st.status.Clear(tablestream.CodeSourceReplaced, connectapi.Subject{})
+	}
+}

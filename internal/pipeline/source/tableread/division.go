@@ -1,0 +1,149 @@
+package tableread
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+
+	"github.com/penstockio/penstock/internal/pipeline/load"
+)
+
+// ChunkKind says what the bounds of a chunk are, and in which order its rows have to come.
+type ChunkKind uint8
+
+// Only a [HeapScan] gets other kinds than the first.
+const (
+	KeyRange          ChunkKind = iota
+	UnorderedKeyRange           // its rows should be read in the order of their pages
+	PageRange                   // each bound is the number of a page. After belongs to the chunk, and Last does not
+	SortedKeyRange              // its rows should be read in the order of their pages, and then sorted
+)
+
+// HeapScan is the scan of a table whose rows lie on pages in any order. Its methods are called outside a transaction.
+type HeapScan interface {
+	// Measure is called for each range, so it should remember its result.
+	Measure() (Heap, error)
+
+	// SampleKeys returns a sample of the keys after a bound, which may be nil. It returns no keys if ranges in the order of the
+	// key are cheap for the server. It is called for each range too.
+	SampleKeys(after []string) (KeySample, error)
+}
+
+// Heap describes how a table is stored. It is zero if that is not known.
+type Heap struct {
+	Rows, Bytes int64 // that have to be read, roughly
+	Pages       int64 // of the table or its largest partition; 0 unless it should be read in ranges of pages
+	IsFrozen    bool  // all transactions of all readers have the same snapshot, so that no row moves
+}
+
+// KeySample is a sample of the keys in a part of a table.
+type KeySample struct {
+	Keys        [][]string // in ascending order
+	Rows, Bytes int64      // of the whole part, roughly
+}
+
+// pageOrder is the [load.Range.Order] of ranges of pages.
+const pageOrder = "pages"
+
+// usualRangeBytes is the size of a range that fits into a copier's memory.
+const usualRangeBytes = 8 << 20
+
+var errDivisible = errors.New("several readers should read the table")
+
+// findEnd returns the end of the range, which it has to find unless another copier has had the range before.
+func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
+	request, within, scan := r.request, r.request.Range, scans[0]
+	if within.Order != "" && within.Order != scan.Order && (within.Order != pageOrder || scan.Heap == nil) {
+		return start, ErrOtherOrder
+	}
+
+	start.Last, start.Order = within.Last, cmp.Or(within.Order, scan.Order)
+	if within.Member == load.AllMembers && request.MayShare {
+		return start, checkUndivided(scans)
+	}
+	if !request.IsOpenEnded || within.Member == load.AllMembers {
+		return start, nil
+	}
+
+	const maxDocuments = 20_000 // they are larger than their roots
+	start.Rows = max(min(cmp.Or(request.MaxRows, scan.Rows), scan.Rows), 1)
+	if r.document != nil {
+		start.Rows = min(start.Rows, maxDocuments)
+	} else if isCut, err := r.cutHeap(scan, &start); isCut || err != nil {
+		return start, err
+	}
+
+	bounds := BoundFinder{Scan: scan.Scan, ChunkRows: start.Rows, HasIntegerKey: scan.HasIntegerKey, shortcuts: request.Hint}
+	start.Last, err = bounds.Next(within.After)
+	start.Hint = bounds.shortcuts
+	return start, err
+}
+
+// checkUndivided returns errDivisible if a table without a key has more than one usual range of pages.
+func checkUndivided(scans []RangeScan) error {
+	var bytes int64
+	for _, scan := range scans {
+		if scan.Heap == nil {
+			return nil
+		}
+		heap, err := scan.Heap.Measure()
+		if err != nil || heap.Pages == 0 {
+			return err
+		}
+		bytes += heap.Bytes
+	}
+
+	if bytes > usualRangeBytes {
+		return errDivisible
+	}
+	return nil
+}
+
+// cutHeap finds the end of a range without counting rows in the order of the key. It reports false if that is the better way.
+func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ error) {
+	request, within := r.request, r.request.Range
+	needsPages := request.Snapshot.Name != "" || within.Order == pageOrder
+	hasOwnKey := scan.Order != "" // only a single range can check the key that a rule names
+	if scan.Heap == nil || !needsPages && (request.Large.Readers == 0 || !hasOwnKey) {
+		return false, nil
+	}
+
+	mayUsePages := within.After == nil && !request.Offer.PrefersKeyOrder
+	switch heap, err := scan.Heap.Measure(); {
+	case err != nil:
+		return false, err
+	case needsPages, heap.IsFrozen && heap.Pages > 0 && heap.Bytes > usualRangeBytes && mayUsePages:
+		start.Order, start.Last = pageOrder, heap.pageAfter(within.After, start.Rows)
+		return true, nil
+	case heap.Bytes <= usualRangeBytes:
+		return heap.Bytes > 0 && within.After == nil && request.RowsPerSecond == 0, nil
+	}
+
+	sample, err := scan.Heap.SampleKeys(within.After)
+	if err != nil || len(sample.Keys) == 0 {
+		return false, err
+	}
+	parts := request.Large.Parts(sample.Rows, sample.Bytes)
+	if parts > len(sample.Keys) { // such ranges have too few rows to share pages
+		return false, nil
+	}
+
+	if start.IsLarge, start.Rows = true, int(sample.Rows)/parts; parts > 1 {
+		start.Last = sample.Keys[len(sample.Keys)/parts-1]
+	}
+	return true, nil
+}
+
+// pageAfter returns the end of a range of pages that has about so many rows at most, or nil if that is the rest of the table.
+func (h Heap) pageAfter(after []string, rows int) []string {
+	var first int64
+	if len(after) > 0 {
+		first, _ = strconv.ParseInt(after[0], 10, 64) // this function has made it
+	}
+
+	pages := min(h.Pages*int64(rows)/max(h.Rows, 1), h.Pages*usualRangeBytes/max(h.Bytes, 1))
+	if end := first + max(pages, 1); end < h.Pages {
+		return []string{strconv.FormatInt(end, 10)}
+	}
+	return nil
+}

@@ -1,0 +1,491 @@
+package tableread
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/documents"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+)
+
+// RangeSession reads ranges over a connection of its own. cdc.RangeSession has the contract of its methods.
+type RangeSession interface {
+	// Open opens the tables that one transaction reads together.
+	Open(ctx context.Context, spec *RangeSpec, members []*Member) (*OpenTables, error)
+	End() error
+	Close()
+
+	// FailureOf returns what an error of the database means for a load.
+	FailureOf(err error) *load.Failure
+}
+
+// OpenTables are tables that are open in a [RangeSession].
+type OpenTables struct {
+	Scans      []RangeScan // one for each
+	IsInMemory bool        // their transaction has ended
+
+	// Begin begins the transaction for a request, and returns the place that the stream has to pass.
+	Begin func(ctx context.Context, r *load.ReadRequest) (load.Place, error)
+}
+
+// RangeScan reads a table in a [RangeSession].
+type RangeScan struct {
+	Scan          Scan
+	Order         string // describes the columns that bounds refer to
+	Rows          int    // the most that a range should have
+	HasIntegerKey bool
+
+	// These are nil if the source lacks the ability.
+	Watcher LockWatcher
+	Columns ColumnScan
+	Native  NativeScan
+	Heap    HeapScan
+}
+
+// RangeSource opens the sessions of a [RangeReader].
+type RangeSource interface {
+	// Open opens a session, which stops its work when ctx ends.
+	Open(ctx context.Context) (RangeSession, error)
+
+	// Notes returns all conditions and counters that the sessions have reported so far.
+	Notes() RangeNotes
+}
+
+// RangeSpec is all that a reader needs to know about a stream, besides the connector's configuration.
+type RangeSpec struct {
+	Name    tablestream.Name `json:"name"`
+	Columns string           `json:"columns"` // see DigestOf
+	Place   load.Place       `json:"place"`
+	Members []Member         `json:"members"` // for documents, their root
+
+	Polling *Polling `json:"polling,omitempty"` // nil unless the rows have to be hashed
+
+	// These are set for documents.
+	Joined []*documents.Table `json:"joined,omitempty"`
+	Joins  documents.Joins    `json:"joins,omitempty"`
+}
+
+// DigestOfRows returns a text that differs if two definitions have other rows. A reader makes its own definition from its own
+// rules, and a worker may have another configuration than the source's task for a moment.
+func DigestOfRows(d *tablestream.Definition) string { return rules.Digest(d.Epoch, d.Columns, d.Key) }
+
+// RangeNotes is what a reader tells the source's task about a range.
+type RangeNotes struct {
+	Conditions []connectapi.Condition   `json:"conditions,omitempty"`
+	Counters   map[string]float64       `json:"counters,omitempty"`
+	Failures   map[int]map[string]int64 `json:"failures,omitempty"` // of expressions, by member and column
+	LeftOut    documents.LeftOutKeys    `json:"left_out,omitzero"`
+}
+
+// NewRangeReader returns the session in which a worker reads ranges and previews documents. openJoin is nil unless the source can
+// join tables.
+func NewRangeReader(s *Settings, from RangeSource, openJoin OpenJoin) *RangeReader {
+	r := &RangeReader{settings: s, source: from, joins: JoinReader{Open: openJoin}, open: map[int]*OpenTables{}}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.messages.Reader, r.Router = r, NewPreviewer(s, openJoin)
+	r.Router[calls.Loads] = r.serveLoad
+	return r
+}
+
+// RangeReader is the [load.Reader] of all sources. It applies the rules to the rows of a [RangeSession].
+type RangeReader struct {
+	calls.Router
+	settings *Settings
+	source   RangeSource
+	messages load.ReaderSession
+	ctx      context.Context // of the sessions; it ends with Close
+	cancel   context.CancelFunc
+
+	noted   RangeNotes   // the conditions and the counters that the task has been told of
+	session RangeSession // nil while there is none
+	joins   JoinReader
+	ahead   map[int64]*OpenTables // of the last group, by the IDs of their specs
+
+	specID   int64
+	spec     RangeSpec
+	members  []*rangeMember
+	open     map[int]*OpenTables // in the present session, by load.Range.Member
+	document *documents.Plan     // nil unless the stream has documents
+
+	definition *tablestream.Definition // that the rules give the rows
+}
+
+// rangeMember is a source table that a reader has a spec for.
+type rangeMember struct {
+	Member
+	scan    *RangeScan    // of the present read
+	columns *ColumnOutput // nil until it is needed
+}
+
+func (r *RangeReader) serveLoad(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	defer context.AfterFunc(ctx, r.cancel)()
+	response, err := r.messages.Scan(ctx, request, send)
+	return response, cmp.Or(err, ctx.Err(), r.ctx.Err()) // the copier must not go on with a session that has been canceled
+}
+
+// Close implements [connectapi.Scanner].
+func (r *RangeReader) Close(context.Context) error {
+	r.disconnect()
+	r.cancel()
+	r.messages.Close()
+	return nil
+}
+
+func (r *RangeReader) connect() (err error) {
+	if r.session == nil {
+		if r.session, err = r.source.Open(r.ctx); err != nil {
+			r.session = nil
+		}
+	}
+	return err
+}
+
+func (r *RangeReader) disconnect() {
+	r.joins.Close()
+	if r.session != nil {
+		r.session.Close()
+	}
+
+	r.session = nil
+	clear(r.open)
+}
+
+// Read implements [load.Reader].
+func (r *RangeReader) Read(ctx context.Context, request *load.ReadRequest, out *load.Output) (report load.Report, err error) {
+	if err := r.useSpec(request); err != nil {
+		return report, load.Fail(load.SourceAway, err)
+	}
+	if err := r.connect(); err != nil {
+		return report, load.Fail(load.SourceAway, err)
+	}
+	if tables := r.ahead[request.SpecID]; tables != nil {
+		r.open[request.Range.Member] = tables
+	}
+
+	r.spec.Polling.adapt(request)
+	read := &rangeRead{RangeReader: r, request: request, out: out}
+	if err = read.run(ctx); errors.Is(err, errDivisible) {
+		return report, load.Fail(load.Divisible, err)
+	} else if err != nil {
+		defer r.disconnect()
+		return report, r.failureOf(err)
+	}
+
+	read.report.Notes = r.takeNotes(read.leftOut)
+	return read.report, nil
+}
+
+// useSpec makes the projections or the documents of a request's spec, unless the reader has them.
+func (r *RangeReader) useSpec(request *load.ReadRequest) error {
+	if request.SpecID == r.specID {
+		return nil
+	}
+
+	r.specID, r.spec, r.members, r.document = 0, RangeSpec{}, nil, nil
+	clear(r.open)
+	r.joins.Close()
+	if err := json.Unmarshal(request.Spec, &r.spec); err != nil || len(r.spec.Members) == 0 || r.settings.Rules == nil {
+		return errors.New("the reader has no spec for the table")
+	}
+
+	var tables []*rules.Table
+	for _, member := range r.spec.Members {
+		m := &rangeMember{Member: member}
+		r.members, tables = append(r.members, m), append(tables, &m.Table)
+	}
+
+	r.definition = r.applyRules(tables)
+	if r.definition == nil || r.spec.DigestOf(r.definition) != r.spec.Columns {
+		return errors.New("this worker has other rules for the table than the source's task")
+	}
+	r.specID = request.SpecID
+	return nil
+}
+
+// applyRules returns the definition that the reader's rules give the rows, or nil.
+func (r *RangeReader) applyRules(tables []*rules.Table) *tablestream.Definition {
+	s := r.settings
+	if r.spec.Joined == nil {
+		p := s.Rules.Apply(r.spec.Name, tables)
+		if p.Definition == nil || p.Problem != nil {
+			return nil
+		}
+		for i, m := range r.members {
+			m.Projection = p.Projections[i]
+		}
+		return p.Definition
+	}
+
+	for _, spec := range s.Documents {
+		if spec.Name != r.spec.Name.Table {
+			continue
+		}
+		if p, err := documents.NewPlan(spec, s.Rules, r.spec.Joined, r.spec.Joins); err == nil {
+			r.document = p
+			return p.Definition
+		}
+	}
+	return nil
+}
+
+// failureOf returns what the error of a read means for its load.
+func (r *RangeReader) failureOf(err error) *load.Failure {
+	_, isRepeated := errors.AsType[*RepeatedKeyError](err)
+
+	switch {
+	case errors.Is(err, ErrBusy), errors.Is(err, ErrYielded):
+		return load.Fail(load.SourceBusy, err)
+	case errors.Is(err, errOverdue):
+		return load.Fail(load.Overdue, err)
+	case errors.Is(err, ErrSnapshotLost):
+		return load.Fail(load.SnapshotLost, err)
+	case isRepeated:
+		return load.Fail(load.KeyRepeated, err)
+	case errors.Is(err, errLargeNativeRow):
+		return load.Fail(load.NotNative, err)
+	case errors.Is(err, ErrOtherOrder):
+		return load.Fail(load.OrderChanged, err)
+	case errors.Is(err, tablescan.ErrChanged):
+		return load.Fail(load.SourceChanged, err)
+	}
+	return r.session.FailureOf(err)
+}
+
+// takeNotes returns what is new since the last range, or nil.
+func (r *RangeReader) takeNotes(leftOut documents.LeftOutKeys) json.RawMessage {
+	notes := RangeNotes{LeftOut: leftOut, Counters: map[string]float64{}, Failures: map[int]map[string]int64{}}
+	now := r.source.Notes()
+	for _, c := range now.Conditions {
+		isSame := func(old connectapi.Condition) bool { return old.Code == c.Code && old.Subject == c.Subject }
+		i := slices.IndexFunc(r.noted.Conditions, isSame)
+		if i >= 0 {
+			c.Count -= r.noted.Conditions[i].Count
+		}
+		if i < 0 || c.Count > 0 {
+			notes.Conditions = append(notes.Conditions, c)
+		}
+	}
+	for name, count := range now.Counters {
+		if count > r.noted.Counters[name] {
+			notes.Counters[name] = count - r.noted.Counters[name]
+		}
+	}
+	r.noted = now
+
+	for i, m := range r.members {
+		if m.Projection != nil && len(m.Projection.Failures) > 0 {
+			notes.Failures[i] = maps.Clone(m.Projection.Failures)
+			clear(m.Projection.Failures)
+		}
+	}
+
+	if text, _ := json.Marshal(notes); string(text) != "{}" { // texts and numbers can always be encoded
+		return text
+	}
+	return nil
+}
+
+// rangeRead is the read of one range.
+type rangeRead struct {
+	*RangeReader
+	request *load.ReadRequest
+	out     *load.Output
+
+	pace    Throttle
+	report  load.Report
+	leftOut documents.LeftOutKeys
+
+	originals tablestream.Originals // of the last row
+
+	hasher  *rangeHasher   // of the present source table; nil unless that is polled
+	hashers []*rangeHasher // of all so far
+}
+
+func (r *rangeRead) run(ctx context.Context) error {
+	members, tables, err := r.openTables(ctx)
+	if err != nil {
+		return err
+	}
+	start, err := r.findEnd(tables.Scans)
+	if err != nil {
+		return err
+	}
+
+	if start.Place, err = tables.Begin(ctx, r.request); err != nil {
+		return err
+	}
+	if err := r.out.Start(start); err != nil {
+		return err
+	}
+	if err := r.readChunk(ctx, members, watcherOf(tables.Scans), start); err != nil || tables.IsInMemory {
+		return err
+	}
+	if err := r.session.End(); err != nil {
+		return err
+	}
+	return r.endHashes()
+}
+
+// openTables opens the source tables of the range, unless the session has them.
+func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *OpenTables, _ error) {
+	members, index := r.members, r.request.Range.Member
+	if index != load.AllMembers {
+		if index < 0 || index >= len(members) {
+			return nil, nil, fmt.Errorf("the spec has no table %d", index)
+		}
+		members = members[index:][:1]
+	}
+
+	if r.open[index] == nil {
+		described := make([]*Member, len(members))
+		for i, m := range members {
+			described[i] = &m.Member
+		}
+		tables, err := r.session.Open(ctx, &r.spec, described)
+		if err != nil {
+			return nil, nil, err
+		}
+		r.open[index] = tables
+	}
+
+	for i, m := range members {
+		m.scan = &r.open[index].Scans[i]
+	}
+	return members, r.open[index], nil
+}
+
+var errOverdue = errors.New("a range has taken longer than loads.max_range_time")
+
+// readChunk reads the range within its transaction.
+func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watcher LockWatcher, start load.Start) error {
+	c, large, began := Chunk{After: r.request.Range.After, Last: start.Last}, r.request.Large, time.Now()
+	isLarge := (start.IsLarge || r.request.Range.IsLarge) && large.Readers > 0
+	switch {
+	case start.Order == pageOrder:
+		c.Kind = PageRange
+	case members[0].scan.Heap != nil && isLarge && r.request.Offer.PrefersKeyOrder:
+		c.Kind = SortedKeyRange
+	case members[0].scan.Heap != nil && (isLarge || c.After == nil && c.Last == nil):
+		c.Kind = UnorderedKeyRange
+	}
+
+	if rate := r.request.RowsPerSecond; isLarge {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, large.MaxTime, errOverdue)
+		defer cancel()
+		r.pace = Throttle{RowsPerSecond: (rate + large.Readers - 1) / large.Readers, Due: began}
+	} else if start.Last == nil { // shorter ranges are throttled by the time between them
+		r.pace = Throttle{RowsPerSecond: rate, Due: began}
+	}
+
+	err := Yielding(ctx, watcher, func(ctx context.Context, hasLock func()) error {
+		hasLock()
+		for _, m := range members {
+			if err := r.readMember(ctx, m, c); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if errors.Is(context.Cause(ctx), errOverdue) {
+		return errOverdue
+	}
+
+	if r.report.Seconds = time.Since(began).Seconds(); !isLarge { // the transaction of a usual range does not wait for targets
+		r.report.Seconds -= r.out.Waited().Seconds()
+	}
+	return err
+}
+
+// readMember passes on the rows that the rules make of a chunk.
+func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) error {
+	readRows := func(ctx context.Context, emit Emit) error { return m.scan.Scan.Read(ctx, c, emit) }
+	if r.document != nil {
+		r.report.Obstacle = DocumentsObstacle
+		return r.readDocuments(ctx, readRows)
+	}
+
+	r.beginHashes(m)
+	keys := NewKeyCheck(&m.Member)
+	defer keys.Close()
+	emit := func(t *Layout, row *rules.Row) (err error) {
+		if r.pace.Wait(ctx); !m.Fits(t) {
+			return tablescan.ErrChanged
+		}
+
+		if m.Projection.Matches(row) {
+			size, err := r.appendToRange(r.out, m.Projection, row)
+			if err != nil {
+				return err
+			}
+			if size > r.settings.MaxRowBytes {
+				return r.settings.RowTooLarge(size)
+			}
+			if err := keys.Add(row); err != nil {
+				return err
+			}
+		}
+		return r.out.Add()
+	}
+
+	isRead, err := r.readInOfferedFormat(ctx, m, c, emit)
+	if !isRead {
+		err = readRows(ctx, emit)
+	}
+	if err != nil {
+		return err
+	}
+	return keys.Finish()
+}
+
+// appendToRange appends a replicated row with its originals to the present piece of a range, and returns its size.
+func (r *rangeRead) appendToRange(out *load.Output, p *rules.Projection, row *rules.Row) (size int, err error) {
+	r.originals = r.settings.OriginalsOf(r.originals, p, row)
+
+	// A copier joins the pieces of a table with vectors, so they must all have the same form.
+	if !out.HasOriginals() && (len(r.originals) > 0 || r.settings.SendsOriginals && p.HasVectors()) {
+		if err := out.BeginOriginals(); err != nil {
+			return 0, err
+		}
+	}
+
+	start := len(out.Rows)
+	if out.Rows, err = p.AppendRow(out.Rows, row); err == nil {
+		err = r.hasher.addRow(row, out.Rows[start:], r.originals)
+	}
+	if out.HasOriginals() {
+		out.Rows = connectapi.AppendBytes(out.Rows, r.originals)
+	}
+	return len(out.Rows) - start, err
+}
+
+// readDocuments passes on the documents of some roots. Their other rows are read over another connection, and may be newer.
+func (r *rangeRead) readDocuments(ctx context.Context, readRoots Func) error {
+	if _, err := r.joins.Connect(r.ctx); err != nil {
+		return err
+	}
+	if err := r.joins.AwaitCommits(ctx); err != nil {
+		return err
+	}
+
+	builder := r.document.NewBuilder(&r.joins)
+	builder.LeftOut = documents.NewLeftOut(documents.LeftOutKeys{}, nil)
+	err := Documents(ctx, r.document, builder, readRoots, func(document []byte) error {
+		r.pace.Wait(ctx)
+		r.out.Rows = append(r.out.Rows, document...)
+		return r.out.Add()
+	})
+	r.leftOut = builder.LeftOut.Keys()
+	return err
+}
