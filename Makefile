@@ -15,9 +15,9 @@ SAME_FLAGS := CGO_ENABLED=0 GOFLAGS="-trimpath -tags=nomsgpack"
 IN_ICEBERG := cd connectors/iceberg && $(SAME_FLAGS)
 # The tag leaves out the MessagePack codec of gin, which nothing uses.
 GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -tags nomsgpack -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
-# Tests declare their own tiers; see internal/tier. LIST=1 prints the tests of a suite, PART=REGEXP runs only those
+# Tests declare their own tiers; see internal/test/tier. LIST=1 prints the tests of a suite, PART=REGEXP runs only those
 # whose line matches, and FRESH=1 forgets the results of an unfinished run.
-SUITE = CGO_ENABLED=0 $(GO) run -trimpath ./internal/tier/suite
+SUITE = CGO_ENABLED=0 $(GO) run -trimpath ./internal/test/tier/suite
 SUITE_FLAGS = -part "$$PART" $(if $(LIST),-list) $(if $(FRESH),-fresh)
 override PART := $(value PART)
 export PART

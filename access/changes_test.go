@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 var validRule = access.Rule{Subject: "User:ann", Operation: access.Read, Type: access.Topic, Name: "orders", From: access.Any}

@@ -71,7 +71,7 @@ benchmark() { # benchmark PACKAGE NAME COUNT fails, with all output, if go test 
 in_iceberg() { (cd connectors/iceberg && "$@"); }
 
 workers() {
-  go build -trimpath -o bin/checker/penstock-connector-checker ./internal/e2e/checker && program connect -only "$1"
+  go build -trimpath -o bin/checker/penstock-connector-checker ./internal/test/e2e/checker && program connect -only "$1"
 }
 
 part idle "an idle server" program idle
@@ -102,7 +102,7 @@ part sync-tables "1,000 small tables, beside a loop in Python" program path -onl
 part sync-many "10,000 small tables, and a second run with nothing to do" program path -only sync-many -rows 1000000
 part sync-lag "the lag of a small table during a load and a resync" program path -only sync-lag -rows 30000000
 part sync-readers "8 readers beside 1, over slow connections" program path -only sync-readers -rows 1000000 -rounds 1
-part sync-workers "how three workers on Apache Kafka share a load" benchmark ./internal/e2e/pipelines ThreeWorkers 1
+part sync-workers "how three workers on Apache Kafka share a load" benchmark ./internal/test/e2e/pipelines ThreeWorkers 1
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-transactions "whole transactions, beside a native subscription" program path -only sync-transactions -rows 200000 -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
@@ -129,15 +129,15 @@ part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark .
 part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)" \
   benchmark ./connectors/jdbc/source BulkBesideCopy 3
 part share-groups "beside Kafka's" benchmark ./broker ShareGroupAgainstKafka 1
-part rocketmq "RocketMQ's protocol, beside RocketMQ (ratio: ours divided by its)" benchmark ./internal/e2e/rocketmq BesideRocketMQ 3
-part rocketmq-classic "RocketMQ's classic client, beside RocketMQ (ratio: ours divided by SYNC_FLUSH)" benchmark ./internal/e2e/rocketmq ClassicClient 3
-part mqtt "MQTT, beside mosquitto (ratio: ours divided by its)" benchmark ./internal/e2e/mqtt BesideMosquitto 3
-part mqtt-sessions "a million offline sessions" benchmark ./internal/e2e/mqtt MillionSessions 1
+part rocketmq "RocketMQ's protocol, beside RocketMQ (ratio: ours divided by its)" benchmark ./internal/test/e2e/rocketmq BesideRocketMQ 3
+part rocketmq-classic "RocketMQ's classic client, beside RocketMQ (ratio: ours divided by SYNC_FLUSH)" benchmark ./internal/test/e2e/rocketmq ClassicClient 3
+part mqtt "MQTT, beside mosquitto (ratio: ours divided by its)" benchmark ./internal/test/e2e/mqtt BesideMosquitto 3
+part mqtt-sessions "a million offline sessions" benchmark ./internal/test/e2e/mqtt MillionSessions 1
 part amqp "a durable queue with confirms, beside RabbitMQ" benchmark ./broker/internal/amqp DurableQueue 30000
 part bus-match "patterns beside event-ruler (x-ruler: our rate divided by its)" benchmark ./internal/eventbus/pattern BesideRuler 2
 part bus-memory "the memory of 100,000 rules" benchmark ./internal/eventbus MemoryOfRules 1
 part bus-ingest "durable ingest beside a plain HTTP handler (x-plain: our rate divided by its)" \
-  benchmark ./internal/e2e/eventbus BesidePlainHandler 5
+  benchmark ./internal/test/e2e/eventbus BesidePlainHandler 5
 part registry "the start of the schema registry" program registry
 part plugin-wire "host and plugin together, beside a bare go-plugin stream with the same pooled codec" program pluginwire
 part transforms "beside the classes of Kafka and Debezium" program transforms

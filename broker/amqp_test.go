@@ -10,8 +10,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // The messages expire at once, so the power also fails while they move to the queue for dead letters.

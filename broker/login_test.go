@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // securedBroker is a broker with a listener for each protocol. The user admin is a super user, and shop may use the topics

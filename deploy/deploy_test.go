@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 //tier:norace What these tests check runs in other processes.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/installation"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/worker/peer"
 )

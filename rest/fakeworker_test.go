@@ -26,7 +26,7 @@ const (
 // fakeWorker is a Worker that has one connector with a status and one without. Calls to create or change
 // connectors have no effect.
 type fakeWorker struct {
-	Worker // nil: other calls are tested with a real worker, in internal/e2e
+	Worker // nil: other calls are tested with a real worker, in internal/test/e2e
 
 	isReady   bool
 	isStarted bool

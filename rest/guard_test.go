@@ -25,8 +25,8 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/access/servertls"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/worker/peer"
@@ -143,7 +143,7 @@ func TestStrangersAndUsersWithoutRightsGetNothing(t *testing.T) {
 	fill := strings.NewReplacer(":name", "a%2Fb%20c", ":task", "0", ":id", "0:0", ":class", "x", ":logger", "root", ":user", "admin")
 	isForAll := regexp.MustCompile(`^GET /(|health.*|openapi.json|connectors|connectors/:name/topics|pipelines|api/v1/alerts)$`)
 	isOfConsole := regexp.MustCompile(` /ui|/session$|^GET /api/v1/(overview|connectors|series|topics|groups|table-events)$`)
-	isOfRegistry := regexp.MustCompile(` /(contexts|schemas|subjects|compatibility|config|mode|v1)`) // internal/e2e has a registry
+	isOfRegistry := regexp.MustCompile(` /(contexts|schemas|subjects|compatibility|config|mode|v1)`) // internal/test/e2e has a registry
 
 	for _, route := range allRoutes(s) {
 		row := rowOf(route.Method, route.Path)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // TestRestartWaitsForNewTaskConfigs restarts a connector while it makes its task configurations. These may be made from

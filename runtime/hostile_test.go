@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // TestTaskWithHostilePluginFails runs plugins whose few bytes stand for more than the memory of any machine. The task

@@ -5,7 +5,7 @@
 # /var/cache/penstock for root (servers that run as nobody must reach it), else ~/.cache/penstock. No service is left running.
 set -euo pipefail
 here=$(cd "$(dirname "$0")/.." && pwd)
-parts=$here/internal/testenv/parts
+parts=$here/internal/test/testenv/parts
 own=${XDG_CACHE_HOME:-$HOME/.cache}/penstock
 [ "$(id -u)" != 0 ] || own=/var/cache/penstock
 cache=${PENSTOCK_CACHE:-$own}

@@ -21,7 +21,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 var from = access.Origin{Address: netip.MustParseAddr("10.0.0.1")}

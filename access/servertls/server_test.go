@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // serve starts a server that answers each connection with one byte, and returns its address.

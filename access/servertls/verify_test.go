@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // issue returns a certificate that may sign others. Without a parent it signs itself.

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // arm is one system under test. The two Kafka arms share a process and differ only in a topic setting.
@@ -221,7 +221,7 @@ func startKafkaIn(dir string, env ...string) (*server, error) {
 
 	port := strconv.Itoa(freePortPair())
 	env = append(env, "KAFKA_EXTRA=log.segment.delete.delay.ms=100\nlog.cleaner.enable=false")
-	script := filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-broker.sh")
+	script := filepath.Join(testenv.Root(), "internal/test/testenv/parts/kafka/start-broker.sh")
 	s, err := spawn(dir, "127.0.0.1:"+port, env, "bash", script, lib, dir, port)
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // bareFigures are the speed and the CPU time of minio-go alone, with the broker's sizes of objects and ranges.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // options holds the command-line flags.

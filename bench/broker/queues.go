@@ -12,7 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/bench/process"
 	"github.com/penstockio/penstock/bench/stats"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // stepTimeout is how long a broker gets for one step. Then the run is given up, and so are those with more queues.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // benchStart measures how long Penstock takes to become ready with a large log: after a clean stop, after kill -9,

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const (
@@ -135,7 +135,7 @@ func javaGroup(plugins string) func(dir, broker string) *group {
 			source: "bench.TrivialSource",
 			sink:   "bench.TrivialSink",
 			workerCommand: func(dir, broker string, port int) *exec.Cmd {
-				cmd := exec.Command("bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-connect.sh"),
+				cmd := exec.Command("bash", filepath.Join(testenv.Root(), "internal/test/testenv/parts/kafka/start-connect.sh"),
 					lib, dir, broker, strconv.Itoa(port), plugins)
 				cmd.Env = append(os.Environ(), "CONNECT_EXTRA="+workerProperties()+"plugin.discovery=service_load")
 				return cmd

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // benchTasks measures three workers with many idle tasks as they start, lose a worker and gain a replacement.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -201,7 +201,7 @@ func (c *contestant) startJava(dir string, jars []string) (*exec.Cmd, error) {
 
 	port := strconv.Itoa(testenv.FreePort())
 	c.rest = &api.Client{Base: "http://127.0.0.1:" + port}
-	java := exec.Command("bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-connect.sh"),
+	java := exec.Command("bash", filepath.Join(testenv.Root(), "internal/test/testenv/parts/kafka/start-connect.sh"),
 		filepath.Join(testenv.Cache(), "kafka", "lib"), filepath.Join(dir, "java"), c.broker, port, plugins)
 	java.Env = append(os.Environ(), "CONNECT_EXTRA=plugin.discovery=service_load\ngroup.id=java\n"+
 		"config.storage.topic=java-configs\noffset.storage.topic=java-offsets\nstatus.storage.topic=java-status")

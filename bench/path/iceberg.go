@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 var avro = map[string]string{"key.converter": "AvroConverter", "value.converter": "AvroConverter"}

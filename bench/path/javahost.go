@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // javaSection runs the same jars in the Java host and in Kafka Connect.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 type converterChoice struct {

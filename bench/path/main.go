@@ -21,7 +21,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 var minutes = flag.Int("minutes", 60, "how long the sections upkeep and sync-queries update rows")

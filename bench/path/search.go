@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // startWarmElasticsearch starts a server and indexes some rows, since Java is slow at first. The caller has to stop it.

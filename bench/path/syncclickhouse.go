@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // loadIntoClickHouse compares a load with a loop that makes up rows like those of shop.orders, and inserts them as RowBinary into

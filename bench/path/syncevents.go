@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -69,7 +69,7 @@ func eventsSection(rows, _ int) (err error) {
 
 func (b *eventsBench) startKafka() (stop func(), err error) {
 	port := strconv.Itoa(testenv.FreePort())
-	java := exec.Command("bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-broker.sh"),
+	java := exec.Command("bash", filepath.Join(testenv.Root(), "internal/test/testenv/parts/kafka/start-broker.sh"),
 		filepath.Join(testenv.Cache(), "kafka", "lib"), filepath.Join(b.server.dir, "kafka"), port)
 	java.Env, b.kafka = append(os.Environ(), "KAFKA_HEAP=-Xms1g -Xmx1g"), "127.0.0.1:"+port
 	if b.admin, err = kadm.NewOptClient(kgo.SeedBrokers(b.kafka), kgo.MetadataMinAge(10*time.Millisecond)); err != nil {

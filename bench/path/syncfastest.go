@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // This file runs the fastest tools that we know, DuckDB and apitap.

@@ -24,7 +24,7 @@ import (
 
 	"github.com/penstockio/penstock/bench/process"
 	"github.com/penstockio/penstock/bench/stats"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/stats"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 var onlyCells = flag.String("cells", "", "a regular expression for the titles of the cells that sync-matrix and sync-far measure")

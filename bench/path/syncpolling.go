@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // copySection compares penstock copy with the first load of penstock sync, and with dlt.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // readersSection compares 8 readers with 1, when each connection to either database is slow.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // dimension is a way in which a table can grow.

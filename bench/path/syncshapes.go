@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // shape is a table of the matrix of loads. It has a database and a schema of its own name.

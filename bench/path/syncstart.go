@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/bench/stats"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // startSection measures the time that every run of penstock sync --once takes, however few rows it has.

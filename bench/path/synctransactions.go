@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // transactionsBench has three copies of pgbench's tables on one server: that of a native subscription, and those of a pipeline with

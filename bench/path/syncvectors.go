@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/penstockio/penstock/internal/modeltest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/modeltest"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // The stand-in for the model has the dimensions of all-MiniLM-L6-v2. The batches and the concurrency are the defaults of a pipeline.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/stats"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 

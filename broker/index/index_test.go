@@ -21,7 +21,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")

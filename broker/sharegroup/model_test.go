@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // modelMessage is a message in the model, which has one for each offset.

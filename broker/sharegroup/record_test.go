@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 var sampleLock = &lock{id: 1 << 62, holder: "a", expires: 1_800_000_000_001, isTied: true}

@@ -20,8 +20,8 @@ import (
 	"github.com/penstockio/penstock/broker/store/maintenance"
 	"github.com/penstockio/penstock/broker/store/relocation"
 	"github.com/penstockio/penstock/broker/store/snapshot"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // smallSegments makes the log begin a new segment after a few batches.

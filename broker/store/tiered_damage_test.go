@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/repair"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 var objectDamages = map[string]func(n *tieredNode, name string){

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/repair"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // restoreWithRepair returns a started node that was restored with a repair from a copy of the bucket that lacks objects.

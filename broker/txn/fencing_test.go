@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // commitLog remembers which values producers have tried to commit, and for which of them they got an answer.

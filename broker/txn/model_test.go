@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // model is what transactions do, in the simplest way: it has each record with the number of its transaction,

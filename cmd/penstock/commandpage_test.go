@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/test/keypage"
 )
 
 // helpOfOneFlag matches a line and the further indented lines that continue it.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/access/servertls"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/worker/peer"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/linkedin/goavro/v2"
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 const avroSchema = `{"type": "record", "name": "Order", "namespace": "shop", "fields": [

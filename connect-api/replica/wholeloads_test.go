@@ -15,7 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/internal/loadtest"
+	"github.com/penstockio/penstock/internal/test/loadtest"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tabletarget"
 	"github.com/penstockio/penstock/connect-api/tabletarget/targettest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 var seeds = flag.Int("seeds", 1, "how many seeds the model runs with in each mode")

@@ -12,7 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 	"github.com/penstockio/penstock/connectors/internal/sinktest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const benchRows, benchRowsOfInsert = 1_000_000, 100_000

@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/connectors/internal/sinktest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const plugin = "connectors/clickhouse/plugin"

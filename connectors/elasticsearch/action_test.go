@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")

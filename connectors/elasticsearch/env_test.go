@@ -18,8 +18,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
-	"github.com/penstockio/penstock/internal/shapetest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/shapetest"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 //tier:full These tests need Elasticsearch.

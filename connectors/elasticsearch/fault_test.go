@@ -18,8 +18,8 @@ import (
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // TestFaultsAreSurvived: whatever the server does for a while, all is written in the end, no record fails, and nothing is

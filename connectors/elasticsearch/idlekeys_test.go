@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {

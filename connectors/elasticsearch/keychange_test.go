@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/notes"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // writeWithKey writes a record whose key is a struct of the given fields.

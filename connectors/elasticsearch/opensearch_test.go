@@ -3,8 +3,8 @@ package elasticsearch
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // realServer returns the server for a test. It is an Elasticsearch, except during TestOpenSearch.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func skipWithoutLeases(t *testing.T, writer *os.File) {

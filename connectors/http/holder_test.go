@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func TestHolderHonorsRetryAfterAndRepeatsOnlyTheFailedRequest(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/plugintest"
-	"github.com/penstockio/penstock/internal/keypage"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/keypage"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const pluginPackage = "connectors/http/plugin"

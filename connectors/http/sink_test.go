@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/connectors/internal/sinktest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func text(s string) connectapi.Value { return connectapi.NewValue(connectapi.StringSchema, []byte(s)) }

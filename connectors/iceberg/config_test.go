@@ -13,10 +13,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
-	"github.com/penstockio/penstock/internal/keypage"
-	"github.com/penstockio/penstock/internal/shapetest"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/keypage"
+	"github.com/penstockio/penstock/internal/test/shapetest"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // wantFinding checks that the validation blames a key.

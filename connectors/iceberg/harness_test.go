@@ -13,8 +13,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
-	"github.com/penstockio/penstock/internal/shapetest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/shapetest"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 //tier:slowrace Compiling this module a second time takes minutes.

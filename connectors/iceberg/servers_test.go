@@ -9,8 +9,8 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // The tests in this file use the servers and libraries of others.

@@ -14,7 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/lake/internal/files"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // heap returns the bytes of the objects that a collection leaves. HeapInuse would count the gaps between them, which vary.

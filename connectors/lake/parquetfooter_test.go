@@ -12,7 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // TestLongValuesAreReadable writes values that are too long to be repeated as statistics, and reads them with pyarrow.

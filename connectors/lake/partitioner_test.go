@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/joda"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func TestTimeFolders(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/penstockio/penstock/connect-api"
-	goldenfile "github.com/penstockio/penstock/internal/golden"
-	"github.com/penstockio/penstock/internal/testenv"
+	goldenfile "github.com/penstockio/penstock/internal/test/golden"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func debezium(t connectapi.Type, name string) *connectapi.Builder {

@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/validation"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tabletarget"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const masterKey = "the-master-key-of-the-tests"

@@ -13,10 +13,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/mongodb/sink"
 	"github.com/penstockio/penstock/connectors/mongodb/source"
-	"github.com/penstockio/penstock/internal/keypage"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/testenv/mongotest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/keypage"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv/mongotest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 //tier:norace These tests need a server that only the long tiers install.

@@ -14,9 +14,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/testenv/mongotest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv/mongotest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func TestAcceptanceOfTheSink(t *testing.T) {

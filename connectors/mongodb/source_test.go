@@ -16,8 +16,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
 	"github.com/penstockio/penstock/connectors/mongodb/source"
-	"github.com/penstockio/penstock/internal/testenv/mongotest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv/mongotest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func sourceConfig(server *mongotest.Server) map[string]string {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // newGeneratedFixture returns a fixture whose session leaves virtual TEXT columns out of its row images. So

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func TestSnapshotThatHangsCanBeStopped(t *testing.T) {

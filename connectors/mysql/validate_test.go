@@ -7,8 +7,8 @@ import (
 
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // findingCase is a server or a configuration with exactly one flaw.

@@ -3,7 +3,7 @@ package postgres_test
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 //tier:slowrace These tests go through long lists of cases.

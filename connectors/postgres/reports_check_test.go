@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func (r *reportRun) runCheck(directive, argument string) error {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func TestASurveySeesTablesAndPublicationsAtOneMoment(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func TestAMQP(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 
 	"github.com/penstockio/penstock/connectors/queues/internal/mqttclient"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func TestMQTT(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/connectors/rocketmq"
-	"github.com/penstockio/penstock/internal/keypage"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/keypage"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func TestPagesListTheKeys(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/test/keypage"
 )
 
 func TestPagesListTheSettings(t *testing.T) {

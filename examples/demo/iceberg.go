@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 func (d *demo) warehouse() string {

@@ -27,7 +27,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
 

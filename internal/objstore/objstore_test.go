@@ -18,8 +18,8 @@ import (
 	"github.com/penstockio/penstock/internal/objstore/azure"
 	"github.com/penstockio/penstock/internal/objstore/gcs"
 	"github.com/penstockio/penstock/internal/objstore/s3"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 //tier:norace The clients are those of libraries, which take long to compile a second time.

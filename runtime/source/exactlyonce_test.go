@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
 )
 
 func TestAbortOfRecordsThatWereNotSentYetIsNoFailure(t *testing.T) {

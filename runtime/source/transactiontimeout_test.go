@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/internal/kafkatest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // newLoopWithTimeout returns the loop of a task whose producer has a transaction.timeout.ms.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 	"github.com/penstockio/penstock/runtime/convert"
 )
 

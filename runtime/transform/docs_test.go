@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 	"github.com/penstockio/penstock/runtime/transform/internal/apache"
 	"github.com/penstockio/penstock/runtime/transform/internal/busrules"
 	"github.com/penstockio/penstock/runtime/transform/internal/confluent"

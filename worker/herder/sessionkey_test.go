@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/penstockio/penstock/internal/kafkatest"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // TestTheSessionKeyIsCheckedAgainAfterAFailure has a broker that refuses the leader's transactional id.

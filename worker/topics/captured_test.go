@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/golden"
-	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/test/golden"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
 )
 
 func TestCaptureRecordKeepsItsFormatAndIsDeletedWithItsConnector(t *testing.T) {

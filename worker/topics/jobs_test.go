@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/golden"
-	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/test/golden"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/rest/api"
 )
 

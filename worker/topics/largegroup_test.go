@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func method(channel uint16, payload wire.Encoder) []byte {

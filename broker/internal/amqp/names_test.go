@@ -11,7 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 func randomWords(r *rand.Rand, most int, choices ...string) (chosen []string) {

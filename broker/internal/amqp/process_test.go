@@ -13,8 +13,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // newProcess returns a broker in a process of its own, and its AMQP address.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // device is a client that keeps its part of a session, as the specification asks. Its messages are numbered from 0.

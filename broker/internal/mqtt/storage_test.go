@@ -11,11 +11,11 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/mqttfilter"
 	"github.com/penstockio/penstock/internal/mqttsessions"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/golden"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func TestMessageIsOneRecord(t *testing.T) {

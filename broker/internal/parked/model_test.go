@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // gone is the state of a message of which the coordinator knows nothing any more.

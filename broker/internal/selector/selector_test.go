@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // recordWith returns a record with headers, given as pairs of name and value.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 // framesOf returns frames with the sizes in KiB that each queue has.

@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 // The traces of real sends and receives are tested in package rocketmq.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // TestBlocksAgainstModel changes more blocks than stay in memory, while segments begin and the cache is made anew.

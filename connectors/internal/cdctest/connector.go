@@ -11,7 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 const defaultTimeout = 30 * time.Second

@@ -12,7 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // Process is a JVM that runs testdata/RunDebezium.java.

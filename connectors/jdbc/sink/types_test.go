@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 // typeCase is a field with a usual value and one at the edge of its type.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 // findings returns what validate says about a configuration, with a line for each problem.

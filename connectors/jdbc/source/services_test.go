@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 const sessionStateQuery = `SELECT concat_ws(' ', current_setting('bytea_output'), current_setting('extra_float_digits'),

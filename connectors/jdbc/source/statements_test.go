@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 // For SQL Server and Oracle this is the only test.

@@ -11,9 +11,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/testenv/mongotest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv/mongotest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // twoTasks are an earlier and a later task of a table with the mode soft_delete. Their user has only the role readWrite.

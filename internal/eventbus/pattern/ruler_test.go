@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/eventbus/rawjson"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // runRuler returns the words that testdata/Ruler.java prints for some files, which are given by their lines.

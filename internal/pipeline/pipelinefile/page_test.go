@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/test/keypage"
 	"github.com/penstockio/penstock/rest/api"
 )
 

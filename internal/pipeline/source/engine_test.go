@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablesource"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/test/memorysource"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 // sync starts a world, and waits until the first load is in the stored offset.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 

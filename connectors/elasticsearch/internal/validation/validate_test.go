@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
-	"github.com/penstockio/penstock/internal/shapetest"
+	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
 func settingsOf(t *testing.T, values map[string]string) *config.Settings {

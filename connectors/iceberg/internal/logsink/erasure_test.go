@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
-	"github.com/penstockio/penstock/internal/testenv/orders"
+	"github.com/penstockio/penstock/internal/test/testenv/orders"
 )
 
 func (l *lake) allFiles() (paths []string) {

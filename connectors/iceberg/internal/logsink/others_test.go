@@ -13,9 +13,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/testenv/orders"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv/orders"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 var zonedTimestamp = connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.ZonedTimestamp").MustBuild()

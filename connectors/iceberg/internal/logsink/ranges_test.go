@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
-	"github.com/penstockio/penstock/internal/testenv/orders"
+	"github.com/penstockio/penstock/internal/test/testenv/orders"
 )
 
 func TestCleaningSparesTheFilesOfALoadUntilItEnds(t *testing.T) {

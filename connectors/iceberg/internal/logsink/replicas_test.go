@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/delta"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 var modes = []string{replica.Mirror, replica.SoftDelete, replica.History}

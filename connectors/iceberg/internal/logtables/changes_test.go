@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
-	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 //tier:slowrace Compiling this module a second time takes minutes.

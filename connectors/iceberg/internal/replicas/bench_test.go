@@ -7,7 +7,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
-	"github.com/penstockio/penstock/internal/testenv/orders"
+	"github.com/penstockio/penstock/internal/test/testenv/orders"
 )
 
 func openInFolder(b *testing.B, folder string) *replicas.Target {

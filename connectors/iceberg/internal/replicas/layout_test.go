@@ -13,8 +13,8 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // laidOut returns a table with the key id and the column v, with fields that are separated by semicolons.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // Other engines compact the tables, with codecs and encodings of their choice.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/testenv/orders"
+	"github.com/penstockio/penstock/internal/test/testenv/orders"
 )
 
 // sample returns an encoded value with a column of each kind.

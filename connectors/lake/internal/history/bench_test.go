@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/lake/internal/history"
-	"github.com/penstockio/penstock/internal/testenv/orders"
+	"github.com/penstockio/penstock/internal/test/testenv/orders"
 )
 
 func BenchmarkRangeWriter(b *testing.B) {

@@ -18,8 +18,8 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/history"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 func TestMain(m *testing.M) { testenv.Main(m) }

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
-	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 //tier:slowrace These tests mostly compute in one goroutine.

@@ -1,4 +1,4 @@
-// What the tests share. internal/e2e/browser_test.go starts the servers, and names them in the environment.
+// What the tests share. internal/test/e2e/browser_test.go starts the servers, and names them in the environment.
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 func TestStoredStateKeepsItsFormat(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/loadtest"
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/loadtest"
+	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/modeltest"
+	"github.com/penstockio/penstock/internal/test/modeltest"
 )
 
 const dimensions = 3

@@ -1,0 +1,214 @@
+package pipelines
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// createFamily creates tables with cascades through three levels, composite keys, a key that is not primary, and a self-reference.
+func (m *model) createFamily() {
+	const both = "ON DELETE CASCADE ON UPDATE CASCADE"
+	m.db.exec(
+		"CREATE TABLE shops (id INT PRIMARY KEY, n INT)",
+		`CREATE TABLE orders (shop INT, id INT, code INT UNIQUE, PRIMARY KEY (shop, id),
+			FOREIGN KEY (shop) REFERENCES shops (id) `+both+")",
+		`CREATE TABLE items (shop INT, sale INT, id INT, n INT, PRIMARY KEY (shop, sale, id),
+			FOREIGN KEY (shop, sale) REFERENCES orders (shop, id) `+both+")",
+		"CREATE TABLE notes (id INT PRIMARY KEY, code INT, FOREIGN KEY (code) REFERENCES orders (code) ON DELETE SET NULL ON UPDATE CASCADE)",
+		`CREATE TABLE staff (id INT PRIMARY KEY, boss INT, shop INT, FOREIGN KEY (boss) REFERENCES staff (id) ON DELETE CASCADE,
+			FOREIGN KEY (shop) REFERENCES shops (id) ON DELETE CASCADE ON UPDATE SET NULL)`,
+	)
+	for range 12 {
+		m.growFamily()
+	}
+}
+
+func (m *model) growFamily() {
+	shop, order, code, person := m.IntN(5), m.IntN(3), m.IntN(20), m.IntN(20)
+	m.try("INSERT INTO shops VALUES (%d, 0)", shop)
+	m.try("INSERT INTO orders VALUES (%d, %d, %d)", shop, order, code)
+	m.try("INSERT INTO items VALUES (%d, %d, %d, %d)", shop, order, m.IntN(3), m.IntN(100))
+	m.try("INSERT INTO notes VALUES (%d, %d)", m.IntN(50), code)
+	for _, boss := range []string{strconv.Itoa(m.IntN(20)), strconv.Itoa(m.IntN(20)), "NULL"} {
+		m.try("INSERT INTO staff VALUES (%d, %s, %d)", person, boss, shop)
+	}
+}
+
+func (m *model) changeFamily() {
+	switch n := m.IntN(14); n {
+	case 0:
+		m.try("DELETE FROM shops WHERE id = %d", m.IntN(6))
+	case 1, 2:
+		m.try("UPDATE shops SET id = %d WHERE id = %d", m.IntN(6), m.IntN(6))
+	case 3:
+		m.try("DELETE FROM orders WHERE code = %d", m.IntN(20))
+	case 4:
+		m.try("UPDATE orders SET %s = %d WHERE shop = %d AND id = %d", pick(m, "id", "shop", "code"), m.IntN(5), m.IntN(5), m.IntN(3))
+	case 5:
+		m.try("DELETE FROM staff WHERE id = %d", m.IntN(20))
+	case 6:
+		m.try("UPDATE staff SET boss = %d WHERE id = %d", m.IntN(20), m.IntN(20))
+	default:
+		m.growFamily()
+	}
+}
+
+func TestRandomCascadesAndKills(t *testing.T) {
+	tier.In(t, tier.Full)
+	runCascades(t, testenv.Seed(t), 12, sqlite, parquet)
+}
+
+func TestRandomCascadesAndKillsWithAllTargets(t *testing.T) {
+	tier.In(t, tier.Chaos)
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			first := []string{sqlite, iceberg, postgres, elasticsearch, mySQL}[seed%5] // in which the rows are found
+			runCascades(t, seed, 100, first, parquet)
+		})
+	}
+}
+
+// runCascades changes rows while earlier cascades are being repaired.
+func runCascades(t *testing.T, seed uint64, bursts int, targets ...string) {
+	db := newDatabase(t, mariaDB)
+	m, p := &model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db}, newPipeline(db, targets...)
+	defer func() {
+		if t.Failed() {
+			t.Logf("the statements were:\n%s", strings.Join(m.story, "\n"))
+		}
+	}()
+	m.createFamily()
+	p.start()
+	p.awaitStreaming()
+
+	for range bursts {
+		for range 1 + m.IntN(12) {
+			m.changeFamily()
+		}
+		time.Sleep(time.Duration(m.IntN(1000)) * time.Millisecond)
+		m.mayKill(p, bursts)
+	}
+
+	p.once()
+	expectEqual(db, p.targets...)
+}
+
+func TestCascadesWithUnusualKeysAndStatements(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE names (name VARCHAR(40) PRIMARY KEY);
+		CREATE TABLE words (id INT PRIMARY KEY, name VARCHAR(40) REFERENCES names (NAME) ON DELETE CASCADE ON UPDATE CASCADE);
+		CREATE TABLE tags (name VARCHAR(40), FOREIGN KEY (name) REFERENCES names (name) ON DELETE CASCADE);
+		INSERT INTO names VALUES ('Müller'), ('ab-12'), ('x'); INSERT INTO tags VALUES ('x'), ('x'), ('ab-12');
+		INSERT INTO words VALUES (1, 'muller '), (2, 'AB-12'), (3, 'x'), (4, 'Müller');
+		INSERT INTO names VALUES ('cafe'), ('0123456789abcdef'); INSERT INTO words VALUES (5, 'café'), (6, '0123456789ABCDEF');
+		CREATE TABLE codes (code VARCHAR(9) COLLATE utf8mb4_bin PRIMARY KEY); INSERT INTO codes VALUES ('k');
+		CREATE TABLE uses (id INT PRIMARY KEY, code VARCHAR(9) COLLATE utf8mb4_bin REFERENCES codes (code) ON DELETE CASCADE);
+		INSERT INTO uses VALUES (1, 'k ');
+		CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT PRIMARY KEY, a INT);
+		INSERT INTO a VALUES (1), (2), (3); INSERT INTO b VALUES (1, 1), (2, 2), (3, 3)`)
+	p := newPipeline(db, iceberg)
+	p.once()
+
+	for _, statements := range []string{
+		"UPDATE names SET name = 'Meier' WHERE name = 'Müller'; DELETE FROM names WHERE name = 'cafe'; DELETE FROM codes",
+		"DELETE FROM names WHERE name = '0123456789abcdef'",
+		`DELETE FROM names WHERE name = 'x'; ALTER TABLE b ADD CONSTRAINT brief FOREIGN KEY (a) REFERENCES a (id) ON DELETE CASCADE;
+			DELETE FROM a WHERE id = 1; ALTER TABLE b DROP FOREIGN KEY brief`,
+		`ALTER TABLE b ADD FOREIGN KEY (a) REFERENCES a (id) ON DELETE SET NULL; DELETE FROM a WHERE id = 2;
+			DELETE FROM names; RENAME TABLE names TO former_names`,
+	} {
+		db.exec(statements)
+		p.once()
+		expectEqual(db, p.targets...)
+	}
+}
+
+func TestCascadesReachRowsBelowThoseThatNoTargetHasSeen(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	(&model{Rand: rand.New(rand.NewPCG(1, 0)), db: db}).createFamily()
+	db.exec("INSERT INTO shops VALUES (10, 0), (20, 0); INSERT INTO orders VALUES (10, 1, 100), (20, 1, 200)")
+	p := newPipeline(db, sqlite)
+	p.once()
+
+	db.exec(`UPDATE shops SET id = 11 WHERE id = 10; INSERT INTO items VALUES (11, 1, 1, 0); DELETE FROM shops WHERE id = 11;
+		INSERT INTO items VALUES (20, 1, 1, 0); DELETE FROM shops WHERE id = 20;
+		INSERT INTO shops VALUES (21, 0); INSERT INTO orders VALUES (21, 1, 200); UPDATE shops SET id = 20 WHERE id = 21`)
+	p.once()
+
+	expectEqual(db, p.targets...)
+}
+
+func TestCascadesPassThroughWhatIsNotReplicated(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, target := newDatabase(t, mariaDB), newTarget(t, sqlite)
+	db.exec(`CREATE TABLE hidden (id INT PRIMARY KEY); CREATE TABLE masked (id INT PRIMARY KEY);
+		CREATE TABLE filtered (id INT PRIMARY KEY, hidden INT REFERENCES hidden (id) ON DELETE CASCADE,
+			masked INT REFERENCES masked (id) ON DELETE CASCADE);
+		CREATE TABLE leaves (id INT PRIMARY KEY, filtered INT REFERENCES filtered (id) ON DELETE CASCADE);
+		INSERT INTO hidden VALUES (1), (2), (3); INSERT INTO masked SELECT id FROM hidden;
+		INSERT INTO filtered SELECT id, id, id FROM hidden; INSERT INTO leaves SELECT id, id FROM hidden`)
+	s, copied := startServer(db), openTarget(t, target)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: target.url}
+	s.file.Tables = []api.TableRule{
+		{Match: "masked", Mask: map[string]string{"id": "hash"}}, {Match: "filtered", Where: "row.id > 2"}, {Match: "leaves"},
+	}
+	s.apply()
+	s.awaitIDs(copied, "leaves", 3, 1+2+3)
+
+	db.exec("DELETE FROM hidden WHERE id = 1")
+	s.awaitIDs(copied, "leaves", 2, 2+3)
+	db.exec("DELETE FROM masked WHERE id = 2")
+	s.awaitIDs(copied, "leaves", 1, 3)
+}
+
+func TestAHistoryAloneIsWarnedOfCascades(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES a (id) ON DELETE CASCADE);
+		INSERT INTO a VALUES (1); INSERT INTO b VALUES (1, 1)`)
+	p := newPipeline(db, parquet)
+	p.once()
+
+	db.exec("DELETE FROM a")
+	p.once()
+
+	if want := "a foreign key may have changed rows of table " + db.name + ".b"; !strings.Contains(p.output.String(), want) {
+		t.Errorf("the output lacks %q", want)
+	}
+}
+
+func TestManyDeletesOfParentsCostFewScans(t *testing.T) {
+	tier.In(t, tier.Full)
+	const parents = 10_000
+	db := newDatabase(t, mariaDB)
+	db.fill("parents", parents+1)
+	db.exec(`CREATE TABLE children (id INT PRIMARY KEY, parent INT REFERENCES parents (id) ON DELETE CASCADE);
+		INSERT INTO children SELECT id, id FROM parents`)
+	p, copied := newPipeline(db, postgres), newDatabase(t, postgres)
+	p.args[1] = copied.url
+	p.once()
+
+	db.exec(strings.ReplaceAll(listOf(parents, "DELETE FROM parents WHERE id = %d"), ",", ";"))
+	p.once()
+
+	expectEqual(db, targetIn(copied))
+	var scans, deleted int
+	testenv.Eventually(t, patience, "the server has counted the deletes", func() bool {
+		const counts = "SELECT seq_scan, n_tup_del FROM pg_stat_user_tables WHERE relname = 'children'"
+		return copied.QueryRow(counts).Scan(&scans, &deleted) == nil && deleted == parents
+	})
+	if scans > 20 {
+		t.Errorf("the table was scanned %d times", scans)
+	}
+	t.Logf("%d scans, with those of the test", scans)
+}

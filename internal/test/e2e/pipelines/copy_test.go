@@ -1,0 +1,177 @@
+package pipelines
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+// copy runs penstock copy, and fails the test unless that exits with a code, prints a text, and leaves no files.
+func (p *pipeline) copy(wantedCode int, wantedText string, flags ...string) {
+	p.t.Helper()
+	p.expectPrinted(slices.Concat([]string{"copy"}, p.args, flags), wantedCode, wantedText)
+	if left, _ := filepath.Glob(filepath.Join(p.folder, "state", "penstock-copy-*")); len(left) > 0 {
+		p.t.Errorf("the copy has left %q", left)
+	}
+	if p.t.Failed() {
+		p.t.FailNow()
+	}
+}
+
+// startCopy starts penstock copy, and waits until it has printed a text.
+func (p *pipeline) startCopy(awaited string, flags ...string) {
+	p.t.Helper()
+	earlier := len(p.output.String())
+	p.running = p.command(p.t.Context(), slices.Concat([]string{"copy"}, p.args, flags)...)
+	p.running.Stdout, p.running.Stderr = p.output, p.output
+	must(p.t, p.running.Start())
+	testenv.Eventually(p.t, patience, "the copy prints "+awaited, func() bool { return strings.Contains(p.output.String()[earlier:], awaited) })
+}
+
+func TestCopyReplacesTablesOnlyWhenAllAreLoaded(t *testing.T) {
+	testReplace(t, sqlite, iceberg)
+}
+
+func TestCopyReplacesTablesInOtherTargets(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	for _, kind := range []string{postgres, mariaDB, clickHouse, elasticsearch, mongoDB, delta, hudi} {
+		t.Run(kind, func(t *testing.T) { testReplace(t, kind) })
+	}
+}
+
+func testReplace(t *testing.T, kinds ...string) {
+	var targets []*target
+	for _, kind := range kinds {
+		targets = append(targets, newTarget(t, kind))
+	}
+	db, p := newSQLiteSource(t, targets...)
+	expect := func(name string, rows ...row) {
+		t.Helper()
+		for _, g := range targets {
+			g.expect(t, sourceTable{"main", name, []column{{"id", "int", true}, {"v", "text", false}}}, rows)
+		}
+	}
+	db.exec("CREATE TABLE a (id INTEGER PRIMARY KEY); INSERT INTO a VALUES (1)")
+	p.copy(0, "Copied 1 table with 1 row")
+	p.copy(1, "add --replace")
+
+	t.Log("A copy is killed while its second table is being loaded.")
+	db.exec(`UPDATE a SET id = 2; ALTER TABLE a ADD v TEXT DEFAULT 'new';
+		CREATE TABLE z (id INTEGER PRIMARY KEY, v TEXT); INSERT INTO z SELECT n, printf('%.30000c', 'x') FROM ` + sqliteSeries + ` LIMIT 200;
+		INSERT INTO z SELECT n + 200, '' FROM ` + sqliteSeries)
+	urls, file := p.args, `{name: shop, source: {url: "SOURCE"}, loads: {rows_per_second: 20}, targets: {`
+	for i := range targets {
+		file += fmt.Sprintf(`t%d: {url: "TARGET%[1]d"}, `, i)
+	}
+	p.useFile(db, file+"}}")
+	p.startCopy("main.a in t0: loaded", "--replace")
+	p.kill()
+	expect("a", row{"id": "1"})
+
+	db.exec("DELETE FROM z WHERE id <> 700")
+	p.useFile(db, file+"}, tables: [{match: z}]}")
+	p.copy(0, "Copied 1 table")
+	p.args = urls
+	p.copy(0, "Copied 2 tables", "--replace")
+	expect("a", row{"id": "2", "v": "new"})
+	expect("z", row{"id": "700", "v": ""})
+	if kinds[0] == sqlite {
+		expectRows(t, openTarget(t, targets[0]), "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY 1", "a z")
+	}
+}
+
+func TestCopyIntoSQLiteLeavesNoRowNumbers(t *testing.T) {
+	target := newTarget(t, sqlite)
+	db, p := newSQLiteSource(t, target)
+	db.exec(`CREATE TABLE a (n INT); INSERT INTO a SELECT 7 FROM ` + sqliteSeries + ` LIMIT 50;
+		CREATE VIEW v AS SELECT n AS rowid FROM a; CREATE VIEW w AS SELECT n AS _ROWID_ FROM a`)
+	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, targets: {t: {url: "TARGET0"}}, tables: [{match: v}, {match: w}]}`)
+
+	for _, flags := range [][]string{nil, {"--replace"}} {
+		p.copy(0, "Copied 2 tables", flags...)
+
+		expectRows(t, openTarget(t, target), "SELECT * FROM v UNION SELECT * FROM w", "7")
+		expectRows(t, openTarget(t, target), "SELECT count(*) FROM v, w", "2500")
+	}
+}
+
+func TestCopyRefusesToReplaceWhatIsNotItsOwn(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newSQLiteSource(t, newTarget(t, sqlite))
+	db.exec("CREATE TABLE a (id INTEGER PRIMARY KEY); INSERT INTO a VALUES (1)")
+	p.expectPrinted(append([]string{"sync", "--once", "--changes", "poll"}, p.args...), 0, "has caught up")
+	p.copy(1, "belongs to a pipeline", "--replace")
+
+	p.targets[0].exec(`DROP TABLE _penstock_tables; CREATE TABLE _penstock_cutover (name TEXT, cut_over_at TEXT);
+		INSERT INTO _penstock_cutover VALUES ('a', '2020-01-01T00:00:00Z')`)
+	p.copy(1, "a cutover has handed table a over", "--replace")
+
+	for kind, refusal := range map[string]string{redis: "Redis can't swap", parquet: "only appends rows"} {
+		p = newPipelineOf(t, db.url, "jdbc", newTarget(t, kind))
+		p.copy(0, "Copied 1 table with 1 row")
+		p.copy(1, refusal, "--replace")
+	}
+}
+
+func testCopyWithFullSchema(db *database) {
+	t, into := db.t, newDatabase(db.t, db.kind)
+	db.write(`CREATE TABLE parent (id `+db.either("INT AUTO_INCREMENT", "SERIAL")+` PRIMARY KEY, name VARCHAR(9) DEFAULT 'x', gone INT);
+		CREATE TABLE child (parent INT, FOREIGN KEY (parent) REFERENCES parent (id));
+		INSERT INTO parent (name) VALUES ('a'), ('b'); INSERT INTO child VALUES (1), (1); CREATE VIEW names AS SELECT name FROM parent`,
+		db.either("SET sql_mode = ''; CREATE TABLE odd (id INT PRIMARY KEY, v DATE); INSERT INTO odd VALUES (1, '2001-02-00')",
+			`CREATE TABLE odd (id INT PRIMARY KEY, v NUMERIC(5,2), a INT[]); INSERT INTO odd VALUES (1, 'NaN', '{{1},{2}}');
+			GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO PUBLIC`))
+	p := newPipelineOf(t, db.url, db.either(mySQL, postgres), targetIn(into))
+
+	p.copy(0, db.either("read at different moments", "Copied 4 tables"), "--schema", "full")
+	db.write("INSERT INTO parent (name) VALUES ('c'); UPDATE child SET parent = 3; DELETE FROM parent WHERE id = 1",
+		"ALTER TABLE parent DROP COLUMN gone")
+	p.copy(0, "Copied 4 tables", "--schema", "full", "--replace")
+
+	expectEqual(db, p.targets...)
+	expectRows(t, into.DB, "SELECT table_name FROM information_schema.tables WHERE table_schema = "+
+		db.either("DATABASE()", "'public'")+" ORDER BY 1", "child names odd parent")
+	into.exec("INSERT INTO parent (name) VALUES (DEFAULT)")
+	expectRows(t, into.DB, "SELECT name FROM parent WHERE id > 3", "x") // a standby has a sequence some values ahead
+	if _, err := into.Exec("INSERT INTO child VALUES (9)"); err == nil || !strings.Contains(err.Error(), "foreign key") {
+		t.Errorf("a row without a parent got %v", err)
+	}
+}
+
+// newSlowCopy returns a pipeline for two tables with 300 rows each.
+func newSlowCopy(db *database, rowsPerSecond int) *pipeline {
+	for _, name := range []string{"a", "b"} {
+		db.write("CREATE TABLE "+name+" (id INT PRIMARY KEY, n INT)", "INSERT INTO "+name+" SELECT seq, 0 FROM "+db.series(300))
+	}
+	p := newPipeline(db, sqlite)
+	p.useFile(db, fmt.Sprintf(`{name: shop, source: {url: "SOURCE"}, loads: {rows_per_second: %d}, targets: {copy: {url: "TARGET0"}}}`,
+		rowsPerSecond))
+	return p
+}
+
+func testCopyHasOneSnapshot(db *database) {
+	p := newSlowCopy(db, 250)
+	p.startCopy(": load", "--consistent="+db.either("true", "false"))
+
+	db.write("INSERT INTO a VALUES (1000, 1); INSERT INTO b VALUES (1000, 1)")
+	must(db.t, p.running.Wait())
+
+	expectRows(db.t, openTarget(db.t, p.targets[0]), "SELECT count(*) FROM a UNION ALL SELECT count(*) FROM b", "300 300")
+}
+
+func testCanceledSnapshot(db *database) {
+	p := newSlowCopy(db, 5)
+	p.startCopy(": load")
+
+	db.write("UPDATE b SET n = 1", "VACUUM b")
+
+	if p.running.Wait() == nil {
+		db.t.Error("the copy has succeeded without its snapshot")
+	}
+	p.expectOutput("the copy has failed", "hot_standby_feedback=on")
+}

@@ -1,0 +1,49 @@
+package pipelines
+
+import (
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+// refuseOneRow makes each new table with a column note refuse the row with the id 6000, but only once.
+const refuseOneRow = `CREATE SEQUENCE public.attempts;
+	CREATE FUNCTION public.add_check() RETURNS event_trigger LANGUAGE plpgsql AS $$
+	DECLARE name text;
+	BEGIN
+		FOR name IN SELECT object_identity FROM pg_event_trigger_ddl_commands() JOIN pg_attribute ON attrelid = objid
+			WHERE attname = 'note' AND command_tag = 'CREATE TABLE'
+		LOOP
+			EXECUTE format('ALTER TABLE %s ADD CHECK (id <> 6000 OR nextval(''public.attempts'') > 1)', name);
+		END LOOP;
+	END $$;
+	CREATE EVENT TRIGGER add_check ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION public.add_check()`
+
+// The rows fill one COPY and a part of a second, which the target only gets at the end of the range.
+func TestARangeWhoseLastTuplesAreRefusedIsRepeatedAsRows(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (id int PRIMARY KEY, note text)",
+		"INSERT INTO t SELECT n, repeat('x', 800) FROM generate_series(1, 6000) n; ANALYZE")
+	p, targets := newSQLPipeline(db, postgres)
+	targets[0].run(refuseOneRow)
+	p.args = append(p.args, "--log-level", "info")
+
+	p.once()
+
+	p.expectOutput("native rows have failed, so a load goes on with rows")
+	targets[0].expectRows("SELECT count(*), sum(length(note)) FROM @t", "6000,4800000")
+}
+
+func TestALoadGetsPastTheLimitOnTemporaryFiles(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TABLE u (id UUID PRIMARY KEY, s TEXT);
+		INSERT INTO u SELECT gen_random_uuid(), repeat('x', 1000) FROM generate_series(1, 12000); ANALYZE u`,
+		"ALTER DATABASE "+db.name+" SET temp_file_limit = '256kB'", "ALTER DATABASE "+db.name+" SET work_mem = '256kB'")
+	p := newPipeline(db, sqlite)
+
+	p.copy(0, "Copied 1 table")
+
+	expectEqual(db, p.targets...)
+}

@@ -1,0 +1,68 @@
+package pipelines
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestEventsNeedTheRightsOfTheirOwner(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, hook, s := newDatabase(t, postgres), startHook(t), testenv.NewPenstock(t, []string{postgres, "events", "http"})
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1)")
+	password := filepath.Join(s.Dir, "password")
+	must(t, os.WriteFile(password, []byte("admin-password"), 0o600))
+	s.Env = append(s.Env, "PENSTOCK_BOOTSTRAP_USER=admin", "PENSTOCK_BOOTSTRAP_PASSWORD_FILE="+password,
+		"PENSTOCK_TENANT_HTTP_ALLOWED=hooks.example.com")
+	s.Start(t)
+
+	as := func(user, method, path string, body any) string {
+		encoded, _ := json.Marshal(body)
+		request, err := http.NewRequestWithContext(t.Context(), method, s.Client().Base+path, bytes.NewReader(encoded))
+		must(t, err)
+		request.SetBasicAuth(user, user+"-password")
+		request.Header.Set("Content-Type", "application/json")
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		defer response.Body.Close()
+		text, _ := io.ReadAll(response.Body)
+		return string(text)
+	}
+	allow := func(kind access.ResourceType, prefix string, op access.Operation) {
+		rule := access.Rule{Subject: "User:ada", Operation: op, Type: kind, Name: prefix, IsPrefix: true, From: access.Any}
+		as("admin", "PATCH", "/api/v1/access/rules", api.RuleChange{Add: []access.Rule{rule}})
+	}
+	apply := func(target api.PipelineTarget, want string) {
+		file := api.Pipeline{Name: "shop", Source: api.PipelineSource{URL: db.url}, Targets: map[string]api.PipelineTarget{"a": target}}
+		if text := as("ada", "PUT", "/pipelines/shop", file); !strings.Contains(text, want) {
+			t.Fatalf("the response lacks %q: %s", want, text)
+		}
+	}
+	awaitStatus := func(want string) {
+		testenv.Eventually(t, patience, "the status has "+want, func() bool {
+			return strings.Contains(as("ada", "GET", "/pipelines/shop/status", nil), want)
+		})
+	}
+	as("admin", "POST", "/api/v1/access/users", api.NewUser{Name: "ada", Password: "ada-password"})
+	allow(access.Connector, "shop", access.All)
+	allow(access.Topic, "shop", access.All)
+	allow(access.Plugin, "postgres", access.All)
+	allow(access.Plugin, "events", access.All)
+	allow(access.Plugin, "http", access.All)
+
+	apply(hook.target, "tenant.http.allowed")
+	apply(api.PipelineTarget{URL: "kafka://", Topic: "other.{table}"}, "created")
+	awaitStatus("on topic other.t")
+	allow(access.Topic, "other.", access.Write)
+	awaitStatus(`"counts":{"streaming":1}`)
+}

@@ -1,0 +1,46 @@
+package pipelines
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestOnlyAWebhookGetsTheKeyInItsURL(t *testing.T) {
+	tier.In(t, tier.Full)
+	const key = "hunter2-of-the-hook"
+	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("key") != key {
+			t.Errorf("the webhook has got the query %q", r.URL.RawQuery)
+		}
+		http.Error(w, key+" has expired", http.StatusUnprocessableEntity)
+	}))
+	t.Cleanup(hook.Close)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1)")
+	s := startEventServer(db)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: "webhook+" + hook.URL + "/changes?v=1&key=" + key}
+
+	s.apply()
+	s.awaitState("t", api.TableFailed)
+
+	const sink = "/connectors/shop.copy.sink"
+	for _, path := range []string{"/pipelines/shop", "/pipelines/shop/status", sink, sink + "/tasks", sink + "/status"} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.Client().Base+path, nil)
+		must(t, err)
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		text, _ := io.ReadAll(response.Body)
+		if response.Body.Close(); response.StatusCode != http.StatusOK || strings.Contains(string(text), key) {
+			t.Errorf("%s responds with %s: %s", path, response.Status, text)
+		}
+	}
+	if result := s.apply(); result != "unchanged" {
+		t.Errorf("the same pipeline is %s", result)
+	}
+}

@@ -1,0 +1,63 @@
+package pipelines
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+func TestReplaceKeepsThePrimaryKeyAndNotNull(t *testing.T) {
+	tier.In(t, tier.Full)
+	testReplaceKeepsConstraints(t, postgres, mariaDB, sqlite)
+}
+
+func TestReplaceKeepsThePrimaryKeyAndNotNullInMySQL(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	testReplaceKeepsConstraints(t, mySQL)
+}
+
+func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
+	var all []*sqlTarget
+	var targets []*target
+	for _, kind := range kinds {
+		g := newSQLTarget(&database{t: t, namespace: "public"}, kind)
+		g.run(`CREATE TABLE t (id BIGINT PRIMARY KEY, name TEXT NOT NULL, zip VARCHAR(5), gone INT NOT NULL);
+			CREATE TABLE pairs (n INT, code VARCHAR(9), PRIMARY KEY (code, n));
+			CREATE TABLE parent (id INT PRIMARY KEY, name VARCHAR(9) NOT NULL);
+			CREATE TABLE child (id INT, FOREIGN KEY (id) REFERENCES parent (id));
+			INSERT INTO t VALUES (9, 'old', '', 0); INSERT INTO parent VALUES (1, 'old'); INSERT INTO child VALUES (1)`)
+		all, targets = append(all, g), append(targets, g.target)
+	}
+	folder := t.TempDir()
+	p := newPipelineOf(t, "file://"+folder, "files", targets...)
+	replace := slices.Concat([]string{"copy", "--replace"}, p.args)
+	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600)) }
+
+	t.Log("Rows that break a constraint leave all tables as they were.")
+	write("parent.csv", "id,name\n1,new\n2,other\n")
+	write("t.csv", "id,name,zip\n1,a,10115\n2,,10117\n")
+	p.expectPrinted(replace, 1, "are as they were", "keeps the NOT NULL of column name")
+	write("t.csv", "id,name,zip\n1,a,10115\n2,b,10117\n")
+	write("pairs.csv", "n,code\n1,a\n1,a\n")
+	p.expectPrinted(replace, 1, "are as they were", "keeps its primary key (code, n)")
+	for _, g := range all {
+		g.expectRows("SELECT name FROM t UNION ALL SELECT name FROM parent", "old old")
+	}
+
+	write("pairs.csv", "n,code\n1,a\n2,a\n")
+	p.expectPrinted(replace, 0, "dropped column gone", "changed column zip from")
+	for _, g := range all {
+		g.expectRows("SELECT * FROM t ORDER BY id", "1,a,10115 2,b,10117")
+		g.expectRows("SELECT * FROM pairs ORDER BY n", "1,a 2,a")
+		g.expectRows("SELECT * FROM parent ORDER BY id", "1,new 2,other")
+		for _, refused := range []string{
+			"t VALUES (1, 'c', 0)", "t VALUES (3, NULL, 0)", "pairs VALUES (1, 'a')", "parent VALUES (1, 'c')", "parent VALUES (3, NULL)",
+		} {
+			g.expectRefusal("INSERT INTO " + refused)
+		}
+		g.run("INSERT INTO t VALUES (3, 'c', NULL); INSERT INTO pairs VALUES (1, 'b'); INSERT INTO child VALUES (2)")
+	}
+}

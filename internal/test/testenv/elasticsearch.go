@@ -1,0 +1,109 @@
+package testenv
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// Elasticsearch is a running server.
+type Elasticsearch struct {
+	URL string
+	Dir string
+
+	process *process
+}
+
+var sharedElasticsearch sharedServer[*Elasticsearch]
+
+// SharedElasticsearch returns a server that all tests of a package share.
+func SharedElasticsearch(t testing.TB) *Elasticsearch {
+	t.Helper()
+	return sharedElasticsearch.get(t, func() (*Elasticsearch, error) { return StartElasticsearch("") })
+}
+
+// StartElasticsearch starts a server. The caller has to stop it. extra is added to elasticsearch.yml, and env
+// to the environment of the script parts/elasticsearch/start.sh, which explains its variables.
+func StartElasticsearch(extra string, env ...string) (*Elasticsearch, error) {
+	cache := filepath.Join(Cache(), "elasticsearch")
+	if ok, _ := filepath.Glob(filepath.Join(cache, "elasticsearch-*", ".ok")); len(ok) == 0 {
+		return nil, fmt.Errorf("Elasticsearch is not in %s: run make deps", cache)
+	}
+
+	return startSearchServer("elasticsearch", append([]string{"ES_CACHE=" + cache, "ES_EXTRA_YML=" + extra}, env...))
+}
+
+// StartOpenSearch starts an OpenSearch, which has the API of Elasticsearch. The caller has to stop it.
+func StartOpenSearch() (*Elasticsearch, error) {
+	if err := install("opensearch"); err != nil {
+		return nil, err
+	}
+
+	return startSearchServer("opensearch", []string{"OS_CACHE=" + filepath.Join(Cache(), "opensearch")})
+}
+
+func startSearchServer(product string, env []string) (*Elasticsearch, error) {
+	dir := TempDir("pses")
+	port := FreePort()
+	script := filepath.Join(Root(), "internal/test/testenv/parts", product, "start.sh")
+	cmd := exec.Command("bash", script, dir, strconv.Itoa(port))
+	cmd.Env = append(os.Environ(), env...)
+	p, err := start(filepath.Join(dir, "out.log"), cmd)
+	if err != nil {
+		return nil, err
+	}
+
+	s := &Elasticsearch{URL: "http://127.0.0.1:" + strconv.Itoa(port), Dir: dir, process: p}
+
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
+	err = p.await(ctx, product, func() bool {
+		code, _, err := s.Do("GET", "/_cluster/health?wait_for_status=yellow&timeout=1s", "")
+		return err == nil && (code == 200 || code == 401)
+	})
+	if err != nil {
+		s.Stop()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Stop ends the server.
+func (s *Elasticsearch) Stop() { s.process.stop(10 * time.Second) }
+
+// Crash kills the server, and starts it again with its data, without waiting for it.
+func (s *Elasticsearch) Crash() (err error) {
+	s.process.kill()
+
+	again := exec.Command(s.process.cmd.Path, s.process.cmd.Args[1:]...)
+	again.Env = append(s.process.cmd.Environ(), "ES_KEEP_DATA=1")
+	s.process, err = start(s.process.log, again)
+	return err
+}
+
+// Do sends a request with a JSON body, and returns the status and the body of the answer.
+func (s *Elasticsearch) Do(method, path, body string) (int, []byte, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, s.URL+path, bytes.NewReader([]byte(body)))
+	if err != nil {
+		return 0, nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, b, err
+}
