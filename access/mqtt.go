@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // FilterRights is a snapshot of the ACLs on topic filters for one MQTT client. It is safe for concurrent use.

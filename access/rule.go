@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // Operation is what a request wants to do. The numbers are those of Kafka's ACLs.

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/amqp"
 	"github.com/penstockio/penstock/broker/internal/serving"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 )
 
 var amqpProtocol = otherProtocol{

@@ -29,7 +29,7 @@ import (
 	"github.com/penstockio/penstock/broker/store/maintenance"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // Config is the configuration of a broker.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/penstockio/penstock/broker/internal/mqtt"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
+	"github.com/penstockio/penstock/internal/format/keystore"
 )
 
 var mqttProtocol = otherProtocol{

@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )

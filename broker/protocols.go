@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/internal/serving"
 	"github.com/penstockio/penstock/broker/kafka"
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 )
 
 // otherProtocol describes a protocol besides Kafka's. It has at most one listener, which shares the settings for TLS

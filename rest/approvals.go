@@ -12,7 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/internal/requests"
+	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/browse"
 )
@@ -118,7 +118,7 @@ func mayDecideRequest(g *guardedCall) error {
 		if err := g.require(p.op, p.resourceType, p.name); err != nil && isAuthor(g.session, r) {
 			return err
 		} else if err != nil {
-			return requests.NotFound(r.ID)
+			return approvals.NotFound(r.ID)
 		}
 	}
 	return nil
@@ -133,7 +133,7 @@ func mayWithdrawRequest(g *guardedCall) error {
 }
 
 // requestStore returns the store of requests, or an error if the server has none now.
-func (s *Server) requestStore(c *gin.Context) (*requests.Store, error) {
+func (s *Server) requestStore(c *gin.Context) (*approvals.Store, error) {
 	if s.cfg.Requests == nil || !s.needsLogin() {
 		return nil, api.Errorf(http.StatusNotFound, "This server has no users, and so no requests: make the change directly")
 	}
@@ -160,7 +160,7 @@ func (s *Server) findRequest(c *gin.Context) (api.Request, error) {
 	if r, isVisible := shownTo(sessionOf(c), r); err != nil || isVisible {
 		return r, err
 	}
-	return api.Request{}, requests.NotFound(r.ID)
+	return api.Request{}, approvals.NotFound(r.ID)
 }
 
 func (s *Server) listRequests(c *gin.Context) (response, error) {
@@ -195,7 +195,7 @@ func (s *Server) submitRequest(c *gin.Context) (response, error) {
 	ctx, cancel := requestContext(c)
 	defer cancel()
 	r, err := stored.Submit(ctx, sessionOf(c).User, asked)
-	if errors.Is(err, requests.ErrLimit) {
+	if errors.Is(err, approvals.ErrLimit) {
 		return response{}, api.Errorf(http.StatusTooManyRequests, "%v", err)
 	}
 	if monitor := s.cfg.Alerts.Monitor; monitor != nil && err == nil {

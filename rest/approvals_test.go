@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker"
-	"github.com/penstockio/penstock/internal/requests"
+	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
@@ -51,9 +51,9 @@ func newApprovalServer(t *testing.T) approvalServer {
 	t.Cleanup(s.client.Close)
 
 	clients := kafkatest.NewClients(t, b.Addr())
-	stored := requests.NewStore(clients, kafka.TopicSpec{Name: "requests"}, cfg.Log)
+	stored := approvals.NewStore(clients, kafka.TopicSpec{Name: "requests"}, cfg.Log)
 	t.Cleanup(stored.Close)
-	cfg.Requests, cfg.Producers = func() *requests.Store { return stored }, b.Producers()
+	cfg.Requests, cfg.Producers = func() *approvals.Store { return stored }, b.Producers()
 	s.Server = New(cfg, browsingWorker{&fakeWorker{isReady: true}, browse.New(browse.Config{Clients: clients, WorkerGroup: "connect-cluster"})})
 	s.admin = kadm.NewClient(s.client)
 	return s

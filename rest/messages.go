@@ -10,7 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/rest/api"
 )
 

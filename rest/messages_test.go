@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/worker/browse"
 )
 

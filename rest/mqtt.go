@@ -10,7 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/internal/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 	"github.com/penstockio/penstock/rest/api"
 )
 

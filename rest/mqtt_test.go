@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/internal/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 )
 
 // fakeMQTT has sessions of the users ann and bob with the client id a, and one of ann with ab.

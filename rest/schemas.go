@@ -12,7 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/registry"

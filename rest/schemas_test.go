@@ -8,8 +8,8 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/client"

@@ -19,10 +19,10 @@ import (
 	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/sharegroup"
-	"github.com/penstockio/penstock/internal/messages"
-	"github.com/penstockio/penstock/internal/mqttsessions"
-	"github.com/penstockio/penstock/internal/producers"
-	"github.com/penstockio/penstock/internal/requests"
+	"github.com/penstockio/penstock/internal/approvals"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"
@@ -60,7 +60,7 @@ type Config struct {
 
 	MQTT mqttsessions.Admin // nil if the node does not serve MQTT
 
-	Requests func() *requests.Store // is called once the worker is ready; nil: users can't make requests
+	Requests func() *approvals.Store // is called once the worker is ready; nil: users can't make requests
 
 	// SealAccessKey returns the secret of a user's access key as it is stored. It is nil if the node has no broker.
 	SealAccessKey func(user, secret string) (string, error)

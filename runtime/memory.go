@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/penstockio/penstock/connect-api/host"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/transform"

@@ -18,7 +18,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/eventbus"
-	"github.com/penstockio/penstock/internal/requests"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -124,7 +124,7 @@ type Worker struct {
 
 	tenantHosts  *httpclient.Allowlist // nil: any
 	browser      *browse.Browser       // nil until it is ready
-	requests     *requests.Store       // nil until it is ready
+	requests     *approvals.Store      // nil until it is ready
 	tracer       *tracing.Tracer       // set by Run; nil: tracing is off
 	groupMetrics *group.Metrics
 
@@ -311,7 +311,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	rt := w.newRuntime(topics, member, defaults)
 	requestTopic := w.cfg.AccessTopic
 	requestTopic.Name = w.opts.Access.RequestTopic()
-	w.requests = requests.NewStore(w.clients, requestTopic, w.logger("worker"))
+	w.requests = approvals.NewStore(w.clients, requestTopic, w.logger("worker"))
 	defer w.requests.Close()
 	w.browser = browse.New(browse.Config{
 		Clients:        w.clients,
@@ -451,7 +451,7 @@ func (w *Worker) internalTopics() []string {
 }
 
 // Requests returns the changes that users have asked for.
-func (w *Worker) Requests() *requests.Store { return w.requests }
+func (w *Worker) Requests() *approvals.Store { return w.requests }
 
 // Browser returns what looks at topics and groups for callers.
 func (w *Worker) Browser() *browse.Browser { return w.browser }

@@ -18,8 +18,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/keystore"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 const (

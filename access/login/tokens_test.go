@@ -12,8 +12,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 	"github.com/penstockio/penstock/internal/test/testenv"
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
 )
 
 func newTokens(t *testing.T, settings map[string]string) *Tokens {

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 )
 
 const (

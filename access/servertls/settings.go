@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/keystore"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 const (

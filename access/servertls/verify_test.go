@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 

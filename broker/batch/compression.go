@@ -15,7 +15,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/internal/lz4check"
+	"github.com/penstockio/penstock/internal/limits/lz4check"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
-	"github.com/penstockio/penstock/internal/regexpsize"
+	"github.com/penstockio/penstock/internal/limits/regexpsize"
 )
 
 // describeProducers returns the idempotent producers of partitions, and where their open transactions begin

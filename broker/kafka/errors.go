@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // noError is the error code of success.

@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 const (

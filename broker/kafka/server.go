@@ -21,7 +21,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // Backend holds the parts of the broker that answer requests.

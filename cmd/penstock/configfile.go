@@ -9,8 +9,8 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/penstockio/penstock/internal/textfile"
-	"github.com/penstockio/penstock/internal/textfile/yamlfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile/yamlfile"
 	"github.com/penstockio/penstock/runtime/providers"
 )
 

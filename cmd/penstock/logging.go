@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/rest/logging"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/access/localsocket"
 	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/access/servertls"
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/peer"

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/kafka"

@@ -2,7 +2,7 @@ package cdc
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
 // These are the values of a collection's row.

@@ -11,7 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/settingname"

@@ -17,7 +17,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

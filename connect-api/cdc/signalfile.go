@@ -10,7 +10,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 const maxSignalFileBytes = 1 << 20

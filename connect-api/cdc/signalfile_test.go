@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 func TestSignalsAreReadHoweverTheyWereSaved(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )

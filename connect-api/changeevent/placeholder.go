@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
 // UnavailableHeader is the header in which our sources list the fields whose values they have left out, as a JSON array.

@@ -10,7 +10,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/parquetfile"
+	"github.com/penstockio/penstock/internal/format/parquetfile"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
+	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/settingname"
-	"github.com/penstockio/penstock/internal/textfile"
 )
 
 const (

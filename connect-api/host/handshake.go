@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-plugin"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // errStartTimeout is the cause of a context whose StartTimeout is over.

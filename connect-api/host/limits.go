@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // Nothing that a plugin sends is trusted (I6). A number, size or id above its limit breaks the protocol: the

@@ -17,7 +17,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // Report is what a task has reported about itself.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/varint"
+	"github.com/penstockio/penstock/internal/format/varint"
 )
 
 // RowFitter does the work of the [Fitter] of each column for a whole row, as long as no value has to be replaced. That is

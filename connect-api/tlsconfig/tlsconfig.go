@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 

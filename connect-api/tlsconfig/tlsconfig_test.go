@@ -68,7 +68,7 @@ func TestServerIsVerifiedAsAsked(t *testing.T) {
 }
 
 func TestErrorsNameTheSettingAndNoSecret(t *testing.T) {
-	const store = "../../internal/keystore/testdata/keystore.jks"
+	const store = "../../internal/format/keystore/testdata/keystore.jks"
 	for _, c := range []struct {
 		settings tlsconfig.Settings
 		key      string

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
 // Route returns the topic that all records of a topic have after the transforms, if that is known.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // BlackholeConfig is the configuration of blackhole.

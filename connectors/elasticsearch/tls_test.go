@@ -78,7 +78,7 @@ func TestTLS(t *testing.T) {
 }
 
 func TestJavaStoresAuthenticateBothSides(t *testing.T) {
-	const stores = "../../internal/keystore/testdata/"
+	const stores = "../../internal/format/keystore/testdata/"
 	certificate, err := tls.LoadX509KeyPair(stores+"certificate.pem", stores+"key.pem")
 	if err != nil {
 		t.Fatal(err)

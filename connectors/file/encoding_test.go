@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/textfile"
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 // In UTF-16 the bytes of 上 include that of a line feed.

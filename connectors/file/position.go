@@ -12,7 +12,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // sampleSize is how many bytes at the start of a file, and how many before an offset in it, are compared to find out

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 const (

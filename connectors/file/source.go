@@ -8,7 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // Version is the version of both connectors.

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // The codes of conditions.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
 const heartbeatsTopic = "heartbeats"

@@ -21,7 +21,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/queue"
 	"github.com/penstockio/penstock/connectors/internal/rocketproxy"
-	"github.com/penstockio/penstock/internal/lz4check"
+	"github.com/penstockio/penstock/internal/limits/lz4check"
 )
 
 const (

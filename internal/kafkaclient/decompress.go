@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/internal/lz4check"
+	"github.com/penstockio/penstock/internal/limits/lz4check"
 )
 
 // MaxDecompressed is how many bytes a fetched batch may have after it is decompressed.

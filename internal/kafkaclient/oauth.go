@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
-	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/keystore"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // Kafka's settings for OAUTHBEARER. The last three may also be options of the login module.

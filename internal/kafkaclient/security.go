@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 )
 
 // SecurityKeys are the settings that decide who a client is, and who could read what it sends.

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 func TestATokenIsReadHoweverItWasSaved(t *testing.T) {

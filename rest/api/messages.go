@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 // The types of the requests for the messages of the bundled broker.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/penstockio/penstock/internal/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 )
 
 // The types of the requests for the sessions of MQTT clients.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // TopicSummary is an item in the answer to GET /api/v1/topics.

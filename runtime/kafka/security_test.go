@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/kafkaclient"
-	"github.com/penstockio/penstock/internal/keystore"
 )
 
-const stores = "../../internal/keystore/testdata/"
+const stores = "../../internal/format/keystore/testdata/"
 
 // inlinePEM returns a file as a properties file gives it: in one line.
 func inlinePEM(t *testing.T, name string) string {

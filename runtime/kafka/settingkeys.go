@@ -11,8 +11,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 
+	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/kafkaclient"
-	"github.com/penstockio/penstock/internal/keystore"
 )
 
 // credentialKeys are the settings by which a client proves who it is.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // checksumSuffix follows the name of a plugin in that of its checksum file, which holds what sha256sum prints.

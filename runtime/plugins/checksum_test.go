@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 func TestNamedPipeAsChecksumIsRefusedAtOnce(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/httpclient"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // socketPrefix begins the names of folders for sockets. The process id of the worker follows. It is short because the

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // maxFileSize bounds the files that are read.

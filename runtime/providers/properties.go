@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 // ParseProperties reads a file in Java's properties format. It is in UTF-8 or UTF-16, or else in Windows-1252, which has

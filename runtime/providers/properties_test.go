@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 func TestParseProperties(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/internal/format/keystore"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // Comparison collects the reasons why a reader can't read what a writer has written. S is a schema or a part of one.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 

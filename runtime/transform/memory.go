@@ -3,7 +3,7 @@ package transform
 import (
 	"strings"
 
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
 // What a chain takes for its configuration. TestMemorySizeIsNotTooLow has the worst cases that are known.

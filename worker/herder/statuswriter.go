@@ -13,7 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/legacy"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/topics"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // These limit the events of a connector.

@@ -24,7 +24,7 @@ import (
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

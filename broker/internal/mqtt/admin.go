@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
-	"github.com/penstockio/penstock/internal/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 )
 
 func (id sessionID) key() mqttsessions.Key {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // delivery is how a message goes to one client.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // filterID is the hash of a filter, or of its first levels. It is stored.

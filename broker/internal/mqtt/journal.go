@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

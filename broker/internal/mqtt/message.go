@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // The headers of a record. User properties have their own names.

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/internal/partitioner"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // publish handles a PUBLISH. It is acknowledged when its record is durable.

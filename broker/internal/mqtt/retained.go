@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // retainedSizes counts what the retained messages take. They are copies in the index, since they outlast the retention of their

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // resend sends again what was in flight when the last connection ended, and reports whether that is all done.

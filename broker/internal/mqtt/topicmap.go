@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/mqttfilter"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 
 // Route says that the messages whose names match a filter are in a topic.

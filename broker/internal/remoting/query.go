@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/records"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // handler serves the requests with one code.

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // maxMessagesOfSend limits the messages of a batch.

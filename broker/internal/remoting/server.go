@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/rocketmq"
 	"github.com/penstockio/penstock/broker/internal/serving"
 	"github.com/penstockio/penstock/broker/lograte"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 // statusError is an error with one of RocketMQ's response codes. Its text is meant for the client.

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/producers"
+	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 
 // ListenerName is the name of the listener in settings, metrics and the audit log.

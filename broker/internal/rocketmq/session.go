@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

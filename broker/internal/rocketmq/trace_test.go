@@ -12,7 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/internal/search"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 func (h *harness) finder() *search.Finder {

@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 const (

@@ -24,7 +24,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/records"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )
 
 // parkedStream takes the place of a partition in the stream of the parked messages.

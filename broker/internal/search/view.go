@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/messages"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/brokerinfo/messages"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // viewSize says how much of a message is shown.

@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
-	"github.com/penstockio/penstock/internal/keystore"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/keystore"
+	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 

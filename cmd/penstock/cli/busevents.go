@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
 
-	"github.com/penstockio/penstock/internal/textfile"
-	"github.com/penstockio/penstock/internal/textfile/yamlfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile/yamlfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 

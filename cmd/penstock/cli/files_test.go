@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/penstockio/penstock/internal/mqttsessions"
+	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 

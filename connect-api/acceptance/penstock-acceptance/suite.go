@@ -17,7 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/penstockio/penstock/connect-api/acceptance"
-	"github.com/penstockio/penstock/internal/textfile"
+	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
 const commandTimeout = time.Minute

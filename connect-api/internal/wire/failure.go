@@ -11,7 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 const (

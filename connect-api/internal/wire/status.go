@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/internal/legacy"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // Limits of a condition. What exceeds them is cut, since a condition is better shown in part than lost.

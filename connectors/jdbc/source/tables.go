@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
 // listedTable is a table with its kind, as table.types names it.

@@ -12,7 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // maxIntegerDigits is the precision up to which every NUMERIC fits into 64 bits.

@@ -38,6 +38,10 @@ var projectMoves = moves{
 		"internal/pipeline/sink/":          "connect-api/internal/engine/sink/",
 		"internal/pipeline/source/outbox/": "connect-api/internal/outbox/",
 		"runtime/internal/pipeline/":       "runtime/internal/",
+		"internal/approvals/":              "internal/requests/",
+		"internal/brokerinfo/":             "internal/",
+		"internal/format/":                 "internal/",
+		"internal/limits/":                 "internal/",
 	},
 }
 

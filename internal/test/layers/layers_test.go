@@ -26,14 +26,14 @@ var allowed = map[string][]string{
 		"connectors/internal/awsiam", "internal/pipeline/source/topictables",
 	},
 	"runtime":      {"access", "connect-api", "internal/pipeline/source/topictables"},
-	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/requests"},
-	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/eventbus", "internal/requests"},
+	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
+	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/eventbus", "internal/approvals"},
 	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features"},
 
 	"internal/eventbus":              {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
 	"internal/pipeline/pipelinefile": {"runtime", "rest/api", "connect-api"},
 	"internal/pipeline/features":     {"runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile"},
-	"internal/requests":              {"access", "runtime", "rest/api", "worker/errs"},
+	"internal/approvals":             {"access", "runtime", "rest/api", "worker/errs"},
 
 	// The engines run in plugins. They know neither the worker nor the pipeline's file, nor each other.
 	"internal/pipeline":        {"connect-api"},
@@ -78,11 +78,11 @@ var within = map[string][]string{
 
 // everywhere lists packages that every other may import.
 var everywhere = []string{
-	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
-	"internal/legacy", "internal/cellimits", "internal/textfile", "internal/textfile/yamlfile", "internal/installation",
-	"internal/parquetfile", "internal/parquetwrite", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/varint", "internal/sharedmemory",
-	"internal/kafkaclient", "internal/messages", "internal/mqttfilter", "internal/mqttsessions", "internal/lz4check",
-	"internal/producers", "internal/pipeline/follow", "internal/settingname",
+	"internal/wait", "internal/format/javaregexp", "internal/limits/regexpsize", "internal/limits/shorten", "internal/format/avroname", "internal/format/keystore",
+	"internal/legacy", "internal/limits/cellimits", "internal/format/textfile", "internal/format/textfile/yamlfile", "internal/installation",
+	"internal/format/parquetfile", "connectors/internal/parquetwrite", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/format/varint", "internal/sharedmemory",
+	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",
+	"internal/brokerinfo/producers", "internal/pipeline/follow", "internal/settingname",
 	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",
 	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",
 	"internal/pipeline/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",

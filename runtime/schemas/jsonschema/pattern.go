@@ -6,7 +6,7 @@ import (
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/penstockio/penstock/internal/regexpsize"
+	"github.com/penstockio/penstock/internal/limits/regexpsize"
 )
 
 // pattern is a regular expression. JSON Schema uses JavaScript's syntax, which Go supports only in part. A pattern is

@@ -12,7 +12,7 @@ import (
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 

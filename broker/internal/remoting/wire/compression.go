@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
-	"github.com/penstockio/penstock/internal/lz4check"
+	"github.com/penstockio/penstock/internal/limits/lz4check"
 )
 
 // The algorithms in bits 8 to 10 of a message's sysFlag. Old clients know only zlib, and leave the bits 0.

@@ -10,7 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/replicas"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // Elasticsearch's limits for names, in bytes.

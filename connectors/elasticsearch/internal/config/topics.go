@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/topicrules"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
 // Topics returns the topics that the configuration lists. With topics.regex there are none.

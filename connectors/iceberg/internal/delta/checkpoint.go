@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
-	"github.com/penstockio/penstock/internal/parquetwrite"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/sorting"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
-	"github.com/penstockio/penstock/internal/parquetwrite"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 )
 
 // maxFileBytes bounds the rows of a new file before compression, and so the work that a change of one row causes.

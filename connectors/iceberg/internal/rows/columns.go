@@ -9,7 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/parquetwrite"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 )
 
 // levels say where a value belongs, see [parquetwrite.Values]. Parquet stores only the primitive fields, which it calls leaves.

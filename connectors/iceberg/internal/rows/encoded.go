@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/varint"
+	"github.com/penstockio/penstock/internal/format/varint"
 )
 
 // AddEncoded adds a row for each encoded struct, with the same values as [RowConverter.Append] would give it. The converter must

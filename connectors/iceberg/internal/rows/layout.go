@@ -7,7 +7,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/penstockio/penstock/internal/parquetwrite"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 )
 
 // Layout is a schema of a table, prepared for its rows. It never changes.

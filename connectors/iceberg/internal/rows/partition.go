@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
 // PartitionField is an entry of a partition spec as users write it, such as day(created).

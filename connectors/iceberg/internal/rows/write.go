@@ -12,7 +12,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/penstockio/penstock/internal/parquetwrite"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
 // router finds the tables of records. It is not safe for concurrent use.

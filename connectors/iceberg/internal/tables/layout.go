@@ -11,7 +11,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
 // LayoutProperty lists what a pipeline decides of a table: "partitions", "order", both or neither. Once a table has the property,

@@ -12,7 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
 // defaultRecordName is the name of a record whose struct has none, as in Confluent's connectors.

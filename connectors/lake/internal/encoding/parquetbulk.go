@@ -10,8 +10,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/parquetwrite"
-	"github.com/penstockio/penstock/internal/varint"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
+	"github.com/penstockio/penstock/internal/format/varint"
 )
 
 // BulkParquet writes a Parquet file from many rows at a time.

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
-	"github.com/penstockio/penstock/internal/parquetfile"
+	"github.com/penstockio/penstock/internal/format/parquetfile"
 )
 
 // The keys under which a file says what it holds: in the footer of Parquet, and in the label of any file.

@@ -16,7 +16,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/cellimits"
+	"github.com/penstockio/penstock/internal/limits/cellimits"
 )
 
 const rowVariable = "row"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
 const (

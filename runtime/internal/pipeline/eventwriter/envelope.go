@@ -13,7 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )

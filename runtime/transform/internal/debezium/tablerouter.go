@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

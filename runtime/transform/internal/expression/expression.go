@@ -9,7 +9,7 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 
-	"github.com/penstockio/penstock/internal/cellimits"
+	"github.com/penstockio/penstock/internal/limits/cellimits"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/cellimits"
+	"github.com/penstockio/penstock/internal/limits/cellimits"
 )
 
 func TestDeeplyNestedValuesAreRefused(t *testing.T) {

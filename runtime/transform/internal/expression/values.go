@@ -13,7 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
-	"github.com/penstockio/penstock/internal/cellimits"
+	"github.com/penstockio/penstock/internal/limits/cellimits"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

@@ -3,7 +3,7 @@ package smt
 import (
 	"fmt"
 
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/runtime/budget"
 )
 

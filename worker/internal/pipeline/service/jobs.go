@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"

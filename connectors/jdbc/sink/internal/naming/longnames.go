@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/internal/shorten"
+	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
 // hashLength is the length of what a shortened name ends with: an underscore and eight hexadecimal digits.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode/utf32"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 // In UTF-16 the bytes of 上 and of ਅĀਅ include those of a line feed.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/textfile/textfiletest"
+	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
 func pemWithKey(t *testing.T, name string) string {

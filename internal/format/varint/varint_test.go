@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/varint"
+	"github.com/penstockio/penstock/internal/format/varint"
 )
 
 func TestReadAgreesWithTheStandardLibrary(t *testing.T) {

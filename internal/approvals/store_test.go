@@ -1,4 +1,4 @@
-package requests
+package approvals
 
 import (
 	"encoding/json"

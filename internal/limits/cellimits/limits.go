@@ -16,7 +16,7 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 	"cel.dev/cel-go/interpreter"
 
-	"github.com/penstockio/penstock/internal/regexpsize"
+	"github.com/penstockio/penstock/internal/limits/regexpsize"
 )
 
 // MaxNesting is how deep lists, maps and types may be nested.
