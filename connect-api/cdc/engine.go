@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/topicloads"
 )
 
-// This file adapts the driver and its database to the pipeline engine, package internal/engine/source. The released types of this
+// This file adapts the driver and its database to the pipeline engine, package internal/pipeline/source. The released types of this
 // package must be declared here, and several carry parts of Debezium's events, so they are converted on their way.
 
 var errNoTableStreams = errors.New("the connector can't send table streams; remove replica.enabled")

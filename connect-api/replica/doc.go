@@ -1,6 +1,6 @@
 // Package replica keeps tables of a target equal to those in a table stream (package tablestream). A sink embeds [Config],
 // implements [Target], and returns the task of [Open] if replica.enabled is set.
-// Package tabletarget has a smaller interface, and the engine behind both is internal/engine/sink.
+// Package tabletarget has a smaller interface, and the engine behind both is internal/pipeline/sink.
 //
 // The package decides everything that is the same for all targets: names, which schema changes are made in place, when a table needs a
 // load, which records are repeats, the columns of the modes, and rows without a key. A target only carries out the steps.

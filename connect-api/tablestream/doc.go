@@ -1,5 +1,5 @@
 // Package tablestream is the format in which a source sends whole tables to sinks that keep replicas of them. Package
-// internal/engine/source writes it, and package replica reads it. docs/internals/formats/table-stream.md has the bytes.
+// internal/pipeline/source writes it, and package replica reads it. docs/internals/formats/table-stream.md has the bytes.
 //
 // A table has one topic with one partition, which is neither compacted nor written in transactions. Its records have no key,
 // and their values are bytes, which pass ByteArrayConverter. Each [Record] has the [Definition] of its table, so a sink needs no

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/tools/go/gcexportdata"
 
-	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // moves says what has moved within a module since a release. apidiff knows a type by the path of its package, so it takes a
