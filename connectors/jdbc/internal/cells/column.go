@@ -26,6 +26,8 @@ type Column struct {
 
 	Labels map[string]bool // of a prepared column whose type is an enum of PostgreSQL; otherwise nil
 
+	JSON table.JSONLimits // that the values of a prepared column are checked against
+
 	Zone *time.Location // that a user has chosen for its times; nil: that of the database
 
 	// These are for MySQL's texts in a replica with the full schema.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -23,6 +24,7 @@ var (
 	errShortYear  = errors.New("it would become a year with four digits")
 	errOtherSet   = errors.New("it is no list of the column's labels in their order")
 	errOtherUUID  = errors.New("it is no UUID in lower case with hyphens")
+	errUnfitJSON  = errors.New("its JSON is nested too deeply for that type, or has a lone surrogate. Correct the row, or use a text type")
 	plainTextType = regexp.MustCompile(`char|text|clob`)
 )
 
@@ -80,7 +82,18 @@ func isPaddedInSource(t *table.Type) bool { return t.SourceType() == "BPCHAR" }
 func (e *Encoder) needsCheck() bool {
 	c := e.column
 	mayChangeTexts := c.isPadded(e.dialect) || c.Type == "name" || c.Type == "uuid" && e.field.Kind != table.UUID
-	return c.IsPrepared && (mayChangeTexts || e.mayBeNarrower() || e.converter != nil || c.Labels != nil)
+	return c.IsPrepared && (mayChangeTexts || e.mayBeNarrower() || e.converter != nil || c.Labels != nil || e.mayRefuseJSON())
+}
+
+// mayRefuseJSON reports whether the field may have JSON that the column refuses. PostgreSQL's jsonb has no lone surrogates.
+func (e *Encoder) mayRefuseJSON() bool {
+	return e.column.JSON.MaxDepth > 0 || e.column.JSON.NoLoneSurrogates && e.field.SourceType() != "JSONB"
+}
+
+var jsonType = table.TypeOf(connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").MustBuild())
+
+func (c *Column) refusesJSON(cell []byte) bool {
+	return table.Limits{JSON: c.JSON}.AreExceededBy(jsonType, connectapi.NewValue(jsonType.Schema, cell))
 }
 
 // mayBeNarrower reports whether the size of the column may be too small for a value of the field.
@@ -117,6 +130,8 @@ func (e *Encoder) checkKept(cell []byte) error {
 		return errOtherUUID
 	case c.Type == "enum" && len(cell) > 0 && !strings.Contains(c.Declaration, "'"+labelEscaper.Replace(string(cell))+"'"):
 		return errNoLabel // MySQL would take it for a label in another case, or for the number of one
+	case c.JSON != table.JSONLimits{} && c.refusesJSON(cell):
+		return errUnfitJSON
 	case c.Labels != nil && !c.Labels[string(cell)]:
 		return errNoLabel
 	case c.Type == "set" && !c.hasLabelsInOrder(cell):

@@ -107,9 +107,9 @@ func hasChosenTypes(t *replica.Table) bool {
 }
 
 // markChosenTypes notes in the description of a table which types a user has chosen.
-func markChosenTypes(present *catalog.Table, t *replica.Table) {
+func (r *Target) markChosenTypes(present *catalog.Table, t *replica.Table) {
 	for _, c := range present.Columns {
-		c.IsPrepared = t.IsPrepared
+		c.IsPrepared, c.JSON = t.IsPrepared, r.refusedJSON(c.Type)
 	}
 
 	for _, c := range t.Columns {
@@ -119,9 +119,22 @@ func markChosenTypes(present *catalog.Table, t *replica.Table) {
 
 		found := present.Columns[present.Description.Column(c.Name).Name]
 		found.IsPrepared = true
+		if r.MySQL.IsMariaDB { // it reports JSON as longtext
+			found.JSON = r.refusedJSON(strings.ToLower(c.Conversion.To))
+		}
 		if c.Conversion.Zone != "" {
 			found.Zone, _ = time.LoadLocation(c.Conversion.Zone) // its rule was checked
 		}
+	}
+}
+
+// refusedJSON returns which JSON the server would refuse in a column of some type, without naming its row.
+func (r *Target) refusedJSON(columnType string) table.JSONLimits {
+	switch d := r.DB.Dialect; {
+	case d == sqldb.PostgreSQL && columnType == "jsonb", d.IsMySQL() && columnType == "json":
+		return table.JSONLimits{MaxDepth: r.MySQL.JSON.MaxDepth, NoLoneSurrogates: true}
+	default:
+		return table.JSONLimits{}
 	}
 }
 

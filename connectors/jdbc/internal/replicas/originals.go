@@ -141,7 +141,7 @@ func (r *Target) describeForScan(ctx context.Context, t *replica.Table) (*catalo
 	if hasSourceTypes(t) && r.DB.Dialect.IsMySQL() {
 		err = r.readCollations(ctx, r.DB, present)
 	}
-	markChosenTypes(present, t)
+	r.markChosenTypes(present, t)
 	return present, r.Explain(err)
 }
 

@@ -163,7 +163,7 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 	if err != nil {
 		return nil, err
 	}
-	markChosenTypes(target, t)
+	r.markChosenTypes(target, t)
 	target.IsWayBack = t.IsFallback && !t.IsStaged
 	for _, c := range target.Columns {
 		c.HasFullSchema = hasSourceTypes(t)

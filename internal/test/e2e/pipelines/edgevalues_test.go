@@ -87,6 +87,23 @@ func TestEdgeValuesAreKeptOrReplacedWithAWarningInAllTargets(t *testing.T) {
 	}
 }
 
+func TestJSONThatAChosenTypeRefusesNamesItsRow(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db := newDatabase(t, postgres)
+	db.exec(`CREATE TABLE t (id INT PRIMARY KEY, v JSON); INSERT INTO t VALUES (1, '{}'), (7, '"\ud800"')`)
+
+	for kind, jsonType := range map[string]string{postgres: "jsonb", mariaDB: "json", mySQL: "json"} {
+		p := newPipeline(db, kind)
+		const file = `{name: shop, source: {url: "SOURCE"}, targets: {t: {url: "TARGET0", types: [{column: t.v, to: %s}]}}}`
+		p.useFile(db, fmt.Sprintf(file, jsonType))
+		p.expectPrinted(append([]string{"copy"}, p.args...), 1, `in the row with id = "7"`, "column v", "use a text type")
+
+		p.useFile(db, fmt.Sprintf(file, "text"))
+		p.copy(0, "Copied 1 table")
+		expectEqual(db, p.targets...)
+	}
+}
+
 // testEdgeValues passes each value in a row and a column of its own, through a copy and through the stream of changes.
 func testEdgeValues(t *testing.T, source string, kinds ...string) {
 	db := newDatabase(t, source)
