@@ -21,7 +21,7 @@ func TestACopyDoesNotReplaceItsOwnSource(t *testing.T) {
 		p := api.Pipeline{Targets: map[string]api.PipelineTarget{"copy": {URL: urls[1]}}}
 		p.Source.URL = urls[0]
 
-		if _, err := (copyOptions{replaces: true}).asCopy(p); (err != nil) != isRefused {
+		if _, _, err := (copyOptions{replaces: true}).asCopy(p); (err != nil) != isRefused {
 			t.Errorf("%q gives %v", urls, err)
 		}
 	}
