@@ -1,4 +1,5 @@
-// Package load copies the rows of tables from a source to its targets while their changes keep streaming.
+// Package load copies the rows of tables from a source to its targets while their changes keep streaming. A first load
+// and a resync are the same here.
 //
 // # Read at any time, then replay
 //
@@ -10,7 +11,8 @@
 //
 // # The parts
 //
-//   - The [Scheduler] runs in the source's task. It queues loads, hands out ranges under leases, and sends the marks.
+//   - The [Scheduler] runs in the source's task. It queues loads (queue.go), hands out ranges to the copiers that
+//     call it (calls.go, choices.go and leases.go), and sends the marks.
 //   - A [Worker] runs on each worker of the group. Each of its copiers acquires a range, reads it in one plugin and writes it in the
 //     others. Rows never pass the broker, and only small messages reach the scheduler.
 //   - A [Reader] is a session with a source's plugin, which internal/pipeline/source/tableread implements.

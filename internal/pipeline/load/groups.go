@@ -56,7 +56,7 @@ func (s *Scheduler) formGroup(begun []*load) {
 
 // acquireGroup returns the ranges of some reserved loads that have the same targets.
 func (s *Scheduler) acquireGroup(ctx context.Context, request leaseRequest) (group []assignment) {
-	s.await(ctx, func(now time.Time) bool {
+	s.mu.await(ctx, func(now time.Time) bool {
 		var rows int64
 		for _, l := range s.begun {
 			hasRoom := len(group) < maxSmallAhead && rows < maxGroupRows

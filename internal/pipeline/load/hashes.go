@@ -45,7 +45,7 @@ func (s *Scheduler) StoreHashesWith(store HashFunc) { s.storeHashes = store }
 func (s *Scheduler) TargetsOf(name tablestream.Name) (targets []string, areKnown bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.targetsAmong(nil, &table{name: name}), s.settings.Targets != nil
+	return s.workers.settings.targetsAmong(nil, &table{name: name}), s.workers.settings.Targets != nil
 }
 
 // AddHash is called after an entry was appended to the output's Hashes, and before its row is added.
@@ -107,7 +107,7 @@ func (c *copier) passHashes(j *job, m message) error {
 
 // takeHashes responds to opHashes. The caller holds the lock.
 func (s *Scheduler) takeHashes(ctx context.Context, h Hashes, entries []byte) (_ verdict, err error) {
-	le := s.leases[h.Lease]
+	le := s.leases.byID[h.Lease]
 	if le == nil || le.isRevoked || le.isReturned || s.storeHashes == nil {
 		return verdict{Failure: Fail(Released, errRevoked)}, nil
 	}
@@ -120,7 +120,7 @@ func (s *Scheduler) takeHashes(ctx context.Context, h Hashes, entries []byte) (_
 
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()
-	if s.unlocked(func() { err = s.storeHashes(ctx, h) }); errors.Is(err, context.DeadlineExceeded) {
+	if s.mu.unlocked(func() { err = s.storeHashes(ctx, h) }); errors.Is(err, context.DeadlineExceeded) {
 		return verdict{}, nil
 	}
 	return verdict{IsCleared: err == nil}, err

@@ -179,7 +179,7 @@ func (s *Scheduler) Acknowledge(version int64) {
 
 	if j := &s.journal; j.stored < version && version <= j.flushed {
 		j.stored = version
-		s.wake()
+		s.mu.wake()
 	}
 }
 
@@ -218,7 +218,7 @@ func (s *Scheduler) resume(t *table, p progress) {
 		r.isRepeated, r.isRestored = true, true
 	}
 
-	t.loads, s.begun = append(t.loads, l), append(s.begun, l)
-	s.unsized, s.undescribed = append(s.unsized, l), append(s.undescribed, t)
+	s.queued.add(l)
+	s.begun, s.undescribed = append(s.begun, l), append(s.undescribed, t)
 	s.clock = max(s.clock, p.Generation)
 }

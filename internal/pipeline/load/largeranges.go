@@ -1,7 +1,6 @@
 package load
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -51,29 +50,10 @@ func (l LargeRanges) Parts(rows, bytes int64) int {
 	return l.Free + (beyondTurn+l.Readers-1)/l.Readers*l.Readers
 }
 
-func (s *Scheduler) largeRangesOf(l *load) LargeRanges {
-	if s.settings.MaxRangeTime == 0 || l.hasVectors() {
-		return LargeRanges{}
-	}
-
-	readers := cmp.Or(s.settings.Readers, min(defaultCopiers()*max(len(s.workers), 1), defaultLargeReaders))
-	large := LargeRanges{
-		Readers: readers,
-		Free:    readers - int(l.SplitRanges)%readers,
-		MaxRows: l.largeRows,
-		MaxTime: s.settings.MaxRangeTime,
-	}
-	if rate := s.settings.RowsPerSecond; rate > 0 {
-		allowed := max(int64(float64(rate)/float64(readers)*large.MaxTime.Seconds()/2), 1)
-		large.MaxRows = min(cmp.Or(large.MaxRows, allowed), allowed)
-	}
-	return large
-}
-
 // timeLargeRange sizes the next large ranges of a load by one that is written.
-func (s *Scheduler) timeLargeRange(le *lease, r Report) {
+func (s Settings) timeLargeRange(le *lease, r Report) {
 	const maxGrowth = 2
-	growth := min(s.settings.MaxRangeTime.Seconds()/2/max(r.Seconds, 1e-3), maxGrowth)
+	growth := min(s.MaxRangeTime.Seconds()/2/max(r.Seconds, 1e-3), maxGrowth)
 	le.load.largeRows = max(int64(float64(le.start.Rows)*growth), 1)
 }
 

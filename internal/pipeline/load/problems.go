@@ -56,18 +56,6 @@ func doubled(d time.Duration, times int, limit time.Duration) time.Duration {
 	return min(d<<min(times, maxDoublings), limit)
 }
 
-// blame notes a failure that may be the fault of a worker. If there are several workers, its message names this one.
-func (s *Scheduler) blame(worker string, f *Failure, now time.Time) {
-	if f.Kind != SourceAway && f.Kind != TargetAway && f.Kind != TargetFailed {
-		return
-	}
-
-	s.failedAt[worker] = now
-	if len(s.workers) > 1 {
-		f.Message += " (on worker " + worker + ")"
-	}
-}
-
 // fail handles the failure of a load's range.
 func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream) (err error) {
 	f := o.Failure
@@ -87,14 +75,7 @@ func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream
 	if f.Kind != Released {
 		l.problem.note(f, now)
 	}
-	if f.Kind == TargetAway {
-		if s.outages[f.Target] == nil {
-			s.outages[f.Target] = &problem{}
-		}
-		s.outages[f.Target].note(f, now)
-	} else if f.Target != "" { // the target has responded
-		delete(s.outages, f.Target)
-	}
+	s.outages.note(f, now)
 
 	isOverdue := now.Sub(l.problem.since) >= l.detachWait() || f.Kind == TargetLost
 	if f.Target != "" && f.Kind != Released && len(l.Targets) > 1 && isOverdue {
@@ -108,17 +89,9 @@ func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream
 	}
 
 	if f.Kind == SourceChanged || f.Kind == SourceFailed || f.Kind == KeyRepeated {
-		s.unlocked(func() { err = stream.Fail(l.Topic, f) })
+		s.mu.unlocked(func() { err = stream.Fail(l.Topic, f) })
 	}
 	return err
-}
-
-// noteSuccess forgets the problems of a load and of its targets.
-func (s *Scheduler) noteSuccess(l *load) {
-	l.problem = problem{}
-	for _, target := range l.Targets {
-		delete(s.outages, target)
-	}
 }
 
 // beginAgain queues a load in the place of one that can't go on. It keeps the problem, for the status and for the backoff.
@@ -137,7 +110,7 @@ func (s *Scheduler) beginAgain(l *load, now time.Time) {
 		again.problem.retryAt = at
 	}
 
-	l.table.loads, s.unsized = append(l.table.loads, again), append(s.unsized, again)
+	s.queued.add(again)
 	s.end(l)
 }
 
@@ -198,25 +171,4 @@ func (s *Scheduler) detachAbsent(l *load, now time.Time) {
 			s.detach(l, target)
 		}
 	}
-}
-
-// awaitsTarget reports whether a target of a load is away, and has been tried a short while ago.
-func (s *Scheduler) awaitsTarget(l *load, now time.Time) bool {
-	return slices.ContainsFunc(l.Targets, func(target string) bool {
-		return s.outages[target] != nil && now.Before(s.outages[target].retryAt)
-	})
-}
-
-// probeOutages reports whether a target of a load is away. It then leaves the attempt to this load alone.
-func (s *Scheduler) probeOutages(l *load, now time.Time) (isAway bool) {
-	for _, target := range l.Targets {
-		if outage := s.outages[target]; outage != nil {
-			isAway, outage.retryAt = true, now.Add(time.Second)
-		}
-	}
-	return isAway
-}
-
-func (s *Scheduler) hasOnlyAbsentTargets(l *load) bool {
-	return !slices.ContainsFunc(l.Targets, func(target string) bool { return s.outages[target] == nil })
 }

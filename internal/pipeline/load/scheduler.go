@@ -1,13 +1,11 @@
 package load
 
 import (
-	"cmp"
 	"encoding/json"
 	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -78,27 +76,20 @@ type Scheduler struct {
 	log         *slog.Logger
 	storeHashes HashFunc // nil unless the source is polled
 
-	mu      sync.Mutex
-	changed chan struct{} // closed and replaced when a waiting call may be able to go on
-	clock   int64         // see nextTime
+	mu monitor // it guards the other fields
 
-	settings Settings
-	workers  map[string]time.Time // when each has last called
-	failedAt map[string]time.Time // when a range of each worker has last failed
-	outages  map[string]*problem  // by the name of a target that is away
-	grantAt  time.Time            // the earliest for the next lease, under RowsPerSecond
+	// These parts own their state, and do not know the scheduler.
+	workers workerSet
+	queued  loadQueue
+	leases  leaseTable
+	outages outages
+	journal journal
 
 	tables      map[string]*table // by topic
-	unsized     []*load           // queued, without an estimate
-	small       []*load           // queued, the oldest first
-	large       []*load           // queued, the largest first
 	begun       []*load           // the oldest first
 	undescribed []*table
-	leases      map[int64]*lease
-	returned    []returnedLeases
 	reviewAt    time.Time
-
-	journal journal
+	clock       int64 // see nextTime
 }
 
 // table is a table that has loads. No two of them have the same target.
@@ -145,15 +136,18 @@ type load struct {
 // NewScheduler returns a scheduler without loads.
 func NewScheduler(log *slog.Logger) *Scheduler {
 	s := &Scheduler{
-		log:      log,
-		changed:  make(chan struct{}),
-		workers:  map[string]time.Time{},
-		failedAt: map[string]time.Time{},
-		outages:  map[string]*problem{},
-		tables:   map[string]*table{},
-		leases:   map[int64]*lease{},
-		journal:  journal{queue: map[string]bool{}},
+		log:     log,
+		mu:      monitor{changed: make(chan struct{})},
+		workers: workerSet{calledAt: map[string]time.Time{}, failedAt: map[string]time.Time{}},
+		outages: outages{},
+		journal: journal{queue: map[string]bool{}},
+		tables:  map[string]*table{},
 	}
+	s.leases = leaseTable{byID: map[int64]*lease{}, wake: s.mu.wake, onRevokedEnded: func(t *table) {
+		s.forgetIfIdle(t)
+		s.reviewAt = time.Time{}
+	}}
+
 	s.journal.version = s.nextTime()
 	s.journal.stored = s.journal.version
 	return s
@@ -166,12 +160,6 @@ func newID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
 func (s *Scheduler) nextTime() int64 {
 	s.clock = max(s.clock+1, time.Now().UnixMicro())
 	return s.clock
-}
-
-// wake lets the calls that wait look again.
-func (s *Scheduler) wake() {
-	close(s.changed)
-	s.changed = make(chan struct{})
 }
 
 // IsBusy reports whether Step should be called every few milliseconds.
@@ -207,7 +195,7 @@ func (s *Scheduler) queue(t *table, r Request) *load {
 
 	if queued == nil {
 		queued = &load{progress: progress{Topic: t.topic, Request: r}, table: t}
-		t.loads, s.unsized = append(t.loads, queued), append(s.unsized, queued)
+		s.queued.add(queued)
 	}
 	queued.Request = queued.join(r)
 	s.tables[t.topic] = t
@@ -303,7 +291,7 @@ func (s *Scheduler) removeTargets(l *load, names []string) {
 		s.end(l)
 	case len(left) < len(l.Targets):
 		l.Targets = left
-		s.revoke(l)
+		s.leases.revoke(l)
 		s.journal.noteQueue(l.Topic)
 		s.journal.noteProgress(l)
 	}
@@ -313,7 +301,7 @@ func (s *Scheduler) removeTargets(l *load, names []string) {
 func (s *Scheduler) end(l *load) {
 	isSame := func(other *load) bool { return other == l }
 	l.isEnded, l.table.loads, s.begun = true, slices.DeleteFunc(l.table.loads, isSame), slices.DeleteFunc(s.begun, isSame)
-	s.revoke(l)
+	s.leases.revoke(l)
 	l.releaseSnapshot()
 	s.journal.noteQueue(l.Topic)
 	s.journal.noteProgress(l)
@@ -331,7 +319,7 @@ func (s *Scheduler) forgetIfIdle(t *table) {
 func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.tables) == 0 && len(s.returned) == 0 {
+	if len(s.tables) == 0 && !s.leases.hasReturned() {
 		return s.journal.needsFlush(), nil
 	}
 
@@ -344,11 +332,11 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 	if err := s.describeAgain(stream); err != nil {
 		return false, err
 	}
-	s.passFences(stream)
+	s.leases.passFences(stream)
 
 	if !now.Before(s.reviewAt) {
 		s.reviewAt = now.Add(reviewInterval)
-		s.expireLeases(now)
+		s.leases.expire(now)
 		for _, l := range slices.Clone(s.begun) {
 			s.review(l, now, stream)
 		}
@@ -359,39 +347,15 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 	return s.journal.needsFlush(), nil
 }
 
-// unlocked runs a call of the stream that may take a while, or that may call the scheduler.
-func (s *Scheduler) unlocked(call func()) {
-	s.mu.Unlock()
-	defer s.mu.Lock()
-	call()
-}
-
 // estimate sorts queued loads by their sizes.
 func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
-	for ; len(s.unsized) > 0 && time.Since(now) < stepBudget; s.unsized = s.unsized[1:] {
-		l := s.unsized[0]
-		if l.isEnded {
-			continue
-		}
-
+	return s.queued.sortSome(now, func(l *load) error {
 		var rows int64
-		if s.unlocked(func() { rows, err = stream.EstimateRows(l.Topic) }); err != nil {
-			return err
+		if s.mu.unlocked(func() { rows, err = stream.EstimateRows(l.Topic) }); err == nil {
+			l.table.expectedRows, s.reviewAt = rows, time.Time{}
 		}
-
-		l.table.expectedRows, s.reviewAt = rows, time.Time{}
-		switch {
-		case l.Generation != 0: // it was restored
-		case rows <= smallRows:
-			s.small = append(s.small, l)
-		default:
-			at, _ := slices.BinarySearchFunc(s.large, rows, func(other *load, rows int64) int {
-				return cmp.Or(cmp.Compare(rows, other.table.expectedRows), -1)
-			})
-			s.large = slices.Insert(s.large, at, l)
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 // describeAgain renews the descriptions that are outdated, and restarts the loads whose ranges no longer fit them.
@@ -416,7 +380,7 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 				s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepResume, Task: l.task})
 			}
 		}
-		s.wake()
+		s.mu.wake()
 	}
 
 	s.undescribed = slices.DeleteFunc(s.undescribed, func(t *table) bool {
@@ -427,7 +391,7 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 
 func (s *Scheduler) describe(t *table, stream Stream) (err error) {
 	var d *Description
-	if s.unlocked(func() { d, err = stream.Describe(t.topic) }); err == nil {
+	if s.mu.unlocked(func() { d, err = stream.Describe(t.topic) }); err == nil {
 		t.description, t.specID = d, newID()
 	}
 	if t.description == nil && !slices.Contains(s.undescribed, t) {
@@ -437,15 +401,15 @@ func (s *Scheduler) describe(t *table, stream Stream) (err error) {
 }
 
 // beginQueued begins loads until enough of them wait for copiers. None begins before a worker has named the targets.
-func (s *Scheduler) beginQueued(now time.Time, stream Stream) (err error) {
-	if !s.hasWorkers(now) {
+func (s *Scheduler) beginQueued(now time.Time, stream Stream) error {
+	if !s.workers.hasAny(now) {
 		return nil
 	}
 
 	smallAhead, largeAhead := 0, 0
 	for _, l := range s.begun {
 		switch {
-		case l.isTried || s.hasOnlyAbsentTargets(l):
+		case l.isTried || s.outages.hasAllTargetsOf(l):
 		case l.isSmall():
 			smallAhead++
 		default:
@@ -453,10 +417,9 @@ func (s *Scheduler) beginQueued(now time.Time, stream Stream) (err error) {
 		}
 	}
 
-	if s.large, err = s.beginSome(s.large, maxLargeAhead-largeAhead, now, stream); err == nil {
-		s.small, err = s.beginSome(s.small, maxSmallAhead-smallAhead, now, stream)
-	}
-	return err
+	return s.queued.beginSome(maxLargeAhead-largeAhead, maxSmallAhead-smallAhead, func(queue []*load, count int) ([]*load, error) {
+		return s.beginSome(queue, count, now, stream)
+	})
 }
 
 // beginSome begins up to so many loads of a queue, and returns the rest.
@@ -479,7 +442,7 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 	s.formGroup(begun)
 	s.begun = append(s.begun, slices.DeleteFunc(begun, func(l *load) bool { return l.isEnded })...)
 	if len(begun) > 0 {
-		s.wake()
+		s.mu.wake()
 	}
 
 	if len(postponed) == 0 {
@@ -491,7 +454,7 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 // begin sends the first mark of a load. The table is described only now, so that readers prove that they see all before the mark.
 func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 	t := l.table
-	if l.Targets = s.targetsAmong(l.Targets, t); len(l.Targets) == 0 {
+	if l.Targets = s.workers.settings.targetsAmong(l.Targets, t); len(l.Targets) == 0 {
 		s.end(l)
 		return nil
 	}
@@ -510,9 +473,9 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 }
 
 // targetsAmong returns those of some targets that exist and keep a table. Without names, it returns all that keep it.
-func (s *Scheduler) targetsAmong(names []string, t *table) (targets []string) {
+func (s Settings) targetsAmong(names []string, t *table) (targets []string) {
 	matches := func(pattern string) bool { return tablestream.Matches(pattern, t.name) }
-	for _, target := range s.settings.Targets {
+	for _, target := range s.Targets {
 		keeps := len(target.Patterns) == 0 || slices.ContainsFunc(target.Patterns, matches)
 		if keeps && (len(names) == 0 || slices.Contains(names, target.Name)) {
 			targets = append(targets, target.Name)
@@ -533,8 +496,8 @@ func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {
 
 // review ends the round of a load if that is due, and follows edits of the pipeline's targets.
 func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
-	if s.settings.Targets != nil {
-		kept := s.targetsAmong(l.Targets, l.table)
+	if s.workers.settings.Targets != nil {
+		kept := s.workers.settings.targetsAmong(l.Targets, l.table)
 		if gone := slices.DeleteFunc(slices.Clone(l.Targets), func(name string) bool { return slices.Contains(kept, name) }); len(gone) > 0 {
 			s.removeTargets(l, gone)
 		}
@@ -542,7 +505,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 	if l.isEnded {
 		return
 	}
-	if isStalled := s.wastesSnapshot(l, now); isStalled || l.isSpoiled() {
+	if isStalled := s.workers.settings.wastesSnapshot(l, now); isStalled || l.isSpoiled() {
 		l.avoidsSharing = l.avoidsSharing || isStalled && l.problem.Kind != "" // else it has only waited for its turn
 		s.beginAgain(l, now)
 		return
@@ -554,20 +517,20 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 	}
 	s.detachAbsent(l, now)
 
-	if s.isRoundOver(l, now) && l.leases == 0 && l.table.revoked == 0 {
+	if s.workers.settings.isRoundOver(l, now) && l.leases == 0 && l.table.revoked == 0 {
 		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
 		l.id, l.Round, l.ChangeBytes, l.RoundMillis = newID(), l.Round+1, 0, now.UnixMilli()
 		l.hasProgressed = false
 		s.refresh(l.table) // a range must not replace a row by one that is older than the replayed changes
 		s.journal.noteProgress(l)
-		s.wake()
+		s.mu.wake()
 	}
 }
 
 // isRoundOver reports whether the changes that wait for a load should be applied before its next range. Each round has at least
 // one commit, so that a load ends even if its table changes faster than a target can follow.
-func (s *Scheduler) isRoundOver(l *load, now time.Time) bool {
-	isTooMuch := s.settings.BacklogBytes > 0 && l.ChangeBytes > s.settings.BacklogBytes
+func (s Settings) isRoundOver(l *load, now time.Time) bool {
+	isTooMuch := s.BacklogBytes > 0 && l.ChangeBytes > s.BacklogBytes
 	isTooOld := now.Sub(time.UnixMilli(l.RoundMillis)) > maxRoundTime
 	return (isTooMuch || isTooOld) && l.hasProgressed && l.shared == nil
 }
@@ -585,7 +548,7 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 		mark.Ranges, l.Rows = append(mark.Ranges, le.open.Number), l.Rows+report.Rows
 		l.Open = slices.DeleteFunc(l.Open, func(r *openRange) bool { return r == le.open })
 		if le.start.IsLarge {
-			s.timeLargeRange(le, report)
+			s.workers.settings.timeLargeRange(le, report)
 		} else {
 			l.adapt(le.start, report)
 		}
@@ -601,7 +564,7 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 	s.send(l, stream, mark)
 
 	l.restarts, l.hasProgressed, l.advancedAt = 0, true, time.Now()
-	s.noteSuccess(l)
+	s.outages.noteSuccess(l)
 	s.journal.noteProgress(l)
 
 	if !l.IsSplit || len(l.Open) > 0 {

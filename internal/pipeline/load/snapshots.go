@@ -49,7 +49,7 @@ func (s *Scheduler) share(l *load) {
 		} else if ctx.Err() == nil {
 			s.log.Info("a table without a key gets one reader, for lack of a shared snapshot", "topic", l.Topic, "reason", err)
 		}
-		s.wake()
+		s.mu.wake()
 	}()
 }
 
@@ -57,7 +57,7 @@ func (s *Scheduler) share(l *load) {
 // readers have work anyway.
 func (s *Scheduler) mayShare(l *load) bool {
 	const maxSnapshots = 2
-	if l.table.description.Share == nil || l.avoidsSharing || s.settings.Readers == 1 {
+	if l.table.description.Share == nil || l.avoidsSharing || s.workers.settings.Readers == 1 {
 		return false
 	}
 
@@ -71,8 +71,8 @@ func (s *Scheduler) mayShare(l *load) bool {
 }
 
 // wastesSnapshot reports whether a load holds back the source's vacuum without getting on, as while its target is down.
-func (s *Scheduler) wastesSnapshot(l *load, now time.Time) bool {
-	return l.shared != nil && l.leases == 0 && now.Sub(l.advancedAt) > max(s.settings.MaxRangeTime, DefaultRangeTime)
+func (s Settings) wastesSnapshot(l *load, now time.Time) bool {
+	return l.shared != nil && l.leases == 0 && now.Sub(l.advancedAt) > max(s.MaxRangeTime, DefaultRangeTime)
 }
 
 // awaitsSnapshot reports whether a load has no ranges to hand out until its snapshot is taken.

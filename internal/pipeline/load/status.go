@@ -77,7 +77,7 @@ func (s *Scheduler) IsLoadingEverywhere(topic string) bool {
 	defer s.mu.Unlock()
 
 	t := s.tables[topic]
-	return t != nil && len(t.loads) > 0 && len(s.targetsAmong(t.request().Targets, t)) == len(s.targetsAmong(nil, t))
+	return t != nil && len(t.loads) > 0 && len(s.workers.settings.targetsAmong(t.request().Targets, t)) == len(s.workers.settings.targetsAmong(nil, t))
 }
 
 // Status returns the status of a table's loads.
@@ -107,7 +107,7 @@ func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
 	}
 
 	if l.leases > 0 {
-		for _, le := range s.leases {
+		for _, le := range s.leases.byID {
 			if le.load != l || le.isRevoked {
 				continue
 			}
@@ -128,7 +128,7 @@ func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
 		}
 	case problem.Kind != "" && (problem.isLasting() || l.restarts > 0 || problem.Kind == TargetBlocked || problem.Kind == TargetFailed):
 		p.State, p.Cause = problem.describe(l, now)
-	case !l.isTried && !l.isSmall() && len(s.leases) > 0:
+	case !l.isTried && !l.isSmall() && len(s.leases.byID) > 0:
 		p.Cause = "its load waits for a reader (loads.readers)"
 	}
 	return p
