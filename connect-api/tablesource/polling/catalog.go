@@ -11,8 +11,21 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
+
+// catalog tracks the objects that are polled, and defines them in the engine.
+type catalog struct {
+	system     *System
+	conn       *connection
+	hashes     *hashStore
+	replicator *cdc.Replicator
+	engine     *source.Engine
+
+	tables     map[cdc.TableID]*polledTable
+	isOutdated bool // a table may have been altered since the last read
+}
 
 // polledTable is what a task knows about an object.
 type polledTable struct {
@@ -66,15 +79,6 @@ func describeAs(ctx context.Context, session Session, o Object, shape string) (*
 	return t, err
 }
 
-// open returns a table in the task's present session.
-func (t *task) open(p *polledTable) (_ *Table, err error) {
-	if p.opened == nil || p.openedIn != t.session {
-		p.opened, err = describeAs(t.ctx, t.session, p.Object, p.shape)
-		p.openedIn = t.session
-	}
-	return p.opened, err
-}
-
 // listing sorts the objects of a database by what a pipeline does with them.
 type listing struct {
 	captured   []Object
@@ -107,43 +111,48 @@ func (s *System) list(ctx context.Context, session Session) (l listing, _ error)
 	return l, nil
 }
 
-// readCatalog passes the present tables to the engine, which resyncs those that have changed.
-func (t *task) readCatalog() (listing, error) {
-	l, err := t.list(t.ctx, t.session)
+// read passes the present tables to the engine, which resyncs those that have changed.
+func (c *catalog) read() (listing, error) {
+	l, err := c.system.list(c.conn.ctx, c.conn.session)
 	if err != nil {
 		return l, err
 	}
 
 	tables, problems := map[cdc.TableID]*polledTable{}, map[cdc.TableID]error{}
 	for _, o := range l.captured {
-		p := t.track(o)
-		tables[o.ID], p.openedIn = p, t.session
-		if p.opened, problems[o.ID] = t.session.Describe(t.ctx, p.Object); problems[o.ID] != nil {
-			if err := t.reconnect(); err != nil {
+		p := c.track(o)
+		tables[o.ID], p.openedIn = p, c.conn.session
+		if p.opened, problems[o.ID] = c.conn.session.Describe(c.conn.ctx, p.Object); problems[o.ID] != nil {
+			if err := c.conn.reconnect(); err != nil {
 				return l, err
 			}
 		}
 	}
 
-	t.tables, t.rounds.isCatalogOutdated = tables, false
-	t.replicator.ShowOmissions(l.omitted)
-	t.replicator.DropUnless(func(id cdc.TableID, _ uint32) bool { return tables[id] != nil })
+	c.tables, c.isOutdated = tables, false
+	c.replicator.ShowOmissions(l.omitted)
+	c.replicator.DropUnless(func(id cdc.TableID, _ uint32) bool { return tables[id] != nil })
 	for _, o := range l.captured {
 		if p, problem := tables[o.ID], problems[o.ID]; problem == nil {
-			t.define(p)
-		} else if !t.mayPass(p, problem) {
-			t.pause(p, problem)
+			c.define(p)
+		} else if !c.system.mayPass(p, problem) {
+			c.pause(p, problem)
 		}
 	}
-	t.engine.Settle() // only now, since the tables of a merged table must change together
-	return l, t.forgetDropped()
+	c.engine.Settle() // only now, since the tables of a merged table must change together
+
+	dropped, err := c.hashes.dropUnless(func(id cdc.TableID) bool { return tables[id] != nil })
+	for _, id := range dropped {
+		showCursorProblem(c.conn.status, id, nil, progress{})
+	}
+	return l, err
 }
 
 // track returns what is known about an object that was listed.
-func (t *task) track(o Object) *polledTable {
-	p := t.tables[o.ID]
+func (c *catalog) track(o Object) *polledTable {
+	p := c.tables[o.ID]
 	if p == nil {
-		known, _ := t.replicator.Known(o.ID, 0)
+		known, _ := c.replicator.Known(o.ID, 0)
 		note := noteOf(known)
 		p = &polledTable{Object: Object{Misfits: note.Misfits}, shape: note.Shape}
 	}
@@ -152,14 +161,14 @@ func (t *task) track(o Object) *polledTable {
 	return p
 }
 
-func (t *task) define(p *polledTable) {
+func (c *catalog) define(p *polledTable) {
 	p.shape, p.size = p.opened.shape(), p.opened.Size
 	if p.structure != p.opened.Structure {
 		p.structure = p.opened.Structure
-		t.replicator.NoteAltered(p.ID)
+		c.replicator.NoteAltered(p.ID)
 	}
 
-	known, _ := t.replicator.Known(p.ID, 0)
+	known, _ := c.replicator.Known(p.ID, 0)
 	before := noteOf(known)
 	if before.Shape == p.shape && known.Problem == "" {
 		return
@@ -173,64 +182,48 @@ func (t *task) define(p *polledTable) {
 	}
 
 	isOnlyWidened := !maps.Equal(before.Misfits, p.Misfits) && slices.Equal(known.Columns, v.Columns)
-	if v.IsRewritten && !isOnlyWidened && t.engine.Tables.HidesColumns(nameOf(p.ID)) {
-		t.engine.Tables.Suspend(nameOf(p.ID), fmt.Sprintf("the columns of table %s have changed. Polling can't see a rename, so "+
+	if v.IsRewritten && !isOnlyWidened && c.engine.Tables.HidesColumns(nameOf(p.ID)) {
+		c.engine.Tables.Suspend(nameOf(p.ID), fmt.Sprintf("the columns of table %s have changed. Polling can't see a rename, so "+
 			"hidden values may now be in a column that no rule hides. Check the rules, and resume the table", p.ID))
 	}
-	t.replicator.Define(v)
-	t.replicator.Doubt(p.ID, 0)
+	c.replicator.Define(v)
+	c.replicator.Doubt(p.ID, 0)
 }
 
 // pause pauses a table until it can be described again.
-func (t *task) pause(p *polledTable, cause error) {
-	known, _ := t.replicator.Known(p.ID, 0)
+func (c *catalog) pause(p *polledTable, cause error) {
+	known, _ := c.replicator.Known(p.ID, 0)
 	problem := fmt.Sprintf("table %s can't be read: %.1000s", p.ID, withRemedy(cause))
-	t.replicator.Define(cdc.Version{ID: p.ID, Note: known.Note, Problem: problem, Statement: statementOf(cause)})
+	c.replicator.Define(cdc.Version{ID: p.ID, Note: known.Note, Problem: problem, Statement: statementOf(cause)})
 }
 
 // storeName returns the name of a table in the store.
 func storeName(id cdc.TableID) string { return id.Namespace + "\x00" + id.Name }
 
-func (t *task) forgetDropped() error {
-	if t.store == nil {
-		return nil
-	}
-	for _, name := range t.store.Tables() {
-		namespace, own, _ := strings.Cut(name, "\x00")
-		if id := (cdc.TableID{Namespace: namespace, Name: own}); t.tables[id] == nil {
-			t.showCursorProblem(id, nil, progress{})
-			if err := t.store.Drop(name); err != nil {
-				return ofStore(err)
-			}
-		}
-	}
-	return nil
-}
-
 // DefineForPlan implements [cdc.Planner].
 func (t *task) DefineForPlan(ctx context.Context) (cdc.Inventory, error) {
-	l, err := t.readCatalog()
+	l, err := t.catalog.read()
 	inventory := cdc.Inventory{Sizes: map[cdc.TableID]tablescan.Size{}, Uncaptured: l.uncaptured, Domain: t.Domain}
-	for id, p := range t.tables {
+	for id, p := range t.catalog.tables {
 		if inventory.Sizes[id] = p.size; p.size.Rows <= 0 {
 			inventory.Sizes[id] = tablescan.Size{Rows: -1, Bytes: -1}
 		}
 	}
 	if err == nil && (t.isCopy() || t.Settings.ReplicaServer != "") {
-		inventory.Databases, err = t.identifyDatabases(ctx)
+		inventory.Databases, err = t.catalog.identifyDatabases(ctx)
 	}
 	return inventory, err
 }
 
 // identifyDatabases returns the identities of the databases whose tables are read.
-func (t *task) identifyDatabases(ctx context.Context) (identities []string, _ error) {
-	identifier, canIdentify := t.session.(Identifier)
+func (c *catalog) identifyDatabases(ctx context.Context) (identities []string, _ error) {
+	identifier, canIdentify := c.conn.session.(Identifier)
 	if !canIdentify {
 		return nil, nil
 	}
 
 	namespaces := map[string]bool{}
-	for id := range t.tables {
+	for id := range c.tables {
 		namespaces[id.Namespace] = true
 	}
 	for namespace := range namespaces {

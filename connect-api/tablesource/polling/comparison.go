@@ -46,8 +46,8 @@ type comparison struct {
 
 // poll reads a table by its cursor, or all of it if that is due.
 func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) error {
-	last := t.progressOf(p.ID)
-	isFilling := t.store.IsFilling(storeName(p.ID))
+	last := t.hashes.progressOf(p.ID)
+	isFilling := t.hashes.store.IsFilling(storeName(p.ID))
 	if isFilling && t.replicator.IsLoading(p.ID) { // no target has rows to compare with
 		return nil
 	}
@@ -57,12 +57,12 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 		}
 		return nil
 	}
-	opened, err := t.open(p)
+	opened, err := t.conn.open(p)
 	if err != nil {
 		return err
 	}
 
-	c := &comparison{hasher: newHasher(feed), task: t, id: p.ID, pass: t.store.Begin(storeName(p.ID))}
+	c := &comparison{hasher: newHasher(feed), task: t, id: p.ID, pass: t.hashes.store.Begin(storeName(p.ID))}
 	defer c.pass.Close()
 	defer c.deferred.close()
 	c.reportedAt = time.Now()
@@ -74,12 +74,12 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 	if c.HasKey() {
 		cursor = opened.cursorColumn(t.cursorOf(p.ID))
 	}
-	r, next := newReader(t.session, opened, t.spec.RowsPerSecond), last
+	r, next := newReader(t.conn.session, opened, t.spec.RowsPerSecond), last
 	if next.Mark, err = r.mark(ctx, cursor); err != nil {
 		return err
 	}
 
-	isDue := p.needsComparison || t.store.HasDoubts(storeName(p.ID)) || time.Since(last.ComparedAt).Abs() >= t.spec.CompareEvery
+	isDue := p.needsComparison || t.hashes.store.HasDoubts(storeName(p.ID)) || time.Since(last.ComparedAt).Abs() >= t.spec.CompareEvery
 	usesCursor := !isDue && next.Mark.continues(last.Mark) && last.MissedAt.IsZero() && cursor.isSortable(last.Mark)
 	if usesCursor {
 		if usesCursor, err = r.checkProbes(ctx, cursor, last.Mark); err != nil {
@@ -94,13 +94,13 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 	if err != nil {
 		return err
 	}
-	t.showCursorProblem(p.ID, cursor, next)
+	showCursorProblem(t.driver.Status(), p.ID, cursor, next)
 
 	// A crash may lose the pause. The comparison then has to be due again.
 	if p.needsComparison = false; !t.replicator.Wants(p.ID, 0) {
 		return nil
 	}
-	if t.store.HasDoubts(storeName(p.ID)) { // see similarkeys.go
+	if t.hashes.store.HasDoubts(storeName(p.ID)) { // see similarkeys.go
 		t.rounds.postponed = append(t.rounds.postponed, p.ID)
 	}
 	return next.saveIn(c.pass)
@@ -123,7 +123,7 @@ func (c *comparison) readByCursor(ctx context.Context, r *reader, cursor *cursor
 // readAll compares all rows, and notes whether the cursor would have found the changed ones. The cursor may be nil.
 func (c *comparison) readAll(ctx context.Context, r *reader, cursor *cursorColumn, last progress, next *progress) error {
 	t, hasCursor := c.task, next.Mark.continues(last.Mark)
-	if hasCursor && !t.store.HasDoubts(storeName(c.id)) { // a row in doubt seems changed
+	if hasCursor && !t.hashes.store.HasDoubts(storeName(c.id)) { // a row in doubt seems changed
 		c.audit = cursorAudit{cursor: cursor, lowest: cursor.lookBack(last.Mark, last.completeAsOf())}
 	}
 
@@ -135,7 +135,7 @@ func (c *comparison) readAll(ctx context.Context, r *reader, cursor *cursorColum
 		return err
 	}
 
-	next.ComparedAt, next.Sequence = t.rounds.beganAt, t.store.Position().Sequence
+	next.ComparedAt, next.Sequence = t.rounds.beganAt, t.hashes.store.Position().Sequence
 	switch {
 	case c.audit.missed > 0:
 		next.MissedAt = next.ComparedAt
@@ -223,7 +223,8 @@ func (c *comparison) send(ctx context.Context) error {
 	t.engine.EndTransaction()
 
 	clear(c.waiting)
-	t.position, c.waiting, c.waitingBytes = t.store.Position(), c.waiting[:0], 0
+	t.hashes.noteSent()
+	c.waiting, c.waitingBytes = c.waiting[:0], 0
 	return out.Flush(ctx)
 }
 

@@ -192,7 +192,7 @@ func (a *cursorAudit) add(row *cdc.Row) {
 }
 
 // showCursorProblem sets or clears the condition of a table's cursor, which may be nil. It names no value, since that may be masked.
-func (t *task) showCursorProblem(id cdc.TableID, c *cursorColumn, p progress) {
+func showCursorProblem(status *cdc.Status, id cdc.TableID, c *cursorColumn, p progress) {
 	subject := connectapi.Subject{Table: id.String()}
 
 	var problem string
@@ -204,11 +204,11 @@ func (t *task) showCursorProblem(id cdc.TableID, c *cursorColumn, p progress) {
 		problem = "has missed rows, which a comparison has found. Each round reads all rows until the cursor works again. Check " +
 			"that each write sets the column, that no row has too high a value, and that overlap covers the longest transaction"
 	default:
-		t.driver.Status().Clear(codeCursorUnreliable, subject)
+		status.Clear(codeCursorUnreliable, subject)
 		return
 	}
 
-	t.driver.Status().Set(connectapi.Condition{
+	status.Set(connectapi.Condition{
 		Code:     codeCursorUnreliable,
 		Subject:  subject,
 		Severity: connectapi.SeverityWarning,

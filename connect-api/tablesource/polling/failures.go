@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
@@ -13,7 +14,7 @@ import (
 const maxFailures = 8
 
 // mayPass counts an error of one table, and reports whether the table should simply be tried again.
-func (t *task) mayPass(p *polledTable, err error) bool {
+func (s *System) mayPass(p *polledTable, err error) bool {
 	if misfit, ok := errors.AsType[*MisfitError](err); ok {
 		return p.widen(misfit.Columns)
 	}
@@ -21,7 +22,14 @@ func (t *task) mayPass(p *polledTable, err error) bool {
 		return true
 	}
 	p.failures++
-	return t.Classify(err) != cdc.Fatal && p.failures <= maxFailures
+	return s.classify(err) != cdc.Fatal && p.failures <= maxFailures
+}
+
+func (s *System) classify(err error) cdc.Failure {
+	if errors.Is(err, tablescan.ErrChanged) {
+		return cdc.Outdated
+	}
+	return s.Classify(err)
 }
 
 // widen makes the next description give some columns wider types. It reports false if that has not helped before.

@@ -39,11 +39,6 @@ type content struct {
 	IsInDoubt bool `json:"doubt,omitempty"`
 }
 
-func (t *task) progressOf(id cdc.TableID) (p progress) {
-	_ = json.Unmarshal(t.store.Note(storeName(id)), &p) // without a note, the table is resynced
-	return p
-}
-
 func (p progress) saveIn(pass *keyhash.Pass) error {
 	note, _ := json.Marshal(p) // texts and numbers always can be
 	return ofStore(pass.SetNote(note))

@@ -17,13 +17,13 @@ type rangeDetails struct {
 
 // DescribeRanges implements [cdc.RangeStream].
 func (t *task) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error) {
-	if t.tables[id] == nil {
+	if t.catalog.tables[id] == nil {
 		return nil, cdc.ErrNotReady
 	}
-	if err := t.markBeforeLoad(t.tables[id]); err != nil {
+	if err := t.markBeforeLoad(t.catalog.tables[id]); err != nil {
 		return nil, err
 	}
-	return json.Marshal(rangeDetails{t.tables[id].Object, t.snapshot})
+	return json.Marshal(rangeDetails{t.catalog.tables[id].Object, t.conn.snapshot})
 }
 
 // HasPassed implements [cdc.RangeStream]. Without a log, the task can learn no more about a table than its readers.
@@ -44,16 +44,16 @@ func (e *MisfitError) ForRanges(o Object) error {
 // NoteRangeError implements [cdc.RangeStream].
 func (t *task) NoteRangeError(detail []byte) bool {
 	var d misfitDetail
-	if json.Unmarshal(detail, &d) != nil || t.tables[d.Object.ID] == nil {
+	if json.Unmarshal(detail, &d) != nil || t.catalog.tables[d.Object.ID] == nil {
 		return false
 	}
 
-	p := t.tables[d.Object.ID]
+	p := t.catalog.tables[d.Object.ID]
 	if !maps.Equal(p.Misfits, d.Object.Misfits) { // another reader was first
 		return true
 	}
 	t.replicator.Doubt(p.ID, 0)
-	t.rounds.isCatalogOutdated = true
+	t.catalog.isOutdated = true
 	return p.widen(d.Columns)
 }
 

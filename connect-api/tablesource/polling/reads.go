@@ -132,7 +132,7 @@ func (r *reader) readFrom(ctx context.Context, c *cursorColumn, lowest string, e
 
 // PrepareRead implements [cdc.TableReader]. The function reads the whole table, and the engine picks the rows that it needs.
 func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
-	p := t.tables[r.Table]
+	p := t.catalog.tables[r.Table]
 	if p == nil {
 		return nil, tablescan.ErrChanged
 	}

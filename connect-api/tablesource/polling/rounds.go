@@ -30,8 +30,29 @@ type rounds struct {
 	postponed []cdc.TableID // I4
 	obstacle  string        // of the last of those
 	retryAt   time.Time
+}
 
-	isCatalogOutdated bool
+func (r *rounds) begin(tables []cdc.TableID, now time.Time) {
+	r.begun, r.beganAt, r.readTime = r.begun+1, now, 0
+	r.unread, r.postponed = tables, nil
+}
+
+// add has a table read, unless it is still to be read anyway.
+func (r *rounds) add(id cdc.TableID) {
+	if !slices.Contains(r.unread, id) && !slices.Contains(r.postponed, id) {
+		r.unread = append(r.unread, id)
+	}
+}
+
+func (r *rounds) postpone(id cdc.TableID, cause error) {
+	r.postponed, r.retryAt = append(r.postponed, id), time.Now().Add(retryPause)
+	r.obstacle = fmt.Sprintf("the round waits for table %s: %.300s", id, cause)
+}
+
+func (r *rounds) completeIfRead() {
+	if len(r.unread) == 0 && len(r.postponed) == 0 && r.complete < r.begun {
+		r.complete, r.currentAsOf = r.begun, r.beganAt
+	}
 }
 
 // FindEnd implements [cdc.EndFinder]. It has a round begin as soon as possible.
@@ -50,7 +71,7 @@ func (t *task) awaitFirstBarrier(ctx context.Context) {
 	const costlyRows, timePerRow, maxPatience = 200_000, 100 * time.Nanosecond, 3 * time.Second
 
 	rows, patience := int64(0), 500*time.Millisecond
-	for _, p := range t.tables {
+	for _, p := range t.catalog.tables {
 		if rows += p.size.Rows; t.cursorOf(p.ID).Column == "" {
 			patience += time.Duration(p.size.Rows) * timePerRow
 		}
@@ -78,7 +99,7 @@ func (t *task) Lag(map[string]float64) (lag cdc.Lag, _ error) {
 
 // ReadNext implements [cdc.Stream]. It begins a round, or reads one table.
 func (t *task) ReadNext(ctx context.Context, patience time.Duration) (err error) {
-	if failure := t.storeFailure.Load(); failure != nil {
+	if failure := t.hashes.failure.Load(); failure != nil {
 		return *failure
 	}
 
@@ -90,36 +111,33 @@ func (t *task) ReadNext(ctx context.Context, patience time.Duration) (err error)
 		err = t.beginRound()
 	case len(r.postponed) > 0 && time.Now().After(r.retryAt):
 		r.unread, r.postponed = r.postponed, nil
-		if r.isCatalogOutdated {
-			_, err = t.readCatalog()
+		if t.catalog.isOutdated {
+			_, err = t.catalog.read()
 		}
 	default:
 		wait.Sleep(ctx, patience)
 	}
 
-	if len(r.unread) == 0 && len(r.postponed) == 0 && r.complete < r.begun {
-		r.complete, r.currentAsOf = r.begun, r.beganAt
-	}
+	r.completeIfRead()
 	return cmp.Or(err, ctx.Err())
 }
 
 func (t *task) beginRound() error {
-	r, now := &t.rounds, time.Now()
+	now := time.Now()
 	if !t.isCopy() { // a copy has just read it
-		if _, err := t.readCatalog(); err != nil {
+		if _, err := t.catalog.read(); err != nil {
 			return err
 		}
 	}
 
 	byName := func(a, b cdc.TableID) int { return strings.Compare(a.String(), b.String()) }
-	r.begun, r.beganAt, r.readTime = r.begun+1, now, 0
-	r.unread, r.postponed = slices.SortedFunc(maps.Keys(t.tables), byName), nil
+	t.rounds.begin(slices.SortedFunc(maps.Keys(t.catalog.tables), byName), now)
 	return nil
 }
 
 // visit polls a table. It only returns the errors that concern all tables.
 func (t *task) visit(ctx context.Context, id cdc.TableID) error {
-	p, feed := t.tables[id], t.engine.FeedOf(nameOf(id))
+	p, feed := t.catalog.tables[id], t.engine.FeedOf(nameOf(id))
 	if _, isKnown := t.replicator.Known(id, 0); p != nil && !isKnown {
 		t.postpone(id, errors.New("it is locked, or is being altered"))
 	}
@@ -132,7 +150,7 @@ func (t *task) visit(ctx context.Context, id cdc.TableID) error {
 		p.failures = 0
 		return cause
 	}
-	if err := t.reconnect(); err != nil {
+	if err := t.conn.reconnect(); err != nil {
 		return err
 	}
 
@@ -172,9 +190,7 @@ func (t *task) visitNext(ctx context.Context) error {
 }
 
 func (t *task) postpone(id cdc.TableID, cause error) {
-	r := &t.rounds
-	r.postponed, r.retryAt = append(r.postponed, id), time.Now().Add(retryPause)
-	r.obstacle = fmt.Sprintf("the round waits for table %s: %.300s", id, cause)
-	r.isCatalogOutdated = r.isCatalogOutdated || !errors.Is(cause, tableread.ErrBusy)
+	t.rounds.postpone(id, cause)
+	t.catalog.isOutdated = t.catalog.isOutdated || !errors.Is(cause, tableread.ErrBusy)
 	t.driver.Status().Warn(cdc.Warning{Subject: id.String(), Message: "a table can't be polled now, and is tried again"}, "error", cause)
 }

@@ -9,7 +9,7 @@ import (
 
 // PrepareSnapshot implements [cdc.SnapshotSharer]. All readers of a copy have its snapshot already.
 func (t *task) PrepareSnapshot([]uint32) cdc.ShareFunc {
-	snapshot, place := t.snapshot, t.Place()
+	snapshot, place := t.conn.snapshot, t.Place()
 	return func(context.Context) (string, cdc.Place, error) {
 		if snapshot == "" {
 			return "", place, errors.New("its readers have no common snapshot")

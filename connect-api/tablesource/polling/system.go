@@ -98,11 +98,13 @@ func (s *System) start(ctx context.Context, host connectapi.SourceContext) (conn
 
 	switch {
 	case !s.isCopy():
-		err = t.openStore(host.Log())
-	case t.position.ID != "":
+		if err = t.hashes.open(s.Settings.Prefix, host.Log()); err == nil {
+			t.engine.UseHashes(t)
+		}
+	case t.hashes.position.ID != "":
 		err = errors.New("the reader of the copy was restarted, and has lost its snapshot. Run the copy again")
 	default:
-		t.position = keyhash.Position{ID: "copy", Sequence: 1}
+		t.hashes.position = keyhash.Position{ID: "copy", Sequence: 1}
 	}
 	if err != nil {
 		return nil, err

@@ -29,17 +29,17 @@ func (t *task) NextSnapshot(context.Context) (cdc.Snapshot, error) { return snap
 func (snapshot) Close() {}
 
 func (s snapshot) DefineTables() (err error) {
-	if s.task.rounds.isCatalogOutdated {
-		_, err = s.task.readCatalog()
+	if s.task.catalog.isOutdated {
+		_, err = s.task.catalog.read()
 	}
-	s.task.rounds.isCatalogOutdated = true // a further load in this round may be due to a schema change
+	s.task.catalog.isOutdated = true // a further load in this round may be due to a schema change
 	return err
 }
 
 func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
 	t := s.task
 	for _, job := range t.replicator.Jobs() {
-		l := &tableLoad{task: t, table: t.tables[job.Table], feed: t.engine.FeedOf(nameOf(job.Table))}
+		l := &tableLoad{task: t, table: t.catalog.tables[job.Table], feed: t.engine.FeedOf(nameOf(job.Table))}
 		if l.isForAll = len(job.Load.Targets) == 0; l.feed != nil {
 			l.feed.Detach()
 		}
@@ -50,17 +50,17 @@ func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
 
 // storeJobs waits until an offset with the present jobs is stored (I3).
 func (t *task) storeJobs(ctx context.Context) error {
-	if t.store == nil {
+	if t.hashes.store == nil {
 		return nil
 	}
-	if err := t.advance(); err != nil {
+	if err := t.hashes.advance(); err != nil {
 		return err
 	}
 
 	if err := t.driver.Writer().Flush(ctx); err != nil {
 		return err
 	}
-	for !t.store.IsAcknowledged() {
+	for !t.hashes.store.IsAcknowledged() {
 		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return ctx.Err()
 		}
@@ -80,7 +80,7 @@ func (*tableLoad) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil
 
 func (l *tableLoad) Read(ctx context.Context, _ cdc.Chunk, emit emitFunc) error {
 	t := l.task
-	if l.table == nil || l.feed == nil || t.session == nil {
+	if l.table == nil || l.feed == nil || t.conn.session == nil {
 		return cdc.ErrTableGone
 	}
 
@@ -89,7 +89,7 @@ func (l *tableLoad) Read(ctx context.Context, _ cdc.Chunk, emit emitFunc) error 
 		l.table.failures = 0
 		return nil
 	}
-	if err := t.reconnect(); err != nil || ctx.Err() != nil {
+	if err := t.conn.reconnect(); err != nil || ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())
 	}
 
@@ -108,31 +108,31 @@ func (l *tableLoad) read(ctx context.Context, emit emitFunc) error {
 	if err := t.markBeforeLoad(l.table); err != nil {
 		return err
 	}
-	opened, err := t.open(l.table)
+	opened, err := t.conn.open(l.table)
 	if err != nil {
 		return err
 	}
 
-	r := newReader(t.session, opened, t.spec.RowsPerSecond)
-	if t.store == nil {
+	r := newReader(t.conn.session, opened, t.spec.RowsPerSecond)
+	if t.hashes.store == nil {
 		return r.readAll(ctx, emit)
 	}
 
 	whole := source.PolledLoad{
 		Table:      nameOf(l.table.ID),
 		Version:    l.feed.Version(),
-		Generation: t.position.Sequence,
+		Generation: t.hashes.position.Sequence,
 		Targets:    []string{"topic"}, // all get the same read
 		IsForAll:   l.isForAll,
 		HasKey:     len(l.feed.Definition.Key) > 0,
 	}
-	if err := t.beginLoad(whole, t.position.Sequence); err != nil {
+	if err := t.hashes.beginLoad(whole, l.table.loadMark, t.hashes.position.Sequence); err != nil {
 		return err
 	}
 	if err := l.readHashed(ctx, r, whole, emit); err != nil {
 		return err
 	}
-	return cmp.Or(t.endLoad(whole, t.position.Sequence), ofStore(t.store.Advance()))
+	return cmp.Or(t.hashes.endLoad(whole, t.hashes.position.Sequence), ofStore(t.hashes.store.Advance()))
 }
 
 // readHashed reads the table as a single range. The hashes may follow their rows, since the load is never resumed.
