@@ -49,6 +49,12 @@ build-core: build-server $(PLUGINS:%=build-plugin-%) ## everything but the Icebe
 build-server:
 	$(GOBUILD) -o $(BIN)/penstock ./cmd/penstock
 
+.PHONY: build-copy build-plugin-iceberg
+
+build-copy: build-server build-plugin-files build-plugin-lake ## only what a copy between files needs
+
+build-plugin-iceberg: build-iceberg
+
 build-plugin-%:
 	@echo "building plugin $*"
 	@$(GOBUILD) -o $(BIN)/plugins/ ./connectors/cmd/penstock-connector-$*

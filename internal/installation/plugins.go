@@ -70,7 +70,16 @@ var Plugins = []Plugin{
 const FilePrefix = "penstock-connector-"
 
 // Command returns the command that installs a bundled plugin.
-func Command(plugin string) string { return "penstock plugin install " + plugin }
+func Command(plugin string) string { return commandIn(ProgramDir(), plugin) }
+
+// commandIn returns a target of make if the program's folder is bin in a clone.
+func commandIn(programDir, plugin string) string {
+	clone := filepath.Dir(programDir)
+	if filepath.Base(programDir) == "bin" && exists(filepath.Join(clone, "connectors", plugin, "plugin")) {
+		return "make build-plugin-" + plugin
+	}
+	return "penstock plugin install " + plugin
+}
 
 // CommandForClass returns the command that installs a connector class, or "" if no bundled plugin has it.
 func CommandForClass(class string) string { return commandFor(PluginForClass(class)) }

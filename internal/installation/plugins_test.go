@@ -43,3 +43,9 @@ func TestTheCommandForAURLDependsOnItsRole(t *testing.T) {
 		}
 	}
 }
+
+func TestAProgramInACloneNamesTheTargetOfMake(t *testing.T) {
+	if got := commandIn("../../bin", "iceberg"); got != "make build-plugin-iceberg" {
+		t.Errorf("the command is %q", got)
+	}
+}

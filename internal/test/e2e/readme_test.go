@@ -80,7 +80,7 @@ func TestREADME(t *testing.T) {
 	t.Parallel()
 	page, _ := connectorQuickstart(t)
 	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/quickstart.md"), commandsIn(page))
-	blocks = withoutMake(t, blocks, "build", "demo", "test", "build", "demo", "run")
+	blocks = withoutMake(t, blocks, "build-copy", "demo", "test", "build", "demo", "run")
 	s := server(t, "file", "datagen")
 	bin, err := testenv.Build()
 	if err != nil {

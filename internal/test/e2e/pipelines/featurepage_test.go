@@ -32,9 +32,18 @@ var sourcesOnPage = []struct {
 }
 
 var targetsOnPage = [][2]string{
-	{"SQL", "postgres"}, {"Iceberg", "iceberg"}, {"Delta Lake", "delta"}, {"Hudi", "hudi"}, {"Parquet", "parquet"},
-	{"ClickHouse", "clickhouse+http"}, {"Elasticsearch", "elasticsearch+http"}, {"Meilisearch", "meilisearch+http"},
-	{"MongoDB", "mongodb"}, {"Redis", "redis"}, {"Kafka", "kafka"}, {"webhook, connector", "webhook+http"},
+	{"SQL", "postgres"},
+	{"Iceberg", "iceberg"},
+	{"Delta Lake", "delta"},
+	{"Hudi", "hudi"},
+	{"Parquet", "parquet"},
+	{"ClickHouse", "clickhouse+http"},
+	{"Elasticsearch", "elasticsearch+http"},
+	{"Meilisearch", "meilisearch+http"},
+	{"MongoDB", "mongodb"},
+	{"Redis", "redis"},
+	{"Kafka", "kafka"},
+	{"webhook, connector", "webhook+http"},
 }
 
 func TestThePageOfFeaturesFollowsTheirTable(t *testing.T) {
