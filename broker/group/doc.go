@@ -53,4 +53,6 @@
 // A group's lock is taken before that of the coordinator. Records are appended under the group's lock, so
 // that the log has them in the order of the group's changes. No lock is held while waiting for an append to become
 // durable.
+//
+// A group is occupied if it has RocketMQ's classic consumers, which assign partitions themselves.
 package group
