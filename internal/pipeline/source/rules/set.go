@@ -168,7 +168,11 @@ func (s *Set) Replicates(name tablestream.Name) bool {
 }
 
 // Allows reports whether the lists of tables let a source read a table. They never let it read the marks of a cutover.
+// They do not apply to queries.
 func (s *Set) Allows(name tablestream.Name) bool {
+	if _, isQuery := s.queryKeys[name]; isQuery {
+		return true
+	}
 	return name.Table != tablestream.CutoverTable && (s.Lists == nil || s.Lists(name.String()))
 }
 
