@@ -43,7 +43,10 @@ func (r *rule) matchesAmong(tables []*Table) []*Table {
 
 // isUsed reports whether a rule applies to one of some tables.
 func (s *Set) isUsed(r *rule, tables []*Table) bool {
-	return slices.ContainsFunc(tables, func(t *Table) bool { return slices.Contains(s.rulesOf(t), r) })
+	return slices.ContainsFunc(tables, func(t *Table) bool {
+		mayApply := len(t.FormerNames) > 0 || tablestream.Matches(r.Match, t.Name) // which spares trying all other rules
+		return mayApply && slices.Contains(s.rulesOf(t), r)
+	})
 }
 
 // wouldHide reports whether a rule has masks, or a filter that a table lacks. The filter of a rule for all tables does

@@ -23,8 +23,11 @@ func (s *Set) CheckUnusedRules(t *Table, all []*Table) error {
 	for i, r := range s.rules {
 		isShadowed := tablestream.Matches(r.Match, t.Name)
 		isException := !hasWildcard(own.Match) && (!isShadowed || hasWildcard(r.Match))
+		if isException {
+			continue
+		}
 		shows := s.describeShown(r, t)
-		if isException || shows == "" || s.isUsed(r, all) {
+		if shows == "" || s.isUsed(r, all) {
 			continue
 		}
 
@@ -60,12 +63,13 @@ func (s *Set) describeShown(r *rule, t *Table) string {
 func (s *Set) CheckSpelling(t *Table, all []*Table) error {
 	r := s.ruleFor(t.Name)
 	for _, name := range r.hiddenNames() {
-		if !hasWildcard(r.Match) || containsFold(t.Lost, name) || r.mayFind(name, all) {
+		if !hasWildcard(r.Match) || containsFold(t.Lost, name) || t.Find(name) >= 0 {
 			continue
 		}
 
+		// The search among all tables comes last, since this runs for each of them.
 		for i, c := range t.Columns {
-			if !s.Hides(t, i) && isSimilar(name, c.Name) {
+			if isSimilar(name, c.Name) && !s.Hides(t, i) && !r.mayFind(name, all) {
 				return fmt.Errorf("table %s has the column %s, but its rule (match: %q) hides %s, which no table has. %w",
 					t.Name, c.Name, r.Match, name, ErrMayLeak)
 			}
