@@ -22,6 +22,7 @@ var _ interface {
 	contract.DatabaseIdentifier
 	contract.Identifier
 	contract.OriginalKeeper
+	contract.Replacer
 } = (*Target)(nil)
 
 // Unwrap returns the real target.
@@ -100,6 +101,25 @@ func (g *Target) Identify(ctx context.Context, name contract.Name) (string, erro
 	}
 	t.identity = identity
 	return strconv.Itoa(t.replacements), nil
+}
+
+// KeepConstraints keeps none. The key has to include the shard, and other servers may still write to the staging table.
+func (*Target) KeepConstraints(context.Context, *contract.Table) error { return nil }
+
+// ListParts returns the columns, constraints and indexes of the shared table, so that a copy can name those that it drops.
+func (g *Target) ListParts(ctx context.Context, name contract.Name) (map[string]string, error) {
+	replacer, isReplacer := g.real.(contract.Replacer)
+	if !isReplacer {
+		return nil, nil
+	}
+	t, _ := g.tableOf(name)
+	if t.isDefining.Load() {
+		return nil, errDefining
+	}
+
+	t.stepping.Lock()
+	defer t.stepping.Unlock()
+	return replacer.ListParts(ctx, t.name)
 }
 
 // FormsOf asks the real target. A key stores no originals, since a sweep could not delete its row.

@@ -150,3 +150,25 @@ func TestAllServersLearnThatTheirTableWasRolledBack(t *testing.T) {
 		t.Errorf("the writes give %v and %v, and the state is %s", firstErr, secondErr, f.state.Data)
 	}
 }
+
+// fakeReplacer has one index in each table. It panics if it is asked to keep constraints.
+type fakeReplacer struct {
+	fakeTarget
+	contract.Replacer
+}
+
+func (*fakeReplacer) ListParts(_ context.Context, name contract.Name) (map[string]string, error) {
+	return map[string]string{"the index": name.Table}, nil
+}
+
+func TestACopySeesTheIndexesOfTheSharedTable(t *testing.T) {
+	g := New(testConfig, &fakeReplacer{})
+	name := g.NameOf(contract.Name{Table: "orders"}, "shop.id.eu.table.shop.orders")
+
+	must(t, g.KeepConstraints(t.Context(), &contract.Table{Name: name}))
+	parts, err := g.ListParts(t.Context(), name)
+
+	if err != nil || parts["the index"] != "orders" {
+		t.Errorf("got %v and the error %v, want the index of orders", parts, err)
+	}
+}
