@@ -52,8 +52,28 @@ func (t *table) follow(r *tablestream.Record) error {
 		s.needLoad("it was altered during its load")
 	}
 
+	t.warnOfDepartures(old, next)
 	s.Definition, s.Fields = next, fields
 	return nil
+}
+
+// codeShardRemoved is the same code as in the sinks that keep copies of tables.
+const codeShardRemoved = "shard-removed"
+
+// warnOfDepartures names the source tables that have left a merged table between two definitions.
+func (t *table) warnOfDepartures(old, next *tablestream.Definition) {
+	departed := next.Departures.After(old.Departures.Count)
+	if departed == "" {
+		return
+	}
+
+	t.task.status.Set(connectapi.Condition{
+		Code:     codeShardRemoved,
+		Subject:  connectapi.Subject{Topic: t.stream, Table: next.Name.String()},
+		Severity: connectapi.SeverityWarning,
+		Message: fmt.Sprintf("table %s has had the rows of %s, which the source has dropped or renamed, or which no rule "+
+			"merges any more. A resync tells consumers to remove those rows", next.Name, departed),
+	})
 }
 
 // prepareEvents registers the schemas for a definition, and returns an error if its events can't be sent (I7).

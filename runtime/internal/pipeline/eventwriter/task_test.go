@@ -345,3 +345,20 @@ func TestALargerRequestSizeKeepsTheLimitsOfTopics(t *testing.T) {
 
 	f.await("only the table fails", func() bool { return strings.Contains(f.status().Cause, "the limit is 2000") })
 }
+
+func TestAWarningNamesTheTableThatLeavesAMergedTable(t *testing.T) {
+	f := newFixture(t)
+	f.start()
+	f.update(1, "a")
+	f.expect("u1a")
+
+	old := f.definition
+	f.definition = &tablestream.Definition{Name: old.Name, Key: old.Key, Columns: old.Columns}
+	f.definition.Epoch, f.definition.Departures = "next", old.Departures.With(tablestream.Name{Table: "t_2022"})
+	f.must(f.definition.Seal())
+	f.update(2, "a")
+
+	f.await("a warning names the table", func() bool {
+		return strings.Contains(fmt.Sprint(f.task.Report().Status.Conditions), "has had the rows of t_2022,")
+	})
+}
