@@ -19,7 +19,7 @@ func (in Input) addTopics(config, fixed map[string]string, e *features.Part) err
 		return nil
 	}
 	if config[topicspec.PatternsKey] == "" {
-		return errors.New("source.URL: it needs the topics to read, as in kafka://broker:9092?topics=shop.*")
+		return errors.New("source.url: it needs the topics to read, as in kafka://broker:9092?topics=shop.*")
 	}
 
 	source := in.File.Source

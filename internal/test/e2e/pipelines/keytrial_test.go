@@ -134,7 +134,7 @@ func (tr *trial) begin() (verdict, said string) {
 		tr.prepareTarget()
 	}
 
-	isAccepted := false
+	var isAccepted bool
 	if tr.isCopy {
 		isAccepted, said = tr.runCopy()
 	} else {
