@@ -83,16 +83,16 @@ func (c *catalog) whyNotContinued(former tablestate.State, d *tablestream.Defini
 
 // isAltered reports whether the table no longer has the columns that a pipeline has given it, as when a user has created it again.
 func (t *replica) isAltered(ctx context.Context, s *shapes.Shape) bool {
-	scanner, canScan := t.target.(contract.Scanner)
+	scanner := t.target.Scanner
 	l, err := t.table.newEncoder(t.table.name, s, false)
-	return canScan && err == nil && errors.Is(scanner.CheckColumns(ctx, l.Table, l.Columns), tablescan.ErrAltered)
+	return scanner != nil && err == nil && errors.Is(scanner.CheckColumns(ctx, l.Table, l.Columns), tablescan.ErrAltered)
 }
 
 // survey finds out whether a user has prepared the table for a definition. A table that has none of its columns only has
 // the same name, and is replaced.
 func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) error {
-	adopter, isAdopter := t.target.(contract.Adopter)
-	if !isAdopter {
+	adopter := t.target.Adopter
+	if adopter == nil {
 		return nil
 	}
 	found, err := adopter.Survey(ctx, t.name)

@@ -12,7 +12,7 @@ import (
 
 // fidelity returns that of the target, or "".
 func (c *catalog) fidelity() string {
-	if auditor, isAuditor := c.target.(contract.Auditor); isAuditor {
+	if auditor := c.target.Auditor; auditor != nil {
 		return auditor.Fidelity()
 	}
 	return ""
@@ -21,12 +21,12 @@ func (c *catalog) fidelity() string {
 // audit makes a table wait for a load if it has values that would be stored better from a record on. The audit waits for the end of
 // a load, whose rows may be as wrong as the older ones.
 func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
-	auditor, isAuditor := t.target.(contract.Auditor)
-	if !isAuditor {
+	auditor := t.target.Auditor
+	if auditor == nil {
 		return nil
 	}
 
-	if _, isKeeper := t.target.(contract.OriginalKeeper); isKeeper && !r.SendsOriginals {
+	if t.target.OriginalKeeper != nil && !r.SendsOriginals {
 		if mayBringRows := r.Kind != tablestream.Describe || r.Ranges != nil; mayBringRows {
 			t.table.state.Fidelity = ""
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
@@ -23,7 +24,10 @@ import (
 
 // background has the steps that go on while the task takes further records.
 type background struct {
-	*parts
+	calls  *caller
+	status *reporter
+	task   *table.Task // nil in a session
+
 	busy  map[*topic]bool // those whose step goes on in the background
 	slots chan struct{}   // has an element for each call that runs and may go on in the background
 }
@@ -60,7 +64,7 @@ func (t *topic) isBusy() bool { return t.work != nil && t.work.callEnded != nil 
 // run does some work on a table, and reports whether that has ended. Otherwise the records from an offset on are postponed, and
 // resumeFinished passes the result to settle later.
 func (d *dispatcher) run(ctx context.Context, t *topic, offset int64, work func(context.Context) error) (hasEnded bool, err error) {
-	if _, isLoader := d.target.(contract.Loader); !isLoader && !d.calls.isConcurrent() {
+	if d.target.Loader == nil && !d.calls.isConcurrent() {
 		return true, work(ctx)
 	}
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
@@ -24,25 +25,22 @@ var errTransactionBroken = errors.New("another table has failed in the transacti
 
 // caller calls the target for tables on which the task may be working at the same time.
 type caller struct {
-	*parts
-	grouper contract.Grouper // nil if the target is none
-	waves   *wave.Scheduler
-	slots   chan struct{} // has an element for each call that overlaps others
+	target *abilities.Target
+	traits contract.Traits
+
+	waves *wave.Scheduler
+	slots chan struct{} // has an element for each call that overlaps others
 
 	inspections wave.Group[*inspectionRequest]
 	groups      [contract.CallFurnish + 1]wave.Group[*contract.Call]
 	isBroken    bool // a call has failed in the open transaction
 }
 
-func newCaller(p *parts) *caller {
-	c := &caller{parts: p, waves: wave.NewScheduler()}
-	c.slots = make(chan struct{}, max(cmp.Or(p.traits.Concurrency, p.traits.Writers), 1))
-	c.grouper, _ = p.target.(contract.Grouper)
-	return c
-}
+// canGroup reports whether the target can serve many tables in one call.
+func (c *caller) canGroup() bool { return c.target.Grouper != nil }
 
 // isConcurrent reports whether the task may do any work on several tables at once.
-func (c *caller) isConcurrent() bool { return c.traits.Concurrency > 0 || c.grouper != nil }
+func (c *caller) isConcurrent() bool { return c.traits.Concurrency > 0 || c.canGroup() }
 
 // width returns the number of tables in a wave of any work.
 func (c *caller) width() int {
@@ -81,7 +79,7 @@ func (c *caller) overlapWrite(ctx context.Context, call func() error) (err error
 
 // offer offers a call to the next group of its kind. It reports whether that has settled the call, with the returned error.
 func (c *caller) offer(ctx context.Context, call *contract.Call) (isSettled bool, err error) {
-	if c.grouper == nil || isLarge(call.Batches) {
+	if !c.canGroup() || isLarge(call.Batches) {
 		return false, nil
 	}
 
@@ -102,7 +100,7 @@ func (c *caller) runGroup(ctx context.Context, calls []*contract.Call) error {
 	calls = slices.SortedStableFunc(slices.Values(calls), compare)
 	calls = slices.CompactFunc(calls, func(a, b *contract.Call) bool { return compare(a, b) == 0 }) // two new tables want one name
 
-	err := c.overlapWrite(ctx, func() error { return c.grouper.RunGroup(ctx, calls) })
+	err := c.overlapWrite(ctx, func() error { return c.target.Grouper.RunGroup(ctx, calls) })
 	hasFailure := slices.ContainsFunc(calls, func(call *contract.Call) bool { return call.Err != nil })
 	c.isBroken = c.isBroken || hasFailure && contract.TransactionOf(ctx) != nil && c.waves.IsActive()
 	return err
@@ -158,7 +156,7 @@ func (c *caller) inspect(ctx context.Context, name contract.Name) (contract.Insp
 // inspectAll is like inspect for several tables. The result has an element for each, also after an error.
 func (c *caller) inspectAll(ctx context.Context, names []contract.Name) ([]contract.Inspection, error) {
 	r := &inspectionRequest{names: names, found: make([]contract.Inspection, len(names))}
-	if c.grouper != nil {
+	if c.canGroup() {
 		return r.found, c.inspections.Join(c.waves, r, func(requests []*inspectionRequest) error {
 			return c.overlap(ctx, func() error { return c.inspectGroups(ctx, requests) })
 		})
@@ -180,7 +178,7 @@ func (c *caller) inspectGroups(ctx context.Context, requests []*inspectionReques
 
 	var all []contract.Inspection
 	for group := range slices.Chunk(names, contract.MaxGroupTables) {
-		found, err := c.grouper.InspectGroup(ctx, group)
+		found, err := c.target.Grouper.InspectGroup(ctx, group)
 		if err != nil {
 			return err
 		}
@@ -199,9 +197,9 @@ func (c *caller) inspectGroups(ctx context.Context, requests []*inspectionReques
 // identify returns the identity of a table, or "" if it is not known. After an error, the next round of inspections asks again.
 func (c *caller) identify(ctx context.Context, name contract.Name) string {
 	var found contract.Inspection
-	if identifier, canIdentify := c.target.(contract.Identifier); canIdentify && c.grouper != nil {
+	if identifier := c.target.Identifier; identifier != nil && c.canGroup() {
 		found, _ = c.inspect(ctx, name)
-	} else if canIdentify {
+	} else if identifier != nil {
 		_ = c.overlap(ctx, func() (err error) {
 			found.Identity, err = identifier.Identify(ctx, name)
 			return err

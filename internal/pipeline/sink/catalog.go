@@ -9,13 +9,23 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // catalog finds tables in the target, and decides which of them the connector may write.
 type catalog struct {
-	*parts
+	cfg      contract.Config
+	target   *abilities.Target
+	shared   *merged.Target // nil unless several servers share the tables
+	designer *shapes.Designer
+	calls    *caller
+	openedAt time.Time
+	newTable func(contract.Name) *storedTable
+
 	identities map[string]string                     // by topic, see contract.Identifier. They outlast the replicas
 	prefetched map[contract.Name]contract.Inspection // each serves one inspection
 }
@@ -57,10 +67,10 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 
 // isOfNamesake reports whether a name belongs to an older table of the source.
 func (c *catalog) isOfNamesake(name contract.Name, d *tablestream.Definition) bool {
-	folder, mayFold := c.target.(contract.CaseFolder)
+	folder := c.target.CaseFolder
 	return slices.ContainsFunc(d.Namesakes, func(older contract.Name) bool {
 		taken := c.designer.TableNames(older)[0]
-		isAlike := mayFold && folder.FoldsTableNames() && strings.EqualFold(taken.String(), name.String())
+		isAlike := folder != nil && folder.FoldsTableNames() && strings.EqualFold(taken.String(), name.String())
 		return !c.ignores(older) && (taken == name || isAlike)
 	})
 }
@@ -83,13 +93,14 @@ func (c *catalog) inspect(ctx context.Context, name contract.Name) (*storedTable
 
 	found, err := c.calls.inspect(ctx, name)
 	if err != nil {
-		return &storedTable{parts: c.parts, name: name}, err
+		return c.newTable(name), err
 	}
 	return c.tableOf(name, found)
 }
 
 func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *storedTable, err error) {
-	t = &storedTable{parts: c.parts, name: name, exists: found.Exists, revision: found.State.Revision, found: found}
+	t = c.newTable(name)
+	t.exists, t.revision, t.found = found.Exists, found.State.Revision, found
 	if t.found.State.Data = nil; !found.State.IsDamaged {
 		t.inspectedAt = time.Now()
 	}
@@ -104,7 +115,7 @@ func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *sto
 // prefetch inspects the replicas of some tables together, for a caller that has to find them one after another. It does nothing
 // unless the target is a Grouper. The results serve until forgetPrefetched. After an error, each table meets that on its own.
 func (c *catalog) prefetch(ctx context.Context, sources []contract.Name) {
-	if c.calls.grouper == nil {
+	if !c.calls.canGroup() {
 		return
 	}
 

@@ -55,7 +55,7 @@ func (t *storedTable) firstCopyState(former tablestate.State) tablestate.CopySta
 
 // holdSwap lets a complete staging table wait for the second step.
 func (ld *loader) holdSwap(ctx context.Context) error {
-	if replacer, isReplacer := ld.target.(contract.Replacer); isReplacer {
+	if replacer := ld.target.Replacer; replacer != nil {
 		keep := func(ctx context.Context, s *contract.Step) error { return replacer.KeepConstraints(ctx, s.Table) }
 		if err := ld.table.asLongStep(keep)(ctx, &contract.Step{Table: ld.table.encoder.Table}); err != nil {
 			return err
@@ -82,8 +82,8 @@ func (ld *loader) finishCopy(ctx context.Context) error {
 
 // swapCopy swaps a table in, and names what that has dropped or changed.
 func (ld *loader) swapCopy(ctx context.Context) error {
-	replacer, isReplacer := ld.target.(contract.Replacer)
-	if !isReplacer {
+	replacer := ld.target.Replacer
+	if replacer == nil {
 		return ld.swap(ctx)
 	}
 

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
@@ -21,16 +22,11 @@ type ownTables struct {
 	absent []*contract.Table // they have a state, but do not exist or were never written
 }
 
-// objectKeeper is a [contract.Finisher] that also knows the objects beside its tables.
-type objectKeeper interface {
-	HandleObjects(ctx context.Context, r dbobjects.Request, list func() (contract.OwnTables, error)) (dbobjects.Response, error)
-}
-
 // handleObjects is the [dbobjects.Handler].
 func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) {
-	finisher, canFinish := s.target.(contract.Finisher)
-	keeper, isKeeper := s.target.(objectKeeper)
-	if !canFinish || !isKeeper {
+	finisher := s.target.Finisher
+	keeper := s.target.ObjectKeeper
+	if finisher == nil || keeper == nil {
 		return dbobjects.Response{}, errors.New("only a SQL database has views, routines and triggers")
 	}
 	return keeper.HandleObjects(ctx, r, func() (contract.OwnTables, error) {
@@ -39,16 +35,24 @@ func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (d
 	})
 }
 
+// wholeTables returns the target whose tables are not divided into the parts of several servers.
+func (s *scanSession) wholeTables() *abilities.Target {
+	if s.shared != nil {
+		return s.shared.Unwrap()
+	}
+	return s.target
+}
+
 // openCutover returns what each request of a cutover works with.
 func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own ownTables, err error) {
 	if s.shared != nil { // a copy hands over the tables themselves, and not their parts
 		cfg := s.cfg
 		cfg.Servers = nil
-		s = &scanSession{parts: newParts(cfg, s.shared.Unwrap())}
+		s = newParts(cfg, s.wholeTables()).newSession()
 	}
 
-	finisher, canFinish := s.target.(contract.Finisher)
-	if !canFinish || s.cfg.Mode != contract.Mirror {
+	finisher := s.target.Finisher
+	if finisher == nil || s.cfg.Mode != contract.Mirror {
 		return nil, own, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
 	}
 	own, err = s.listOwn(ctx, finisher)
@@ -77,7 +81,7 @@ func (s *scanSession) addDeferred(ctx context.Context, _ calls.None) (result cut
 	if err == nil {
 		result.Gaps, err = finisher.AddDeferred(ctx, own.Current)
 	}
-	if tidier, canTidy := finisher.(contract.Tidier); canTidy && err == nil {
+	if tidier := s.wholeTables().Tidier; tidier != nil && err == nil {
 		refused, err := tidier.Tidy(ctx, own.OwnTables)
 		return cutovers.Gaps{Gaps: append(result.Gaps, refused...)}, err
 	}

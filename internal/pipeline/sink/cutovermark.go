@@ -14,13 +14,13 @@ import (
 
 // checkCutoverMark returns the obstacle of a table that a cutover has handed over, and nil for any other table.
 func (c *catalog) checkCutoverMark(ctx context.Context, t *storedTable) (err error) {
-	marker, hasMarks := c.target.(contract.CutoverMarker)
-	if !hasMarks {
+	marker := c.target.CutoverMarker
+	if marker == nil {
 		return nil
 	}
 
 	name, mark := t.name, t.found.CutoverMark
-	if c.calls.grouper == nil {
+	if !c.calls.canGroup() {
 		err = c.calls.overlap(ctx, func() (err error) {
 			mark, err = marker.FindCutoverMark(ctx, name)
 			return err

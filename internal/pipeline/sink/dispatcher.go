@@ -12,8 +12,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
@@ -25,18 +27,17 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config,
 		return nil, errors.Join(err, target.Close(ctx))
 	}
 
-	p := newParts(cfg, target)
-	transactor, isTransactor := target.(contract.Transactor)
-	if p.traits.KeepsTransactions && !isTransactor {
+	unwrapped := abilities.Of(target)
+	p := newParts(cfg, unwrapped)
+	if p.traits.KeepsTransactions && unwrapped.Transactor == nil {
 		return nil, errors.Join(errors.New("a target that keeps transactions whole must be a replica.Transactor"), target.Close(ctx))
 	}
 
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
-		p.task, p.waiting, p.openedAt = task, waiting, time.Now()
-		d := &dispatcher{parts: p, topics: map[string]*topic{}, inbox: inbox{byTopic: map[string][]queuedRecord{}}}
+		d := p.startTask(task, waiting)
 		if p.traits.KeepsTransactions {
-			return newTransactions(d, transactor), nil
+			return p.startTransactions(d, unwrapped.Transactor), nil
 		}
 		return d, nil
 	})
@@ -44,7 +45,20 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config,
 
 // dispatcher passes the records of each topic to its replica, and decides when those are flushed.
 type dispatcher struct {
-	*parts
+	cfg          contract.Config
+	target       *abilities.Target
+	shared       *merged.Target // nil unless several servers share the tables
+	traits       contract.Traits
+	catalog      *catalog
+	calls        *caller
+	status       *reporter
+	memory       *memory
+	background   *background
+	task         *table.Task
+	waiting      waitingRules
+	transactions *transactions // nil unless the task keeps transactions whole
+	newReplica   func(*storedTable) *replica
+
 	topics     map[string]*topic
 	sorted     []*topic // see topicsInOrder; nil after a change of topics
 	inbox      inbox
@@ -170,7 +184,7 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 	defer func() { t.record = nil }()
 
 	if t.replica == nil {
-		if t.replica, err = openReplica(ctx, d.parts, t, origin, r.Definition); err != nil {
+		if t.replica, err = d.openReplica(ctx, t, origin, r.Definition); err != nil {
 			t.replica = nil
 			return err
 		}
@@ -399,7 +413,7 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 			due = append(due, t)
 		}
 	}
-	if len(due) > 0 && (d.calls.grouper != nil || d.shared != nil) { // they would wait for this commit, and then cost another
+	if len(due) > 0 && (d.calls.canGroup() || d.shared != nil) { // they would wait for this commit, and then cost another
 		due = append(due, soon...)
 	}
 
@@ -466,4 +480,16 @@ func (d *dispatcher) Close(ctx context.Context) error {
 		t.forget()
 	}
 	return d.target.Close(ctx)
+}
+
+// openReplica returns the replica for a topic whose next record has an origin and a definition.
+func (d *dispatcher) openReplica(ctx context.Context, of *topic, origin connectapi.Origin, def *tablestream.Definition) (*replica, error) {
+	stored, err := d.catalog.find(ctx, origin.Topic, def)
+	if err != nil {
+		return nil, err
+	}
+
+	stored.topic = of
+	t := d.newReplica(stored)
+	return t, t.open(ctx, origin, def)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 )
 
@@ -24,7 +23,7 @@ var errNotStreaming = errors.New("it is being loaded, or waits for a load")
 func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasures.Place) (*erasure.Table, error) {
 	isArchived := t.state.Topic != place.Topic || place.IsAbandoned
 	switch {
-	case s.scanner == nil:
+	case s.target.Scanner == nil:
 		return nil, errors.New("its kind of target can't be read. Check it yourself")
 	case t.state.Live == nil, !isArchived && !isStreaming(&t.state):
 		return nil, errNotStreaming
@@ -34,14 +33,14 @@ func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasur
 	if err != nil {
 		return nil, err
 	}
-	if converter, isConverter := s.target.(contract.Converter); isConverter {
+	if converter := s.target.Converter; converter != nil {
 		if err := converter.NoteNormalForms(ctx, encoder.Table, encoder.Columns); err != nil {
 			return nil, err
 		}
 	}
 	return &erasure.Table{
 		Table:      encoder.Table,
-		Target:     s.scanner,
+		Target:     s.target,
 		Shape:      t.state.Live,
 		Mode:       t.state.Mode,
 		IsArchived: isArchived,
@@ -80,7 +79,7 @@ func (s *scanSession) surveyKeys(ctx context.Context, place erasures.Place) (res
 }
 
 func (s *scanSession) forgetKeys(ctx context.Context, place erasures.Place) (none calls.None, _ error) {
-	if s.scanner == nil { // the survey says so
+	if s.target.Scanner == nil { // the survey says so
 		return none, nil
 	}
 

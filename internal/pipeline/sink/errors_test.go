@@ -15,7 +15,7 @@ import (
 func TestAnErrorKeepsItsCauseWhenItGetsAnotherMeaning(t *testing.T) {
 	cause := errors.New("the server's error")
 	rejected := table.Reject(cause)
-	prepared := &storedTable{parts: &parts{}, state: tablestate.State{IsPrepared: true}}
+	prepared := &storedTable{state: tablestate.State{IsPrepared: true}}
 
 	for name, c := range map[string]struct {
 		err  error

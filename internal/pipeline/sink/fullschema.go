@@ -9,15 +9,24 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // fullSchema gives a table the indexes and constraints of its source, if the target is a [contract.Furnisher].
 type fullSchema struct {
-	*parts
+	target       *abilities.Target
+	designer     *shapes.Designer
+	catalog      *catalog
+	calls        *caller
+	status       *reporter
+	task         *table.Task
+	transactions *transactions // nil unless the task keeps transactions whole
+
 	table   *storedTable
 	writer  *tableWriter
 	applied appliedStructure
@@ -40,8 +49,8 @@ func (sc *schemaChanger) checkSchemaOption() {
 
 // relax is called when a table is opened.
 func (fs *fullSchema) relax(ctx context.Context) error {
-	furnisher, canFurnish := fs.target.(contract.Furnisher)
-	if !canFurnish || fs.table.encoder == nil || !fs.table.encoder.IsFull || fs.table.found.IsRelaxed {
+	furnisher := fs.target.Furnisher
+	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || fs.table.found.IsRelaxed {
 		return nil
 	}
 
@@ -59,8 +68,8 @@ func (fs *fullSchema) relax(ctx context.Context) error {
 
 // release is called when the source has dropped the table.
 func (fs *fullSchema) release(ctx context.Context, r *tablestream.Record) error {
-	furnisher, canFurnish := fs.target.(contract.Furnisher)
-	if !canFurnish || fs.table.encoder == nil || !fs.table.encoder.IsFull || r.MovedTo != "" || fs.table.state.IsDropped {
+	furnisher := fs.target.Furnisher
+	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || r.MovedTo != "" || fs.table.state.IsDropped {
 		return nil
 	}
 
@@ -92,8 +101,8 @@ func (fs *fullSchema) awaitsStructure(r *tablestream.Record) bool {
 
 // takeStructure applies the indexes and constraints that a Describe record lists. The table must already have the record's columns.
 func (fs *fullSchema) takeStructure(ctx context.Context, r *tablestream.Record) error {
-	furnisher, canFurnish := fs.target.(contract.Furnisher)
-	if len(r.Data) == 0 || !canFurnish || !furnisher.WantsFullSchema() || fs.table.encoder == nil || !fs.table.encoder.IsFull {
+	furnisher := fs.target.Furnisher
+	if len(r.Data) == 0 || furnisher == nil || !furnisher.WantsFullSchema() || fs.table.encoder == nil || !fs.table.encoder.IsFull {
 		return nil
 	}
 

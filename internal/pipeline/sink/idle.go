@@ -4,8 +4,6 @@ import (
 	"context"
 	"reflect"
 	"time"
-
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Each run of penstock sync sends a barrier for each table. In a lake, storing the offset after it would cost a commit
@@ -27,7 +25,7 @@ const (
 
 // noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
 func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {
-	if _, hasCostlyCommits := w.target.(contract.RangeCommitter); !hasCostlyCommits || w.buffer != nil || !w.table.exists {
+	if hasCostlyCommits := w.target.RangeCommitter != nil; !hasCostlyCommits || w.buffer != nil || !w.table.exists {
 		return
 	}
 	if !wasIdle {

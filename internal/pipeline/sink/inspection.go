@@ -51,7 +51,7 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	defer cancel()
 	for len(i.remaining) > 0 && time.Since(began) < inspectionSlice {
 		some := i.remaining[:min(len(i.remaining), d.calls.width())]
-		if d.calls.grouper == nil {
+		if !d.calls.canGroup() {
 			some = some[:min(len(some), max(d.traits.Concurrency, 1))]
 		}
 		i.remaining = i.remaining[len(some):]
@@ -104,7 +104,7 @@ func (t *storedTable) checkIdentity(ctx context.Context) {
 
 // checkFoundIdentity is checkIdentity for a table that has just been opened.
 func (t *storedTable) checkFoundIdentity(ctx context.Context) {
-	if t.calls.grouper == nil {
+	if !t.calls.canGroup() {
 		t.checkIdentity(ctx)
 	} else if t.exists && t.isReplaced(t.found.Identity) {
 		t.state.NeedLoad(causeReplaced)

@@ -4,15 +4,26 @@ import (
 	"context"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // loader carries out the loads of a table, in ranges (ranges.go) or in blocks (blocks.go).
 type loader struct {
-	*parts
+	cfg      contract.Config
+	target   *abilities.Target
+	traits   contract.Traits
+	designer *shapes.Designer
+	catalog  *catalog
+	calls    *caller
+	task     *table.Task
+	openedAt time.Time
+
 	table  *storedTable
 	writer *tableWriter
 	schema *schemaChanger

@@ -51,7 +51,7 @@ func (t *storedTable) checkAdoptionFrom(ctx context.Context, d *tablestream.Defi
 	if !d.IsOnlyCopy || !t.exists || t.state.Live != nil {
 		return nil
 	}
-	if adopter, canSurvey := t.target.(contract.Adopter); canSurvey {
+	if adopter := t.target.Adopter; adopter != nil {
 		if survey, err := adopter.Survey(ctx, t.name); err != nil || !survey.HasRows {
 			return err
 		}

@@ -6,15 +6,18 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
 
-// parts has the settings of a task or a session, and the parts that all its tables share. It does not change once it is made.
+// parts has the settings of a task or a session, and the parts that all its tables share.
+// Only the constructors in this file use it. They give each type the parts that the type needs.
 type parts struct {
 	cfg        contract.Config
-	target     contract.Target
+	target     *abilities.Target
 	shared     *merged.Target // the same target if several servers share its tables, or else nil
 	traits     contract.Traits
 	designer   *shapes.Designer
@@ -31,24 +34,202 @@ type parts struct {
 	transactions *transactions // nil unless the task keeps transactions whole
 }
 
-func newParts(cfg contract.Config, target contract.Target) *parts {
+func newParts(cfg contract.Config, target *abilities.Target) *parts {
 	cfg.Mode = cmp.Or(cfg.Mode, contract.Mirror)
+	var shared *merged.Target
 	if len(cfg.Servers) > 0 {
-		target = merged.New(cfg, target)
+		shared = merged.New(cfg, target)
+		target = abilities.Of(shared)
 	}
 
 	traits := target.Traits()
 	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
 
 	p := &parts{cfg: cfg, target: target, traits: traits}
-	p.shared, _ = target.(*merged.Target)
+	p.shared = shared
 	p.designer, p.memory = shapes.NewDesigner(cfg, target, traits), &memory{}
-	p.calls = newCaller(p)
-	p.catalog = &catalog{parts: p, identities: map[string]string{}}
-	p.status = &reporter{parts: p, replaced: map[conditionKey]*connectapi.Condition{}}
-	p.background = &background{parts: p, busy: map[*topic]bool{}}
-	p.background.slots = make(chan struct{}, max(maxBackgroundSteps, traits.Concurrency))
+	p.calls = &caller{
+		target: p.target,
+		traits: p.traits,
+		waves:  wave.NewScheduler(),
+		slots:  make(chan struct{}, max(cmp.Or(traits.Concurrency, traits.Writers), 1)),
+	}
+	p.catalog = &catalog{
+		cfg:        p.cfg,
+		target:     p.target,
+		shared:     p.shared,
+		designer:   p.designer,
+		calls:      p.calls,
+		newTable:   p.newTable,
+		identities: map[string]string{},
+	}
+	p.status = &reporter{memory: p.memory, replaced: map[conditionKey]*connectapi.Condition{}}
+	p.background = &background{
+		calls:  p.calls,
+		status: p.status,
+		busy:   map[*topic]bool{},
+		slots:  make(chan struct{}, max(maxBackgroundSteps, traits.Concurrency)),
+	}
 	return p
+}
+
+// startTask makes the parts those of a task, and returns its dispatcher. No table may be open yet.
+func (p *parts) startTask(task *table.Task, waiting waitingRules) *dispatcher {
+	p.task, p.waiting, p.openedAt = task, waiting, time.Now()
+	p.status.task, p.background.task, p.catalog.openedAt = task, task, p.openedAt
+
+	return &dispatcher{
+		cfg:        p.cfg,
+		target:     p.target,
+		shared:     p.shared,
+		traits:     p.traits,
+		catalog:    p.catalog,
+		calls:      p.calls,
+		status:     p.status,
+		memory:     p.memory,
+		background: p.background,
+		task:       p.task,
+		waiting:    p.waiting,
+		newReplica: p.newReplica,
+		topics:     map[string]*topic{},
+		inbox:      inbox{byTopic: map[string][]queuedRecord{}},
+	}
+}
+
+// startTransactions makes a task keep transactions whole. No table may be open yet.
+func (p *parts) startTransactions(d *dispatcher, transactor contract.Transactor) *transactions {
+	p.transactions = &transactions{
+		cfg:        p.cfg,
+		target:     p.target,
+		traits:     p.traits,
+		catalog:    p.catalog,
+		calls:      p.calls,
+		status:     p.status,
+		memory:     p.memory,
+		task:       p.task,
+		openedAt:   p.openedAt,
+		dispatcher: d,
+		transactor: transactor,
+		resyncs:    wayBackResyncs{loading: map[*queue]bool{}, announced: map[*queue]bool{}},
+		queues: queueSet{
+			traits:  p.traits,
+			catalog: p.catalog,
+			calls:   p.calls,
+			status:  p.status,
+			task:    p.task,
+			byTopic: map[string]*queue{},
+		},
+	}
+	d.transactions = p.transactions
+	return p.transactions
+}
+
+func (p *parts) newSession() *scanSession {
+	return &scanSession{
+		cfg:      p.cfg,
+		target:   p.target,
+		shared:   p.shared,
+		traits:   p.traits,
+		designer: p.designer,
+		catalog:  p.catalog,
+		planner: planner{
+			cfg:      p.cfg,
+			target:   p.target,
+			shared:   p.shared,
+			designer: p.designer,
+			catalog:  p.catalog,
+		},
+		ranges: rangeSession{
+			cfg:      p.cfg,
+			target:   p.target,
+			traits:   p.traits,
+			designer: p.designer,
+			catalog:  p.catalog,
+			calls:    p.calls,
+			status:   p.status,
+			memory:   p.memory,
+		},
+	}
+}
+
+func (p *parts) newTable(name contract.Name) *storedTable {
+	return &storedTable{
+		cfg:          p.cfg,
+		target:       p.target,
+		traits:       p.traits,
+		designer:     p.designer,
+		catalog:      p.catalog,
+		calls:        p.calls,
+		status:       p.status,
+		background:   p.background,
+		task:         p.task,
+		transactions: p.transactions,
+		name:         name,
+	}
+}
+
+func (p *parts) newReplica(stored *storedTable) *replica {
+	r := &replica{
+		cfg:          p.cfg,
+		target:       p.target,
+		shared:       p.shared,
+		designer:     p.designer,
+		catalog:      p.catalog,
+		status:       p.status,
+		task:         p.task,
+		waiting:      p.waiting,
+		transactions: p.transactions,
+		table:        stored,
+	}
+	r.writer = &tableWriter{
+		cfg:          p.cfg,
+		target:       p.target,
+		traits:       p.traits,
+		calls:        p.calls,
+		status:       p.status,
+		memory:       p.memory,
+		task:         p.task,
+		waiting:      p.waiting,
+		transactions: p.transactions,
+		table:        stored,
+	}
+	r.schema = &schemaChanger{
+		cfg:          p.cfg,
+		target:       p.target,
+		traits:       p.traits,
+		designer:     p.designer,
+		catalog:      p.catalog,
+		calls:        p.calls,
+		status:       p.status,
+		transactions: p.transactions,
+		table:        stored,
+		writer:       r.writer,
+	}
+	r.fullSchema = &fullSchema{
+		target:       p.target,
+		designer:     p.designer,
+		catalog:      p.catalog,
+		calls:        p.calls,
+		status:       p.status,
+		task:         p.task,
+		transactions: p.transactions,
+		table:        stored,
+		writer:       r.writer,
+	}
+	r.loader = &loader{
+		cfg:      p.cfg,
+		target:   p.target,
+		traits:   p.traits,
+		designer: p.designer,
+		catalog:  p.catalog,
+		calls:    p.calls,
+		task:     p.task,
+		openedAt: p.openedAt,
+		table:    stored,
+		writer:   r.writer,
+		schema:   r.schema,
+	}
+	return r
 }
 
 // memory accounts for the buffers of all tables (I5).

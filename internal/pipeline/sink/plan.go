@@ -12,8 +12,10 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -22,7 +24,13 @@ import (
 // first step. So it does not know of the obstacles that only a step meets, such as a prepared table that does not fit.
 
 // planner makes plans.
-type planner struct{ *parts }
+type planner struct {
+	cfg      contract.Config
+	target   *abilities.Target
+	shared   *merged.Target // nil unless several servers share the tables
+	designer *shapes.Designer
+	catalog  *catalog
+}
 
 // plan answers [tablescan.OpPlan].
 func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[string]tablescan.PlannedReplica, error) {
@@ -223,8 +231,8 @@ func isConverted(t *table.Type, native string) bool {
 
 // checkIsNotIn returns a *BlockedError if a copy would replace a table in one of the databases that it reads.
 func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []string) error {
-	identifier, canIdentify := t.target.(contract.DatabaseIdentifier)
-	if !canIdentify || !t.exists || t.state.Copy == tablestate.CopyCreating || len(sources) == 0 {
+	identifier := t.target.DatabaseIdentifier
+	if identifier == nil || !t.exists || t.state.Copy == tablestate.CopyCreating || len(sources) == 0 {
 		return nil
 	}
 
@@ -268,8 +276,8 @@ func (pl *planner) planAttachment(
 
 // planStructure adds to the plan of a table the types of its full schema, and what the target would leave out of that.
 func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
-	furnisher, canFurnish := pl.target.(contract.Furnisher)
-	if stream.Structure == nil || !canFurnish || !furnisher.WantsFullSchema() {
+	furnisher := pl.target.Furnisher
+	if stream.Structure == nil || furnisher == nil || !furnisher.WantsFullSchema() {
 		return nil
 	}
 	t, err := pl.catalog.find(ctx, stream.Topic, stream.Definition)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
@@ -18,7 +19,12 @@ import (
 
 // queueSet has the records and the commits that wait.
 type queueSet struct {
-	*parts
+	traits  contract.Traits
+	catalog *catalog
+	calls   *caller
+	status  *reporter
+	task    *table.Task
+
 	byTopic     map[string]*queue
 	queuedBytes int
 	pending     []*queue // those that are behind, or have a record that is due
@@ -308,7 +314,7 @@ func (qs *queueSet) prefetch(ctx context.Context, topics map[string]*topic) {
 		t := topics[q.partition.Topic]
 		return len(q.records) > 0 && (t == nil || t.replica == nil)
 	}
-	if qs.calls.grouper == nil || qs.catalog.prefetched != nil || !slices.ContainsFunc(qs.pending, isClosed) {
+	if !qs.calls.canGroup() || qs.catalog.prefetched != nil || !slices.ContainsFunc(qs.pending, isClosed) {
 		return
 	}
 

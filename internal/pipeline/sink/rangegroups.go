@@ -15,7 +15,7 @@ import (
 // target's group instead of in its writer.
 func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange) ([]load.GroupResult, error) {
 	results := make([]load.GroupResult, len(ranges))
-	if s.calls.grouper == nil {
+	if !s.calls.canGroup() {
 		return results, nil
 	}
 

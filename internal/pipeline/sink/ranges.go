@@ -140,8 +140,8 @@ func (w *tableWriter) openReceipts() error {
 
 // commitReceipts stores the ranges in the buffer, and the state.
 func (w *tableWriter) commitReceipts(ctx context.Context) error {
-	committer, canCommit := w.target.(contract.RangeCommitter)
-	if !canCommit {
+	committer := w.target.RangeCommitter
+	if committer == nil {
 		return fmt.Errorf("%w: a writer has returned a receipt that this plugin can't commit", contract.ErrNeedsLoad)
 	}
 
@@ -182,16 +182,16 @@ func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestre
 // finishRanges does what has to precede the replay. It can be repeated.
 func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	l := ld.table.state.Load
-	indexer, hasIndexes := ld.target.(contract.Indexer)
+	indexer := ld.target.Indexer
 	sweeps := isLast && (ld.table.state.Mode == contract.SoftDelete && l.MayOverlap || ld.table.lacksStamps())
 
 	// The receipts of a small first load can wait for the barrier that follows, which saves a commit for each table.
-	if hasIndexes || sweeps || l.HasChanges || ld.table.state.Staged != nil || !isLast {
+	if indexer != nil || sweeps || l.HasChanges || ld.table.state.Staged != nil || !isLast {
 		if err := ld.writer.flushRows(ctx); err != nil || !ld.table.state.TakesRanges() {
 			return err
 		}
 	}
-	if !hasIndexes && !sweeps {
+	if indexer == nil && !sweeps {
 		return nil
 	}
 
@@ -202,7 +202,7 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	}
 	step := contract.Step{Table: loaded.Table}
 
-	if hasIndexes {
+	if indexer != nil {
 		end := ld.table.asLongStep(func(ctx context.Context, s *contract.Step) error { return indexer.EndRanges(ctx, s, isLast) })
 		if isLast {
 			end = ld.calls.grouped(&contract.Call{Kind: contract.CallEndRanges}, end)

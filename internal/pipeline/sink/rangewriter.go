@@ -10,14 +10,24 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
 type rangeSession struct {
-	*parts
+	cfg      contract.Config
+	target   *abilities.Target
+	traits   contract.Traits
+	designer *shapes.Designer
+	catalog  *catalog
+	calls    *caller
+	status   *reporter
+	memory   *memory
+
 	rows    [][]byte      // the memory of each batch
 	vectors columns.Batch // as the reader has sent them
 	fitted  columns.Batch // as the target gets them
@@ -39,8 +49,8 @@ const noRange = -1
 // Open implements [load.Writer].
 func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
 	s.Discard()
-	loader, isLoader := s.target.(contract.Loader)
-	if !isLoader {
+	loader := s.target.Loader
+	if loader == nil {
 		return errors.New("its plugin can't load tables in ranges. Apply the pipeline again")
 	}
 

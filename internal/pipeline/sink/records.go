@@ -181,7 +181,7 @@ func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string)
 func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last tablestream.Position) error {
 	add := (*rowbuffer.Builder).AddChanges
 	mayNameLoadedRow := t.table.state.Mode != contract.History && t.writer.buffer.HasLoadedRows()
-	_, canSpool := t.target.(contract.Spooler)
+	canSpool := t.target.Spooler != nil
 	if canSpool && r.HasNewRows && t.cfg.Mode == contract.Mirror && t.writer.hidden == nil {
 		add, mayNameLoadedRow = (*rowbuffer.Builder).AddNewRows, false
 	}

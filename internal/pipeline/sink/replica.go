@@ -4,41 +4,32 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // replica is what a task knows about one table. After an error that is not one of the connection it is discarded, and made
 // again from the stored state and the topic. After the others, each method can be called again.
 type replica struct {
-	*parts
+	cfg          contract.Config
+	target       *abilities.Target
+	shared       *merged.Target // nil unless several servers share the tables
+	designer     *shapes.Designer
+	catalog      *catalog
+	status       *reporter
+	task         *table.Task
+	waiting      waitingRules
+	transactions *transactions // nil unless the task keeps transactions whole
+
 	table      *storedTable
 	writer     *tableWriter
 	schema     *schemaChanger
 	fullSchema *fullSchema
 	loader     *loader
-}
-
-func newReplica(stored *storedTable) *replica {
-	p := stored.parts
-	t := &replica{parts: p, table: stored}
-	t.writer = &tableWriter{parts: p, table: stored}
-	t.schema = &schemaChanger{parts: p, table: stored, writer: t.writer}
-	t.fullSchema = &fullSchema{parts: p, table: stored, writer: t.writer}
-	t.loader = &loader{parts: p, table: stored, writer: t.writer, schema: t.schema}
-	return t
-}
-
-// openReplica returns the replica for a topic whose next record has an origin and a definition.
-func openReplica(ctx context.Context, p *parts, of *topic, origin connectapi.Origin, d *tablestream.Definition) (*replica, error) {
-	stored, err := p.catalog.find(ctx, origin.Topic, d)
-	if err != nil {
-		return nil, err
-	}
-
-	stored.topic = of
-	t := newReplica(stored)
-	return t, t.open(ctx, origin, d)
 }
 
 // open resumes or adopts the table that the catalog has found for a topic, or begins a new one.

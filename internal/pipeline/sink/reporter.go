@@ -5,12 +5,15 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // reporter passes conditions and the list of tables to the worker, and limits how often that happens.
 type reporter struct {
-	*parts
+	memory *memory
+	task   *table.Task // nil in a session
+
 	replaced      map[conditionKey]*connectapi.Condition // since the last report
 	announcements []announcement                         // the oldest is first
 

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -21,7 +22,15 @@ import (
 
 // schemaChanger gives a table the name and the columns of its source.
 type schemaChanger struct {
-	*parts
+	cfg          contract.Config
+	target       *abilities.Target
+	traits       contract.Traits
+	designer     *shapes.Designer
+	catalog      *catalog
+	calls        *caller
+	status       *reporter
+	transactions *transactions // nil unless the task keeps transactions whole
+
 	table         *storedTable
 	writer        *tableWriter
 	customization customization

@@ -15,16 +15,17 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // NewSession returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. If the target is a
 // [contract.Scanner], the worker can verify its tables in the session. If it is a [contract.Loader], the worker can write ranges.
 func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner {
-	p := newParts(cfg, target)
-	s := &scanSession{parts: p, planner: planner{p}, ranges: rangeSession{parts: p}}
-	s.scanner, _ = p.target.(contract.Scanner)
+	s := newParts(cfg, abilities.Of(target)).newSession()
 	s.messages.Writer = &s.ranges
 
 	s.router = calls.Router{
@@ -49,10 +50,15 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 }
 
 type scanSession struct {
-	*parts
+	cfg      contract.Config
+	target   *abilities.Target
+	shared   *merged.Target // nil unless several servers share the tables
+	traits   contract.Traits
+	designer *shapes.Designer
+	catalog  *catalog
+
 	router   calls.Router
 	planner  planner
-	scanner  contract.Scanner // nil if the target can't be read
 	ranges   rangeSession
 	messages load.WriterSession
 
@@ -94,7 +100,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		columns = append(columns, *deleted)
 	}
 
-	if keeper, isKeeper := s.target.(contract.OriginalKeeper); isKeeper && s.definition.Dialect != "" {
+	if keeper := s.target.OriginalKeeper; keeper != nil && s.definition.Dialect != "" {
 		if err := keeper.CompareExactly(ctx, l.Table, s.definition, columns); err != nil {
 			return result, err
 		}
@@ -102,7 +108,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 
 	switch r.Op {
 	case tablescan.OpOpen:
-		if converter, isConverter := s.target.(contract.Converter); isConverter {
+		if converter := s.target.Converter; converter != nil {
 			if err := converter.NoteNormalForms(ctx, l.Table, columns); err != nil {
 				return result, err
 			}
@@ -112,7 +118,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 			limits.Forms, limits.NormalForm = string(columns[i].Forms), string(columns[i].NormalForm)
 			result.Limits = append(result.Limits, limits)
 		}
-		return result, s.scanner.CheckColumns(ctx, l.Table, l.Columns)
+		return result, s.target.Scanner.CheckColumns(ctx, l.Table, l.Columns)
 	case tablescan.OpDigests, tablescan.OpRows:
 		return result, s.scanRows(ctx, l.Table, columns, out)
 	}
@@ -124,7 +130,7 @@ func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, erro
 	switch {
 	case s.cfg.Mode == contract.History:
 		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
-	case s.scanner == nil:
+	case s.target.Scanner == nil:
 		return nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
 	}
 
@@ -151,7 +157,7 @@ func (s *scanSession) scanRows(ctx context.Context, t *contract.Table, columns [
 	}
 
 	count := len(s.definition.Columns)
-	return s.scanner.Scan(ctx, t, columns, filter, func(row *tablescan.Row) error {
+	return s.target.Scanner.Scan(ctx, t, columns, filter, func(row *tablescan.Row) error {
 		isDeleted := len(columns) > count && string(row.Text(count)) == "true"
 		if row.Truncate(count); isDeleted || !filter.Accepts(row) {
 			return nil

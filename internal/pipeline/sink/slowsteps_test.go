@@ -55,7 +55,7 @@ func TestOnlyAVerySlowStepOnSomeRowsIsAWaitForTheTarget(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			host := &statusWorker{}
 			r := &storedTable{stored: c.stored}
-			r.parts = &parts{task: &table.Task{Meter: table.NewMeter(host), Status: connectapi.NewStatus(host)}}
+			r.task = &table.Task{Meter: table.NewMeter(host), Status: connectapi.NewStatus(host)}
 
 			end := r.showIfSlow(&contract.Step{Table: orders, From: c.from})
 			for _, want := range []shownStatus{working, {waitingFor: c.waits, activity: working.activity}} {

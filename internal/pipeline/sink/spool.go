@@ -31,8 +31,8 @@ func (w *tableWriter) spoolRows(ctx context.Context) (isFull bool, err error) {
 	}
 
 	if b.Spool == nil {
-		spooler, canSpool := w.target.(contract.Spooler)
-		if !canSpool || b.IsSpoolRefused || w.memory.spools >= maxSpools {
+		spooler := w.target.Spooler
+		if spooler == nil || b.IsSpoolRefused || w.memory.spools >= maxSpools {
 			return false, nil
 		}
 		if b.Spool, err = spooler.OpenSpool(ctx, w.table.encoder.Table); b.Spool == nil || err != nil {

@@ -13,6 +13,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -43,7 +44,7 @@ func (plainTarget) Traits() contract.Traits {
 }
 
 func plainParts(cfg contract.Config) *parts {
-	return newParts(cfg, plainTarget{})
+	return newParts(cfg, abilities.Of(plainTarget{}))
 }
 
 // define returns a table without a key. Each column is ID:NAME.
@@ -79,7 +80,7 @@ func TestTheStateOfVersion1(t *testing.T) {
 		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
 	}
 
-	l, err := (&storedTable{parts: w}).newEncoder(contract.Name{Table: "t"}, got.Live, false)
+	l, err := w.newTable(contract.Name{}).newEncoder(contract.Name{Table: "t"}, got.Live, false)
 	if err != nil {
 		t.Fatal(err)
 	}

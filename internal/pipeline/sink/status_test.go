@@ -31,16 +31,17 @@ func (idleWorker) ReportActivity(string) {}
 
 // Another table's writer may report meanwhile, and the leader would then start a resync.
 func TestATableNeedsNoLoadUnlessItsGuardedWriteFails(t *testing.T) {
-	l := &rowbuffer.Encoder{Table: &contract.Table{}}
-	r := newReplica(&storedTable{parts: plainParts(contract.Config{}), encoder: l})
-	r.writer.buffer = &rowbuffer.Buffer{Encoder: l, DeletesRows: true}
+	p := plainParts(contract.Config{})
 	_, err := table.Open(t.Context(), idleWorker{}, table.Options{}, func(task *table.Task) (table.Writer, error) {
-		r.task = task
-		return &dispatcher{parts: r.parts}, nil
+		return p.startTask(task, waitingRules{}), nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	r := p.newReplica(p.newTable(contract.Name{}))
+	r.table.encoder = &rowbuffer.Encoder{Table: &contract.Table{}}
+	r.writer.buffer = &rowbuffer.Buffer{Encoder: r.table.encoder, DeletesRows: true}
 	needsLoad := func() bool {
 		var status connectapi.TableStatus
 		r.describe(&status)
@@ -48,7 +49,7 @@ func TestATableNeedsNoLoadUnlessItsGuardedWriteFails(t *testing.T) {
 	}
 
 	errGone := errors.New("the server is gone")
-	r.target = writeOnly{write: func() error {
+	p.target.Target = writeOnly{write: func() error {
 		if needsLoad() {
 			t.Error("the table needs a load while it is written")
 		}

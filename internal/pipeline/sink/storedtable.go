@@ -6,7 +6,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
@@ -16,7 +18,17 @@ import (
 
 // storedTable is a table of the target with its state. Each step of the target passes it, and stores the next revision (I1).
 type storedTable struct {
-	*parts
+	cfg          contract.Config
+	target       *abilities.Target
+	traits       contract.Traits
+	designer     *shapes.Designer
+	catalog      *catalog
+	calls        *caller
+	status       *reporter
+	background   *background
+	task         *table.Task   // nil in a session
+	transactions *transactions // nil unless the task keeps transactions whole
+
 	topic       *topic // nil unless a task has opened the table
 	name        contract.Name
 	exists      bool                // the target has a table of that name
@@ -162,7 +174,7 @@ func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*
 
 // expectsQuickWrite reports whether a write is small, holds up other tables, and goes to a target that is usually quick.
 func (t *storedTable) expectsQuickWrite(batches []*contract.Batch) bool {
-	isQuick := t.calls.grouper != nil && t.traits.Concurrency > 0
+	isQuick := t.calls.canGroup() && t.traits.Concurrency > 0
 	return isQuick && t.transactions == nil && t.state.Load == nil && len(batches) > 0 && !isLarge(batches)
 }
 
@@ -272,7 +284,7 @@ func (t *storedTable) guard(ctx context.Context) error {
 
 // newBuilder returns what adds rows with the table's present columns to a buffer.
 func (t *storedTable) newBuilder(b *rowbuffer.Buffer) *rowbuffer.Builder {
-	keeper, _ := t.target.(contract.OriginalKeeper)
+	keeper := t.target.OriginalKeeper
 	return &rowbuffer.Builder{
 		State:   &t.state,
 		Encoder: t.encoder,

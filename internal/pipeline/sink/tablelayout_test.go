@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -27,7 +28,8 @@ func partsWithLayouts(t *testing.T, rules string) *parts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &parts{designer: shapes.NewDesigner(contract.Config{Mode: contract.Mirror}, upperCase{}, contract.Traits{Layouts: layouts})}
+	target := abilities.Of(upperCase{})
+	return &parts{designer: shapes.NewDesigner(contract.Config{Mode: contract.Mirror}, target, contract.Traits{Layouts: layouts})}
 }
 
 func TestALayoutFollowsRenamedColumnsAndLeavesOutWhatDoesNotFit(t *testing.T) {

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
@@ -16,7 +18,16 @@ import (
 
 // tableWriter buffers the rows of a table, writes them, and handles those that the target refuses.
 type tableWriter struct {
-	*parts
+	cfg          contract.Config
+	target       *abilities.Target
+	traits       contract.Traits
+	calls        *caller
+	status       *reporter
+	memory       *memory
+	task         *table.Task
+	waiting      waitingRules
+	transactions *transactions // nil unless the task keeps transactions whole
+
 	table *storedTable
 
 	buffer  *rowbuffer.Buffer // nil: no row waits

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -27,7 +28,7 @@ func isStreaming(s *tablestate.State) bool { return s.Phase() == follow.Streamin
 // commitMoment commits the table if a record has a moment. It commits an unchanged table too, since the age of a tag
 // is that of its version.
 func (w *tableWriter) commitMoment(ctx context.Context, r *tablestream.Record) error {
-	if _, isTagger := w.target.(contract.Tagger); !isTagger || r.Moment == "" {
+	if w.target.Tagger == nil || r.Moment == "" {
 		return nil
 	}
 	if !isStreaming(&w.table.state) || tablestream.NamesTarget(r.LoadsFor, w.cfg.TargetName) {
@@ -41,13 +42,14 @@ func (w *tableWriter) commitMoment(ctx context.Context, r *tablestream.Record) e
 
 // tagSession serves the requests of package tags.
 type tagSession struct {
-	*parts
-	tagger contract.Tagger
+	target  *abilities.Target
+	traits  contract.Traits
+	catalog *catalog
 }
 
 func (s *scanSession) handleTags() {
-	if tagger, isTagger := s.target.(contract.Tagger); isTagger {
-		session := tagSession{s.parts, tagger}
+	if s.target.Tagger != nil {
+		session := tagSession{target: s.target, traits: s.traits, catalog: s.catalog}
 		tags.Find.Handle(s.router, session.find)
 		tags.Set.Handle(s.router, session.set)
 		tags.Remove.Handle(s.router, session.remove)
@@ -61,7 +63,7 @@ func (s tagSession) find(ctx context.Context, r tags.Request) (tags.Tables, erro
 	}
 
 	return s.filter(names, func(name contract.Name) (bool, error) {
-		moments, err := s.tagger.Tags(ctx, name)
+		moments, err := s.target.Tagger.Tags(ctx, name)
 		_, hasTag := moments[r.Tag]
 		return hasTag, err
 	})
@@ -75,13 +77,13 @@ func (s tagSession) set(ctx context.Context, r tags.Request) (tags.Tables, error
 
 	tag := contract.Tag{Name: r.Tag, Moment: r.Moment, Keep: time.Duration(r.KeepMillis) * time.Millisecond}
 	result, err := s.filter(names, func(name contract.Name) (lacksVersion bool, err error) {
-		if err = s.tagger.SetTag(ctx, name, tag); errors.Is(err, contract.ErrNoVersion) {
+		if err = s.target.Tagger.SetTag(ctx, name, tag); errors.Is(err, contract.ErrNoVersion) {
 			return true, nil
 		}
 		return false, err
 	})
 
-	if warner, canWarn := s.tagger.(contract.TagWarner); canWarn && err == nil && len(names) > 0 {
+	if warner := s.target.TagWarner; warner != nil && err == nil && len(names) > 0 {
 		result.Warning, err = warner.TagWarning(ctx, names[0])
 	}
 	return result, err
@@ -100,11 +102,11 @@ func (s tagSession) remove(ctx context.Context, r tags.Request) (tags.Tables, er
 	}
 
 	return s.filter(names, func(name contract.Name) (bool, error) {
-		moments, err := s.tagger.Tags(ctx, name)
+		moments, err := s.target.Tagger.Tags(ctx, name)
 		if moment, hasTag := moments[r.Tag]; !hasTag || r.Moment != "" && moment != r.Moment {
 			return false, err
 		}
-		return true, s.tagger.RemoveTag(ctx, name, r.Tag)
+		return true, s.target.Tagger.RemoveTag(ctx, name, r.Tag)
 	})
 }
 

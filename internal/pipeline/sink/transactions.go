@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
@@ -40,7 +41,16 @@ const (
 
 // transactions is the writer of a task that keeps transactions whole.
 type transactions struct {
-	*parts
+	cfg      contract.Config
+	target   *abilities.Target
+	traits   contract.Traits
+	catalog  *catalog
+	calls    *caller
+	status   *reporter
+	memory   *memory
+	task     *table.Task
+	openedAt time.Time
+
 	dispatcher *dispatcher
 	transactor contract.Transactor
 	queues     queueSet
@@ -57,13 +67,6 @@ type transactions struct {
 
 	open         contract.Transaction // nil unless members were written
 	isCommitting bool
-}
-
-func newTransactions(d *dispatcher, transactor contract.Transactor) *transactions {
-	d.transactions = &transactions{parts: d.parts, dispatcher: d, transactor: transactor}
-	d.transactions.queues = queueSet{parts: d.parts, byTopic: map[string]*queue{}}
-	d.transactions.resyncs = wayBackResyncs{loading: map[*queue]bool{}, announced: map[*queue]bool{}}
-	return d.transactions
 }
 
 // Write queues a record or a commit.

@@ -23,7 +23,7 @@ import (
 
 // attacher returns the target if it is attaching tables, and otherwise nil.
 func (c *catalog) attacher() contract.Attacher {
-	if a, isAttacher := c.target.(contract.Attacher); isAttacher && a.IsAttaching() && c.cfg.Mode == contract.Mirror {
+	if a := c.target.Attacher; a != nil && a.IsAttaching() && c.cfg.Mode == contract.Mirror {
 		return a
 	}
 	return nil

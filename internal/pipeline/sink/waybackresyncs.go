@@ -58,15 +58,6 @@ func (l *announcedLoad) isAfter(s *tablestate.State) bool {
 	return l != nil && l.generation != s.Generation && (l.origin.Offset >= s.Offset || l.origin.History != s.History)
 }
 
-// swapPreparer is a [contract.Attacher] that has to keep the DDL of a swap out of the transaction of the tables.
-type swapPreparer interface {
-	// PrepareSwap gives a table the column names of its complete staging table, and changes no row.
-	PrepareSwap(ctx context.Context, s *contract.Step) error
-
-	// CleanUpSwap removes what a committed swap has left.
-	CleanUpSwap(ctx context.Context, name contract.Name) error
-}
-
 // noteLoad notes a record if it begins a load. The record need not be due.
 func (x *transactions) noteLoad(q *queue, origin connectapi.Origin, r *tablestream.Record) {
 	isKnown := q.lastLoad != nil && q.lastLoad.origin.History == origin.History && q.lastLoad.origin.Offset >= origin.Offset
@@ -166,10 +157,10 @@ func (ld *loader) leaveSwapToCommit(ctx context.Context) error {
 	next := ld.table.state
 	next.PostponeSwap("")
 
-	switch preparer, isPreparer := ld.target.(swapPreparer); {
+	switch preparer := ld.target.SwapPreparer; {
 	case ld.table.state.IsHeld():
 		return nil
-	case isPreparer:
+	case preparer != nil:
 		next.Live = next.Staged
 		return ld.table.change(ctx, next, ld.table.state.Live, preparer.PrepareSwap)
 	}
@@ -203,7 +194,7 @@ func (x *transactions) swapStaged(ctx context.Context) (failed *topic, _ error) 
 // endResync is called when the swap of a table is committed.
 func (x *transactions) endResync(ctx context.Context, q *queue, name contract.Name) {
 	x.setStage(q, noResync)
-	if preparer, isPreparer := x.target.(swapPreparer); isPreparer {
+	if preparer := x.target.SwapPreparer; preparer != nil {
 		if err := preparer.CleanUpSwap(ctx, name); err != nil {
 			x.task.Host.Log().Warn("a staging table stays until the next resync or cutover", "table", name.String(), "error", err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
@@ -58,7 +59,7 @@ func (h *history) table() *Table {
 		shape.SourceKey = []int{0}
 	}
 
-	t := &Table{Table: shape.Table(), Target: h, Shape: shape, Mode: contract.History, LastNumber: 1000}
+	t := &Table{Table: shape.Table(), Target: abilities.Of(h), Shape: shape, Mode: contract.History, LastNumber: 1000}
 	t.Key = shape.Key()
 	return t
 }

@@ -28,7 +28,7 @@ func (t *Table) Expire(ctx context.Context, before time.Time) (int64, error) {
 	if err == nil && count > 0 {
 		err = t.remove(ctx, isExpired, func(*tablescan.Row) bool { return false })
 	}
-	if lake, isLake := t.Target.(contract.Rewriter); isLake && err == nil { // a table without changes gets no other maintenance
+	if lake := t.Target.Rewriter; lake != nil && err == nil { // a table without changes gets no other maintenance
 		err = lake.ExpireVersions(ctx, t.Table)
 	}
 	return count, err

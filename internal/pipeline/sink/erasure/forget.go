@@ -33,7 +33,7 @@ func (t *Table) Survey(ctx context.Context, place erasures.Place) (erasures.Find
 	}
 
 	var traces contract.Traces
-	if lake, isLake := t.Target.(contract.Rewriter); isLake {
+	if lake := t.Target.Rewriter; lake != nil {
 		traces, err = lake.FindTraces(ctx, s.traceSelection())
 	}
 
@@ -57,12 +57,12 @@ func (t *Table) Forget(ctx context.Context, place erasures.Place) error {
 		return err
 	}
 
-	if _, hasDeadRows := t.Target.(contract.Rewriter); s.past > 0 || hasDeadRows {
+	if hasDeadRows := t.Target.Rewriter != nil; s.past > 0 || hasDeadRows {
 		if err := t.remove(ctx, s.isPast, s.isTrace); err != nil {
 			return err
 		}
 	}
-	if purger, isPurger := t.Target.(contract.Purger); isPurger && s.current == 0 {
+	if purger := t.Target.Purger; purger != nil && s.current == 0 {
 		return purger.Purge(ctx, s.traceSelection())
 	}
 	return nil

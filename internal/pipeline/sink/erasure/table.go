@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
@@ -16,7 +17,7 @@ import (
 // Table is a replica or an archive. It serves one call.
 type Table struct {
 	*contract.Table
-	Target     contract.Scanner
+	Target     *abilities.Target // must be a Scanner
 	Shape      *shapes.Shape
 	Mode       string
 	IsArchived bool  // no task writes it
@@ -56,7 +57,7 @@ func (t *Table) useAll(columns []int) (positions []int) {
 }
 
 func (t *Table) scan(ctx context.Context, visit func(*tablescan.Row)) error {
-	return t.Target.Scan(ctx, t.Table, t.scanned, t.filter, func(row *tablescan.Row) error {
+	return t.Target.Scanner.Scan(ctx, t.Table, t.scanned, t.filter, func(row *tablescan.Row) error {
 		visit(row)
 		return nil
 	})
@@ -88,11 +89,7 @@ func isTrue(text []byte) bool { return string(text) == "true" }
 var errCannotRemove = errors.New("its kind of target can't remove past rows. Delete them yourself")
 
 func (t *Table) canRemove() bool {
-	switch t.Target.(type) {
-	case contract.Rewriter, contract.Remover:
-		return true
-	}
-	return false
+	return t.Target.Rewriter != nil || t.Target.Remover != nil
 }
 
 // remove removes the selected rows. In a lake it also removes the dead rows that are traces.
@@ -107,11 +104,11 @@ func (t *Table) remove(ctx context.Context, isSelected, isTrace predicate) error
 
 	for _, isSelected := range rounds {
 		err := errCannotRemove
-		switch target := t.Target.(type) {
-		case contract.Rewriter:
-			err = target.RewriteWithout(ctx, t.selection(isSelected, isTrace))
-		case contract.Remover:
-			err = t.removeByKeys(ctx, target, isSelected)
+		switch {
+		case t.Target.Rewriter != nil:
+			err = t.Target.Rewriter.RewriteWithout(ctx, t.selection(isSelected, isTrace))
+		case t.Target.Remover != nil:
+			err = t.removeByKeys(ctx, t.Target.Remover, isSelected)
 		}
 		if err != nil {
 			return err
@@ -163,7 +160,7 @@ func (t *Table) findKeys(
 	ctx context.Context, filter *tablescan.Filter, isSelected predicate,
 ) (keys []tablescan.Tuple, _ error) {
 	key := t.definition().Key
-	err := t.Target.Scan(ctx, t.Table, t.scanned, filter, func(row *tablescan.Row) error {
+	err := t.Target.Scanner.Scan(ctx, t.Table, t.scanned, filter, func(row *tablescan.Row) error {
 		if len(keys) < maxKeysOfScan && filter.Accepts(row) && isSelected(row) {
 			keys = append(keys, tablescan.Tuple(row.AppendKey(nil, key)))
 		}

@@ -148,7 +148,7 @@ func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes
 		}
 	}
 
-	if target, tells := t.real.(interface{ StagesInPlace() bool }); tells && target.StagesInPlace() && !s.KeepsPastRows() {
+	if stager := t.real.InPlaceStager; stager != nil && stager.StagesInPlace() && !s.KeepsPastRows() {
 		return nil, fmt.Errorf("%w. %s", cause, t.adviseRename())
 	}
 
@@ -285,10 +285,10 @@ func (t *sharedTable) admitInPlace(ctx context.Context, step *partStep, shape *s
 // checkColumns returns an error unless the table is known to have the columns of a state.
 func (t *sharedTable) checkColumns(ctx context.Context, s *state) error {
 	e, err := t.describe(s)
-	if err != nil || t.scanner == nil {
+	if err != nil || t.real.Scanner == nil {
 		return cmp.Or(err, errors.ErrUnsupported)
 	}
-	return t.scanner.CheckColumns(ctx, e.Table, e.Columns)
+	return t.real.Scanner.CheckColumns(ctx, e.Table, e.Columns)
 }
 
 // alter stores a state, and gives the table another shape. The engine would load a table again whose alteration was

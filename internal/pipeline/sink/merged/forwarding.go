@@ -9,11 +9,12 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// The engine finds these interfaces by type assertions. If the real target lacks one, its methods here have no effect.
-var _ interface {
+// forwarded has the optional interfaces that [Target] passes on. If the real target lacks one, its methods here have no effect.
+type forwarded interface {
 	contract.Scanner
 	contract.Adopter
 	contract.CaseFolder
@@ -23,10 +24,43 @@ var _ interface {
 	contract.Identifier
 	contract.OriginalKeeper
 	contract.Replacer
-} = (*Target)(nil)
+}
+
+// declined has the optional interfaces that [Target] lacks, even if the real target has them.
+type declined interface {
+	// These write rows without the steps of a part, which give them the table's columns and keep the other parts' states.
+	contract.Grouper
+	contract.Indexer
+	contract.Loader
+	contract.RangeCommitter
+	contract.Spooler
+	contract.Transactor
+
+	// These would remove or tag the rows of other servers too.
+	contract.Purger
+	contract.Remover
+	contract.Rewriter
+	contract.Tagger
+	contract.TagWarner
+
+	// These check or change the definition of a whole table, which no single part decides.
+	contract.Auditor
+	contract.Converter
+	contract.Furnisher
+	abilities.InPlaceStager
+
+	// These hand over or take back whole tables. A copy finishes its tables through [Target.Unwrap].
+	contract.Attacher
+	contract.Finisher
+	contract.Tidier
+	abilities.ObjectKeeper
+	abilities.SwapPreparer
+}
+
+var _ forwarded = (*Target)(nil)
 
 // Unwrap returns the real target.
-func (g *Target) Unwrap() contract.Target { return g.real }
+func (g *Target) Unwrap() *abilities.Target { return g.real }
 
 // TableName returns the name of the shared table.
 func (g *Target) TableName(source contract.Name) contract.Name { return g.real.TableName(source) }
@@ -42,13 +76,13 @@ func (g *Target) Close(ctx context.Context) error { return g.real.Close(ctx) }
 
 // FoldsTableNames asks the real target.
 func (g *Target) FoldsTableNames() bool {
-	folder, mayFold := g.real.(contract.CaseFolder)
-	return mayFold && folder.FoldsTableNames()
+	folder := g.real.CaseFolder
+	return folder != nil && folder.FoldsTableNames()
 }
 
 // Customize asks the real target.
 func (g *Target) Customize(d *tablestream.Definition) []tablestream.Column {
-	if customizer, isCustomizer := g.real.(contract.Customizer); isCustomizer {
+	if customizer := g.real.Customizer; customizer != nil {
 		return customizer.Customize(d)
 	}
 	return nil
@@ -56,7 +90,7 @@ func (g *Target) Customize(d *tablestream.Definition) []tablestream.Column {
 
 // IdentifyDatabase asks the real target.
 func (g *Target) IdentifyDatabase(ctx context.Context, namespace string) (string, error) {
-	if identifier, canIdentify := g.real.(contract.DatabaseIdentifier); canIdentify {
+	if identifier := g.real.DatabaseIdentifier; identifier != nil {
 		return identifier.IdentifyDatabase(ctx, namespace)
 	}
 	return "", nil
@@ -64,7 +98,7 @@ func (g *Target) IdentifyDatabase(ctx context.Context, namespace string) (string
 
 // FindCutoverMark returns the mark of a part's table.
 func (g *Target) FindCutoverMark(ctx context.Context, name contract.Name) (*contract.CutoverMark, error) {
-	if marker, hasMarks := g.real.(contract.CutoverMarker); hasMarks {
+	if marker := g.real.CutoverMarker; marker != nil {
 		t, _ := g.tableOf(name)
 		return marker.FindCutoverMark(ctx, t.name)
 	}
@@ -74,8 +108,8 @@ func (g *Target) FindCutoverMark(ctx context.Context, name contract.Name) (*cont
 // Survey describes a part's table, unless a pipeline has created that.
 func (g *Target) Survey(ctx context.Context, name contract.Name) (contract.Survey, error) {
 	t, _ := g.tableOf(name)
-	adopter, isAdopter := g.real.(contract.Adopter)
-	if s := t.stored.Load(); !isAdopter || s.revision != 0 && !s.IsPrepared {
+	adopter := g.real.Adopter
+	if s := t.stored.Load(); adopter == nil || s.revision != 0 && !s.IsPrepared {
 		return contract.Survey{}, nil
 	}
 	return adopter.Survey(ctx, t.name)
@@ -84,8 +118,8 @@ func (g *Target) Survey(ctx context.Context, name contract.Name) (contract.Surve
 // Identify returns a text that changes when somebody replaces a part's table, but not when a step on another part does.
 func (g *Target) Identify(ctx context.Context, name contract.Name) (string, error) {
 	t, _ := g.tableOf(name)
-	identifier, canIdentify := g.real.(contract.Identifier)
-	if !canIdentify || t.isDefining.Load() {
+	identifier := g.real.Identifier
+	if identifier == nil || t.isDefining.Load() {
 		return "", nil
 	}
 
@@ -108,8 +142,8 @@ func (*Target) KeepConstraints(context.Context, *contract.Table) error { return 
 
 // ListParts returns the columns, constraints and indexes of the shared table, so that a copy can name those that it drops.
 func (g *Target) ListParts(ctx context.Context, name contract.Name) (map[string]string, error) {
-	replacer, isReplacer := g.real.(contract.Replacer)
-	if !isReplacer {
+	replacer := g.real.Replacer
+	if replacer == nil {
 		return nil, nil
 	}
 	t, _ := g.tableOf(name)
@@ -124,7 +158,7 @@ func (g *Target) ListParts(ctx context.Context, name contract.Name) (map[string]
 
 // FormsOf asks the real target. A key stores no originals, since a sweep could not delete its row.
 func (g *Target) FormsOf(t *contract.Table, c contract.Column) tablestream.Forms {
-	if keeper, isKeeper := g.real.(contract.OriginalKeeper); isKeeper && !c.IsKey {
+	if keeper := g.real.OriginalKeeper; keeper != nil && !c.IsKey {
 		return keeper.FormsOf(t, c)
 	}
 	return ""
@@ -132,9 +166,9 @@ func (g *Target) FormsOf(t *contract.Table, c contract.Column) tablestream.Forms
 
 // CompareExactly asks the real target about the columns that have the same type in the part and in its table.
 func (g *Target) CompareExactly(ctx context.Context, t *contract.Table, d *tablestream.Definition, own []contract.Column) error {
-	keeper, isKeeper := g.real.(contract.OriginalKeeper)
+	keeper := g.real.OriginalKeeper
 	whole, columns, err := g.forScan(t, own)
-	if err != nil || !isKeeper {
+	if err != nil || keeper == nil {
 		return err
 	}
 
@@ -154,7 +188,7 @@ func (g *Target) CheckColumns(ctx context.Context, t *contract.Table, own []cont
 	if err != nil {
 		return err
 	}
-	return g.scanner.CheckColumns(ctx, whole, columns)
+	return g.real.Scanner.CheckColumns(ctx, whole, columns)
 }
 
 // Scan reads the rows of a part.
@@ -166,12 +200,12 @@ func (g *Target) Scan(
 		return err
 	}
 	_, server := g.tableOf(t.Name)
-	return g.scanner.Scan(ctx, whole, columns, f, ofServer(server, emit))
+	return g.real.Scanner.Scan(ctx, whole, columns, f, ofServer(server, emit))
 }
 
 // forScan returns the table of a part, and its columns for some of the part's.
 func (g *Target) forScan(of *contract.Table, own []contract.Column) (*contract.Table, []contract.Column, error) {
-	if g.scanner == nil {
+	if g.real.Scanner == nil {
 		return nil, nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
 	}
 	t, _ := g.tableOf(of.Name)

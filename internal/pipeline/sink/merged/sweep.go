@@ -27,7 +27,7 @@ import (
 const sweepBytes = 4 << 20
 
 // canSweep reports whether mirrors have generations. Those of a copy do not, since the column would stay in its files.
-func (e *environment) canSweep() bool { return e.scanner != nil && e.cfg.Copy == "" }
+func (e *environment) canSweep() bool { return e.real.Scanner != nil && e.cfg.Copy == "" }
 
 // sweep removes the rows of a server whose generation is not the given one, or marks them as deleted.
 func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int64) error {
@@ -99,7 +99,7 @@ func (t *sharedTable) findOlderRows(ctx context.Context, server string, generati
 	current, size := strconv.FormatInt(generation, 10), 0
 	var keys [][]byte
 
-	err = t.scanner.Scan(ctx, whole, columns, nil, ofServer(server, func(row *tablescan.Row) error {
+	err = t.real.Scanner.Scan(ctx, whole, columns, nil, ofServer(server, func(row *tablescan.Row) error {
 		if string(row.Text(generationAt)) == current || deletedAt >= 0 && string(row.Text(deletedAt)) == "true" {
 			return nil
 		}

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -29,15 +30,14 @@ type Target struct {
 // environment is what all tables share. It does not change.
 type environment struct {
 	cfg      contract.Config
-	real     contract.Target
-	scanner  contract.Scanner // nil if the real target is none
+	real     *abilities.Target
 	designer *shapes.Designer
 }
 
 // New returns a target that closes the real one with itself.
-func New(cfg contract.Config, target contract.Target) *Target {
+func New(cfg contract.Config, target *abilities.Target) *Target {
 	e := environment{cfg: cfg, real: target, designer: shapes.NewDesigner(cfg, target, target.Traits())}
-	if e.scanner, _ = target.(contract.Scanner); e.canSweep() {
+	if e.canSweep() {
 		e.designer = e.designer.WithGenerations()
 	}
 	return &Target{environment: e, tables: map[contract.Name]*sharedTable{}}

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -81,9 +82,9 @@ func (f *fakeTarget) step(t *testing.T, server string, columns ...string) (*Targ
 		d.Columns = append(d.Columns, tablestream.Column{ID: "." + name, Name: name, Schema: schema})
 	}
 
-	g, topic := New(testConfig, f), "shop.id."+server+".table.shop.orders"
+	g, topic := New(testConfig, abilities.Of(f)), "shop.id."+server+".table.shop.orders"
 	name := g.NameOf(contract.Name{Table: "orders"}, topic)
-	shape := shapes.NewDesigner(testConfig, f, f.Traits()).Evolve(nil, d).Next
+	shape := shapes.NewDesigner(testConfig, abilities.Of(f), f.Traits()).Evolve(nil, d).Next
 	_, found, err := g.Inspect(t.Context(), name)
 	must(t, err)
 	data, err := tablestate.Encode(tablestate.State{Owner: testConfig.Owner, Mode: testConfig.Mode, Topic: topic, Live: shape})
@@ -162,7 +163,7 @@ func (*fakeReplacer) ListParts(_ context.Context, name contract.Name) (map[strin
 }
 
 func TestACopySeesTheIndexesOfTheSharedTable(t *testing.T) {
-	g := New(testConfig, &fakeReplacer{})
+	g := New(testConfig, abilities.Of(&fakeReplacer{}))
 	name := g.NameOf(contract.Name{Table: "orders"}, "shop.id.eu.table.shop.orders")
 
 	must(t, g.KeepConstraints(t.Context(), &contract.Table{Name: name}))

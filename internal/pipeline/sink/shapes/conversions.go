@@ -36,14 +36,13 @@ func (ds *Designer) NoteLineages(table contract.Name, s *tablestream.Structure) 
 
 // Converts reports whether a user can choose the types of the target's columns.
 func (ds *Designer) Converts() bool {
-	_, isConverter := ds.target.(contract.Converter)
-	return isConverter
+	return ds.target.Converter != nil
 }
 
 // converted returns a column of a shape with the conversion that it should have now.
 func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
-	converter, isConverter := ds.target.(contract.Converter)
-	if !isConverter {
+	converter := ds.target.Converter
+	if converter == nil {
 		return c
 	}
 

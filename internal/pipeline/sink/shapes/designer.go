@@ -2,13 +2,14 @@ package shapes
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Designer makes the shapes and the names of tables for one target. It only asks the target for names and types.
 type Designer struct {
 	cfg      contract.Config
-	target   contract.Target
+	target   *abilities.Target
 	traits   contract.Traits
 	lineages map[contract.Name]map[string]contract.Lineage // by the names of tables and columns in the source
 
@@ -16,14 +17,14 @@ type Designer struct {
 }
 
 // NewDesigner returns the designer for a target.
-func NewDesigner(cfg contract.Config, target contract.Target, traits contract.Traits) *Designer {
+func NewDesigner(cfg contract.Config, target *abilities.Target, traits contract.Traits) *Designer {
 	return &Designer{cfg: cfg, target: target, traits: traits}
 }
 
 // Customize returns a definition as the target wants it.
 func (ds *Designer) Customize(d *tablestream.Definition) (*tablestream.Definition, error) {
-	customizer, isCustomizer := ds.target.(contract.Customizer)
-	if !isCustomizer || d == nil {
+	customizer := ds.target.Customizer
+	if customizer == nil || d == nil {
 		return d, nil
 	}
 
@@ -36,6 +37,6 @@ func (ds *Designer) Customize(d *tablestream.Definition) (*tablestream.Definitio
 
 // WantsFullSchema reports whether new shapes are those of the full schema.
 func (ds *Designer) WantsFullSchema() bool {
-	furnisher, canFurnish := ds.target.(contract.Furnisher)
-	return canFurnish && furnisher.WantsFullSchema()
+	furnisher := ds.target.Furnisher
+	return furnisher != nil && furnisher.WantsFullSchema()
 }

@@ -1,0 +1,115 @@
+// Package abilities finds out which optional interfaces a target has.
+//
+// The engine calls [Of] when it opens a task or a session, and makes no type assertions on the target afterwards.
+// A new optional interface needs a field in [Target], and package merged must either pass it on or decline it.
+package abilities
+
+import (
+	"context"
+
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// Target is a target with its optional interfaces. Each field has the same target, or nil if the target lacks the interface.
+type Target struct {
+	contract.Target
+
+	// Names, types and schemas:
+	CaseFolder     contract.CaseFolder
+	Converter      contract.Converter
+	Customizer     contract.Customizer
+	Furnisher      contract.Furnisher
+	OriginalKeeper contract.OriginalKeeper
+
+	// Tables that exist already:
+	Adopter            contract.Adopter
+	Auditor            contract.Auditor
+	DatabaseIdentifier contract.DatabaseIdentifier
+	Identifier         contract.Identifier
+	Replacer           contract.Replacer
+
+	// Writes and loads:
+	Grouper        contract.Grouper
+	Indexer        contract.Indexer
+	InPlaceStager  InPlaceStager
+	Loader         contract.Loader
+	RangeCommitter contract.RangeCommitter
+	Spooler        contract.Spooler
+	Transactor     contract.Transactor
+
+	// Reads, erasures and tags:
+	Purger    contract.Purger
+	Remover   contract.Remover
+	Rewriter  contract.Rewriter
+	Scanner   contract.Scanner
+	Tagger    contract.Tagger
+	TagWarner contract.TagWarner
+
+	// Cutovers:
+	Attacher      contract.Attacher
+	CutoverMarker contract.CutoverMarker
+	Finisher      contract.Finisher
+	ObjectKeeper  ObjectKeeper
+	SwapPreparer  SwapPreparer
+	Tidier        contract.Tidier
+}
+
+// Of returns a target with its optional interfaces.
+func Of(target contract.Target) *Target {
+	t := &Target{Target: target}
+
+	t.CaseFolder, _ = target.(contract.CaseFolder)
+	t.Converter, _ = target.(contract.Converter)
+	t.Customizer, _ = target.(contract.Customizer)
+	t.Furnisher, _ = target.(contract.Furnisher)
+	t.OriginalKeeper, _ = target.(contract.OriginalKeeper)
+
+	t.Adopter, _ = target.(contract.Adopter)
+	t.Auditor, _ = target.(contract.Auditor)
+	t.DatabaseIdentifier, _ = target.(contract.DatabaseIdentifier)
+	t.Identifier, _ = target.(contract.Identifier)
+	t.Replacer, _ = target.(contract.Replacer)
+
+	t.Grouper, _ = target.(contract.Grouper)
+	t.Indexer, _ = target.(contract.Indexer)
+	t.InPlaceStager, _ = target.(InPlaceStager)
+	t.Loader, _ = target.(contract.Loader)
+	t.RangeCommitter, _ = target.(contract.RangeCommitter)
+	t.Spooler, _ = target.(contract.Spooler)
+	t.Transactor, _ = target.(contract.Transactor)
+
+	t.Purger, _ = target.(contract.Purger)
+	t.Remover, _ = target.(contract.Remover)
+	t.Rewriter, _ = target.(contract.Rewriter)
+	t.Scanner, _ = target.(contract.Scanner)
+	t.Tagger, _ = target.(contract.Tagger)
+	t.TagWarner, _ = target.(contract.TagWarner)
+
+	t.Attacher, _ = target.(contract.Attacher)
+	t.CutoverMarker, _ = target.(contract.CutoverMarker)
+	t.Finisher, _ = target.(contract.Finisher)
+	t.ObjectKeeper, _ = target.(ObjectKeeper)
+	t.SwapPreparer, _ = target.(SwapPreparer)
+	t.Tidier, _ = target.(contract.Tidier)
+	return t
+}
+
+// ObjectKeeper is a [contract.Finisher] that also knows the objects beside its tables.
+type ObjectKeeper interface {
+	HandleObjects(ctx context.Context, r dbobjects.Request, list func() (contract.OwnTables, error)) (dbobjects.Response, error)
+}
+
+// SwapPreparer is a [contract.Attacher] that has to keep the DDL of a swap out of the transaction of the tables.
+type SwapPreparer interface {
+	// PrepareSwap gives a table the column names of its complete staging table, and changes no row.
+	PrepareSwap(ctx context.Context, s *contract.Step) error
+
+	// CleanUpSwap removes what a committed swap has left.
+	CleanUpSwap(ctx context.Context, name contract.Name) error
+}
+
+// InPlaceStager is a [contract.Target] that may load a table in place, without a staging table.
+type InPlaceStager interface {
+	StagesInPlace() bool
+}

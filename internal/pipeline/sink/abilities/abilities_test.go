@@ -1,0 +1,31 @@
+package abilities
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+func TestEachOptionalInterfaceHasAField(t *testing.T) {
+	notOfTargets := []string{"ColumnWriter", "NativeWriter", "RangeWriter", "Spool", "Transaction"}
+	declaration := regexp.MustCompile(`(?m)^type ([A-Z]\w*) interface`)
+	files, err := filepath.Glob("../contract/*.go")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found no files of package contract: %v", err)
+	}
+
+	for _, file := range append(files, "abilities.go") {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range declaration.FindAllStringSubmatch(string(source), -1) {
+			if _, hasField := reflect.TypeFor[Target]().FieldByName(match[1]); !hasField && !slices.Contains(notOfTargets, match[1]) {
+				t.Errorf("Target has no field for the interface %s in %s. Add one, and set it in Of", match[1], file)
+			}
+		}
+	}
+}
