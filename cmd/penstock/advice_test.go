@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/cmd/penstock/cli"
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 )
 
 func TestTheCommandsOfSimilarProgramsGetAdvice(t *testing.T) {
@@ -22,7 +22,7 @@ func TestTheCommandsOfSimilarProgramsGetAdvice(t *testing.T) {
 		root.SetArgs(strings.Fields(line))
 		root.SetErr(&printed)
 
-		if code := cli.Execute(root); code != 2 || !strings.Contains(printed.String(), want) {
+		if code := client.Execute(root); code != 2 || !strings.Contains(printed.String(), want) {
 			t.Errorf("%s has exited with %d and %q, want 2 and %q", line, code, &printed, want)
 		}
 	}

@@ -1,6 +1,16 @@
-// Command penstock runs a broker, a worker with its REST interface, or both in one process. It reads the configuration,
-// and starts and stops these parts, which are in packages of their own. It also has tools for a stopped broker's data.
-// The commands that talk to a running server are in package cli.
+// Command penstock copies tables, runs servers and manages them. Its commands are in the packages below internal:
+//
+//	copysync       copy, sync
+//	pipelines      plan, verify, cutover, pipeline
+//	server         server, broker, worker
+//	maintenance    doctor, backup
+//	datadir        restore, log, tier
+//	connectors     connector, plugin, dlq, lake
+//	topics         topic, group, message, mqtt, bus
+//	accesscontrol  user, acl, access, request, audit
+//	contexts       context
+//
+// Packages client, pipelineclient and exit have what these share.
 package main
 
 import (
@@ -11,7 +21,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/penstockio/penstock/cmd/penstock/cli"
+	"github.com/penstockio/penstock/cmd/penstock/internal/accesscontrol"
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/connectors"
+	"github.com/penstockio/penstock/cmd/penstock/internal/contexts"
+	"github.com/penstockio/penstock/cmd/penstock/internal/copysync"
+	"github.com/penstockio/penstock/cmd/penstock/internal/datadir"
+	"github.com/penstockio/penstock/cmd/penstock/internal/maintenance"
+	"github.com/penstockio/penstock/cmd/penstock/internal/pipelines"
+	"github.com/penstockio/penstock/cmd/penstock/internal/server"
+	"github.com/penstockio/penstock/cmd/penstock/internal/topics"
 	"github.com/penstockio/penstock/internal/installation"
 )
 
@@ -21,7 +40,7 @@ var version, buildCommit string
 
 func main() {
 	installation.Stamp.Version, installation.Stamp.Commit = version, buildCommit
-	os.Exit(cli.Execute(rootCommand()))
+	os.Exit(client.Execute(rootCommand()))
 }
 
 func rootCommand() *cobra.Command {
@@ -37,27 +56,32 @@ keeps the copies up to date.
 		SilenceErrors: true,
 	}
 
-	root.AddCommand(
-		nodeCommand("server", "Run broker, worker and REST API in one process", serverParts),
-		nodeCommand("broker", "Run the broker alone", brokerParts),
-		nodeCommand("worker", "Run a worker that uses a Kafka cluster or a penstock broker", workerParts),
-		logCommand(),
-		restoreCommand(),
-		tierCommand(),
-		&cobra.Command{
-			Use:   "version",
-			Short: "Print version and build",
-			Args:  cobra.NoArgs,
-			Run: func(*cobra.Command, []string) {
-				build := installation.This()
-				fmt.Printf("penstock %s (commit %s)\n", build.Version, build.Commit)
-			},
-		},
-	)
-	root.AddCommand(cli.Commands()...)
-	root.AddCommand(cli.PipelineCommands(localServer{})...)
+	root.AddCommand(slices.Concat(
+		copysync.Commands(server.LocalServer{}),
+		pipelines.Commands(server.LocalServer{}),
+		server.Commands(),
+		maintenance.Commands(),
+		datadir.Commands(),
+		connectors.Commands(),
+		topics.Commands(),
+		accesscontrol.Commands(),
+		contexts.Commands(),
+	)...)
+	root.AddCommand(versionCommand())
 	groupCommands(root)
 	return root
+}
+
+func versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "Print version and build",
+		Args:  cobra.NoArgs,
+		Run: func(*cobra.Command, []string) {
+			build := installation.This()
+			fmt.Printf("penstock %s (commit %s)\n", build.Version, build.Commit)
+		},
+	}
 }
 
 // commandGroups has the sections of the help. The last one gets all commands that no other names.

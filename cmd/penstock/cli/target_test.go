@@ -13,18 +13,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/rest/api"
 )
 
 // useEmptyHome keeps a test away from the contexts of its user.
 func useEmptyHome(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
-	for _, name := range []string{"XDG_CONFIG_HOME", urlVariable, contextVariable} {
+	for _, name := range []string{"XDG_CONFIG_HOME", client.URLVariable, client.ContextVariable} {
 		t.Setenv(name, "")
 	}
 }
 
-func expectExit(t *testing.T, want exitCode, line string) {
+func expectExit(t *testing.T, want exit.Code, line string) {
 	t.Helper()
 	var output strings.Builder
 	root := &cobra.Command{Use: "penstock", SilenceUsage: true, SilenceErrors: true}
@@ -40,25 +42,25 @@ func expectExit(t *testing.T, want exitCode, line string) {
 
 func TestAddressesAreNotMixedWithTheCurrentContext(t *testing.T) {
 	useEmptyHome(t)
-	expectExit(t, exitOK, "context set prod --url prod:1 --user me")
-	expectExit(t, exitOK, "context set prod --bootstrap-servers prod:2")
-	expectExit(t, exitOK, "context set test --url test:1")
+	expectExit(t, exit.OK, "context set prod --url prod:1 --user me")
+	expectExit(t, exit.OK, "context set prod --bootstrap-servers prod:2")
+	expectExit(t, exit.OK, "context set test --url test:1")
 
 	for _, c := range []struct {
 		context     string
-		given, want target
+		given, want client.Target
 	}{
-		{"", target{}, target{URL: "http://prod:1", User: "me", Brokers: "prod:2"}},
-		{"test", target{}, target{URL: "http://test:1"}},
-		{"", target{URL: "other:1"}, target{URL: "http://other:1"}},
-		{"prod", target{URL: "other:1"}, target{URL: "http://other:1", User: "me", Brokers: "prod:2"}},
+		{"", client.Target{}, client.Target{URL: "http://prod:1", User: "me", Brokers: "prod:2"}},
+		{"test", client.Target{}, client.Target{URL: "http://test:1"}},
+		{"", client.Target{URL: "other:1"}, client.Target{URL: "http://other:1"}},
+		{"prod", client.Target{URL: "other:1"}, client.Target{URL: "http://other:1", User: "me", Brokers: "prod:2"}},
 	} {
-		if got, err := chooseTarget(c.context, c.given); err != nil || got != c.want {
+		if got, err := client.ChooseTarget(c.context, c.given); err != nil || got != c.want {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
 	}
 
-	path, _ := contextsPath()
+	path, _ := client.ContextsPath()
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("others can read the contexts: %v, %v", info, err)
 	}
@@ -66,18 +68,18 @@ func TestAddressesAreNotMixedWithTheCurrentContext(t *testing.T) {
 
 func TestExitCodesWithoutAServer(t *testing.T) {
 	useEmptyHome(t)
-	for line, want := range map[string]exitCode{
-		"connector lsit":                             exitUsage,
-		"connector apply":                            exitUsage,
-		"connector list -o xml":                      exitUsage,
-		"connector list --context none":              exitUsage,
-		"connector list --url me:secret@host":        exitUsage,
-		"topic list --url elsewhere:1":               exitUsage,
-		"context use none":                           exitNotFound,
-		"connectors list --url 127.0.0.1:1":          exitUnreachable,
-		"topic list --bootstrap-servers 127.0.0.1:1": exitUnreachable,
-		"doctor --url 127.0.0.1:1":                   exitFinding,
-		"doctor --data-dir /no/such/folder":          exitFinding,
+	for line, want := range map[string]exit.Code{
+		"connector lsit":                             exit.Usage,
+		"connector apply":                            exit.Usage,
+		"connector list -o xml":                      exit.Usage,
+		"connector list --context none":              exit.Usage,
+		"connector list --url me:secret@host":        exit.Usage,
+		"topic list --url elsewhere:1":               exit.Usage,
+		"context use none":                           exit.NotFound,
+		"connectors list --url 127.0.0.1:1":          exit.Unreachable,
+		"topic list --bootstrap-servers 127.0.0.1:1": exit.Unreachable,
+		"doctor --url 127.0.0.1:1":                   exit.Finding,
+		"doctor --data-dir /no/such/folder":          exit.Finding,
 	} {
 		expectExit(t, want, line)
 	}
@@ -99,14 +101,14 @@ func TestACallLogsInAndIsRepeatedDuringARebalance(t *testing.T) {
 	os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}), 0o600)
 
 	useEmptyHome(t)
-	t.Setenv(passwordVariable, "hunter2")
-	expectExit(t, exitOK, "context set prod --user me --url "+proxy.URL+" --ca-file "+authority)
-	s := &session{timeout: defaultTimeout}
-	if err := s.chooseServers(); err != nil {
+	t.Setenv(client.PasswordVariable, "hunter2")
+	expectExit(t, exit.OK, "context set prod --user me --url "+proxy.URL+" --ca-file "+authority)
+	s := client.NewSession()
+	if err := s.ChooseServers(); err != nil {
 		t.Fatal(err)
 	}
 
-	if info, err := s.worker.Create(t.Context(), api.CreateRequest{Name: "a"}); err != nil || info.Name != "a" {
+	if info, err := s.Worker.Create(t.Context(), api.CreateRequest{Name: "a"}); err != nil || info.Name != "a" {
 		t.Errorf("got %v, %v", info, err)
 	}
 }

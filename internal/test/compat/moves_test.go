@@ -28,6 +28,7 @@ type moves struct {
 var projectMoves = moves{
 	module: topModule,
 	aliases: map[string]string{
+		"cmd/penstock/cli":                 "cmd/penstock/internal/pipelineclient",
 		"connect-api/replica":              "internal/pipeline/sink/contract",
 		"connect-api/tablesource/messages": "internal/pipeline/source/topictables",
 	},

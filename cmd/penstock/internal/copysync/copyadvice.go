@@ -1,0 +1,81 @@
+package copysync
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// copyAdvice says how penstock copy does what the flags of similar programs do.
+var copyAdvice = []struct{ flags, advice string }{
+	{"src-conn tgt-conn from to source target", "Give the source and then the target as arguments: penstock copy SOURCE TARGET"},
+	{"src-stream stream streams collection collections include n", "Choose tables with --tables, as in --tables 'orders,sales.*'"},
+	{"exclude T", "Leave tables out with --exclude-tables"},
+	{"tgt-object target-table table-name into name rename", "Name the table in the target with --as"},
+	{"where limit select columns sql command c e q", "Use --query, as in --query 'SELECT id, total FROM orders WHERE total > 100 LIMIT 10'"},
+	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
+	{
+		"mode append incremental upsert primary-key update-key",
+		"A copy creates tables, or replaces them with --replace, and never appends. To keep them equal to their source, use penstock sync. " +
+			"To add rows to a table, copy with --as staged, and then run INSERT INTO … SELECT … FROM staged in the target",
+	},
+	{"stdout", "Give - as the target"},
+	{"csv json jsonl parquet", "Name a file such as orders.csv, or use --format, as in --format csv"},
+	{
+		"compression compress codec gzip zstd Z",
+		"Leave it out for Parquet, which is always compressed with Zstandard. For text, name a file such as orders.csv.gz or orders.csv.zst",
+	},
+	{"schema-only no-data ddl s", "A copy always has the rows. For empty tables, use pg_dump --schema-only or mysqldump --no-data"},
+	{"data-only a create create-table", "Leave it out: a copy creates its tables with only their keys. --schema full adds the rest"},
+	{
+		"partition-by partition sort-by file-max-rows file-max-bytes",
+		"An exported table is one file. For partitions, copy into iceberg:///FOLDER with -f and a rule that has partition_by",
+	},
+	{"jobs j threads parallel workers batch-size chunk-size", "Leave it out, since a copy is parallel. A file for -f can set loads.readers"},
+	{"types column-types cast mask transforms", "Use -f with a pipeline file, whose rules have types, mask and add"},
+	{"dry-run list l", client.ListAdvice},
+	{
+		"delimiter delim separator sep header no-header encoding null null-string nullstr quote F",
+		"Leave it out: exported CSV always has commas and a header. For another form, export Parquet and convert it with DuckDB's COPY. " +
+			"A source's form is detected, or set as in 'people.csv?separator=;&header=false'",
+	},
+	{
+		"host port user username password dbname database U u p P d W",
+		"Put the login into the URL, as in postgres://user@host:5432/database. The password may be in PGPASSWORD or MYSQL_PWD",
+	},
+}
+
+// adviseOnCopyFlag adds to the error about a flag what the user has probably meant.
+func adviseOnCopyFlag(command *cobra.Command, err error) error {
+	if invalid, isInvalid := errors.AsType[*pflag.InvalidValueError](err); isInvalid && invalid.GetFlag().Name == "output" {
+		return fmt.Errorf("%w. That is the format of the report. Give a file as the target after the source, or use --format", err)
+	}
+	unknown, isUnknown := errors.AsType[*pflag.NotExistError](err)
+	if !isUnknown {
+		return err
+	}
+
+	name := unknown.GetSpecifiedName()
+	if len(name) == 1 { // the error would repeat what follows, as in -pSECRET
+		err = errors.New("unknown flag: -" + name)
+	}
+	for _, entry := range copyAdvice {
+		if slices.Contains(strings.Fields(entry.flags), name) {
+			return fmt.Errorf("%w. %s", err, entry.advice)
+		}
+	}
+
+	var known []string
+	command.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })
+	if nearest, edits := connectapi.Nearest(name, known); edits <= len(name)/3 {
+		return fmt.Errorf("%w. Did you mean --%s?", err, nearest)
+	}
+	return err
+}

@@ -1,0 +1,3 @@
+// Package datadir has the commands log, restore and tier. They check, repair and restore the data of a broker, and need no
+// running server.
+package datadir

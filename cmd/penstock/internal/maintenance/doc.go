@@ -1,0 +1,2 @@
+// Package maintenance has the commands doctor and backup, which check and back up a running server.
+package maintenance

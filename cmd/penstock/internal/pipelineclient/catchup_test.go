@@ -1,0 +1,106 @@
+package pipelineclient
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestCatchingUpEndsWhenNothingIsLeftToWaitFor(t *testing.T) {
+	const never = time.Duration(-1)
+	set := func(state string, barrier int64) func(*api.PipelineStatus) {
+		return func(s *api.PipelineStatus) {
+			s.Tables[0].Targets["x"] = api.TableState{State: state, Barrier: barrier, Cause: "why"}
+		}
+	}
+
+	for name, c := range map[string]struct {
+		change  func(*api.PipelineStatus)
+		after   time.Duration
+		problem string
+	}{
+		"a later barrier":    {set(api.TableDropped, 6), 0, ""},
+		"an earlier barrier": {set(api.TableStreaming, 4), never, ""},
+		"a pending resync":   {set(api.TableResyncing, 5), never, ""},
+		"a failed table":     {set(api.TableFailed, 0), failedTablePatience, "table a has failed in target x: why"},
+		"a paused table":     {set(api.TablePaused, 0), pausePatience, "table a is paused in target x: why"},
+		"a failed table beside a load": {func(s *api.PipelineStatus) {
+			set(api.TableFailed, 0)(s)
+			s.Tables[0].Targets["y"] = api.TableState{State: api.TableLoading}
+		}, never, ""},
+		"an old list":       {func(s *api.PipelineStatus) { s.Tables[0].Source.Barrier = 4 }, never, ""},
+		"no tables":         {func(s *api.PipelineStatus) { s.Tables = nil }, failedTablePatience, ""},
+		"a paused pipeline": {func(s *api.PipelineStatus) { s.IsPaused = true }, 0, "pipeline resume"},
+		"a target that is away": {
+			func(s *api.PipelineStatus) { s.Targets[0].IsUnreachable = true }, time.Minute, "target x has been unreachable for 60 s",
+		},
+		"no tables from a source that is away": {func(s *api.PipelineStatus) {
+			s.Tables, s.Source.IsUnreachable, s.Source.Problem = nil, true, "it waits"
+		}, time.Minute, "the source has been unreachable"},
+		"a failed source": {func(s *api.PipelineStatus) {
+			s.Source.State, s.Source.HasListed = api.Failed, false
+		}, failedTaskPatience, "the source has failed"},
+	} {
+		done := api.TableState{State: api.TableStreaming, Barrier: 5}
+		status := api.PipelineStatus{
+			Source:  api.PipelineConnector{Connector: "p.source", HasListed: true},
+			Targets: []api.PipelineConnector{{Name: "x", Connector: "p.x"}, {Name: "y", Connector: "p.y"}},
+			Tables:  []api.PipelineTable{{Name: "a", Topic: "a", Source: new(done), Targets: map[string]api.TableState{"x": done, "y": done}}},
+		}
+		c.change(&status)
+		goal, start := NewCatchUpGoal(), time.Now()
+		goal.Barrier = 5
+
+		after, problem := never, ""
+		for waited := time.Duration(0); waited < 2*time.Minute && after == never; waited += time.Second {
+			if isOver, problems := goal.Check(status, start.Add(waited)); isOver {
+				after, problem = waited, strings.Join(problems, "\n")
+			}
+		}
+
+		if after != c.after || !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
+			t.Errorf("%s: it ends after %v with %q, want %v and %q", name, after, problem, c.after, c.problem)
+		}
+	}
+}
+
+func TestTargetsKeepTheirNamesWhenTheirURLsAreReordered(t *testing.T) {
+	stored := map[string]api.PipelineTarget{"db": {URL: "db://u:[hidden]@a/d"}, "db2": {URL: "db://b/d"}}
+
+	got, err := nameTargets([]string{"db://c/d", "index+http://h", "db://b/d", "db://u:new@a/d"}, stored)
+
+	if names := slices.Sorted(maps.Keys(got)); err != nil || !slices.Equal(names, []string{"db", "db2", "db3", "index"}) ||
+		got["db"].URL != "db://u:new@a/d" || got["db2"].URL != "db://b/d" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestCatchingUpWaitsOnlyForARetryThatIsDue(t *testing.T) {
+	goal, start := NewCatchUpGoal(), time.Now()
+	for _, step := range []struct {
+		table, retry string
+		attempts     int64
+		after        time.Duration
+		isGivenUp    bool
+	}{
+		{"a", api.RetryNone, 0, 0, true},
+		{"b", api.RetryDue, 7, 0, false},
+		{"b", api.RetryDue, 7, time.Minute, false},
+		{"b", api.RetryDue, 8, time.Minute, true},
+		{"c", api.RetryDue, 1, 0, false},
+		{"c", api.RetryDue, 2, 0, false},
+		{"c", api.RetryDue, 3, 0, true},
+	} {
+		state := api.TableState{State: api.TableFailed, Retry: step.retry, FailedAttempts: step.attempts}
+
+		isGivenUp, _ := goal.checkTable(api.PipelineTable{Topic: step.table}, api.PipelineConnector{}, state, start.Add(step.after))
+
+		if isGivenUp != step.isGivenUp {
+			t.Errorf("%+v: got %v", step, isGivenUp)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package pipelineclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/access/localsocket"
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// LocalServer is a server that a command can run in its own process. The command talks to it through its socket,
+// as to any other.
+type LocalServer interface {
+	// AddFlags adds the flags that configure it, except for --data-dir.
+	AddFlags(command *cobra.Command, canListen bool)
+
+	// Prepare reads its configuration. Unless it listens, it opens no TCP port.
+	Prepare(command *cobra.Command, listens bool) (PreparedServer, error)
+}
+
+// PreparedServer is a server that has not started yet.
+type PreparedServer struct {
+	DataDir     string
+	RESTAddress string // "": it has none
+
+	// Expect may be called before Run with a pipeline that will be applied. The server then starts its plugins early.
+	Expect func(file api.Pipeline)
+
+	Run     func(ctx context.Context) error // returns when the server has stopped
+	Started <-chan struct{}                 // closed when it holds its data directory and has opened its socket
+
+	// StatusChanged returns a channel that is closed when a task next reports its state or its tables. The server must be healthy.
+	StatusChanged func() <-chan struct{}
+
+	// RunOnCopy is like Run for a server that only makes plans. It copies the data directory into an empty folder, and uses that.
+	RunOnCopy func(ctx context.Context, folder string) error
+
+	// Release lets its pipelines run. Until then a command can change one without its earlier form having sent anything.
+	Release func()
+}
+
+// WithServer starts a server, calls run when that is ready, and stops it. The context of run also ends if the server fails.
+func (s *Session) WithServer(ctx context.Context, server PreparedServer, run func(context.Context) error) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	serverCtx, stopServer := context.WithCancel(context.WithoutCancel(ctx))
+	ended := make(chan error, 1)
+	go func() {
+		ended <- server.Run(serverCtx)
+		cancel()
+	}()
+
+	s.Worker, s.OwnServer = client.NewSocketClient(server.DataDir), &server
+	s.Worker.HTTP.Timeout = s.Timeout
+	defer func() {
+		s.Worker.HTTP.CloseIdleConnections()
+		stopServer()
+		if serverErr := <-ended; serverErr != nil && errors.Is(err, context.Canceled) {
+			err = exit.Errorf(exit.Finding, "%w", serverErr)
+		} else if serverErr != nil {
+			err = errors.Join(err, serverErr)
+		}
+	}()
+
+	select {
+	case <-server.Started:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if _, err := os.Stat(localsocket.Path(server.DataDir)); err != nil {
+		return fmt.Errorf("the data directory must be on a file system that can have a Unix socket: %w", err)
+	}
+	if err := s.awaitHealth(ctx); err != nil {
+		return err
+	}
+	return run(ctx)
+}
+
+func (s *Session) awaitHealth(ctx context.Context) error {
+	const limit = 5 * time.Minute // after a kill, the broker may have much to recover
+	for began := time.Now(); ; {
+		_, err := s.Worker.Health(ctx)
+		if err == nil || time.Since(began) > limit {
+			return err
+		}
+		if !wait.Sleep(ctx, min(2*time.Millisecond+time.Since(began)/20, time.Second)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// IsServed reports whether a server listens on the socket in a data directory.
+func IsServed(ctx context.Context, dataDir string) bool {
+	conn, err := localsocket.Dial(ctx, dataDir)
+	return err == nil && conn.Close() == nil
+}

@@ -1,0 +1,29 @@
+package pipelineclient
+
+import (
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
+)
+
+// Session is what a command for pipelines works with.
+type Session struct {
+	*client.Session
+
+	Server    LocalServer
+	OwnServer *PreparedServer // nil unless it runs in this process
+	noted     map[string]bool // the warnings about a pipeline that were printed
+	Causes    PrintedCauses
+
+	logins          logins.Finder
+	passwordOrigins map[string]string // by the variable of a login
+}
+
+// NewSession returns a session that can run a server in this process.
+func NewSession(server LocalServer) *Session {
+	return &Session{
+		Session:         client.NewSession(),
+		Server:          server,
+		noted:           map[string]bool{},
+		passwordOrigins: map[string]string{},
+	}
+}

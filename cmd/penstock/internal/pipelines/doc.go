@@ -1,0 +1,2 @@
+// Package pipelines has the commands that check and manage pipelines: plan, verify, cutover and pipeline.
+package pipelines

@@ -1,0 +1,51 @@
+package pipelines
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+)
+
+// forPipelines makes run the action of a command that talks to a server, or to the socket in a data directory. If nothing runs
+// there, it starts a server for the time of the command.
+func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra.Command {
+	given := command.Flags().String("data-dir", "",
+		"data `folder` of penstock sync or of a server; if none runs there, this command "+
+			"starts one (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+", if one runs there)")
+	s.AddServerFlags(command)
+	s.Server.AddFlags(command, false)
+
+	return s.Local(command, func(ctx context.Context, args []string) error {
+		dir, err := s.ChooseSocket(*given)
+		if err != nil {
+			return err
+		}
+		if dir == "" || pipelineclient.IsServed(ctx, dir) {
+			return s.RunAdministrative(command, *given, func() error { return run(ctx, args) })
+		}
+
+		if !client.IsFolder(dir) && command.Name() != "apply" && command.Name() != "preview" {
+			return exit.Errorf(exit.NotFound, "the data directory %s does not exist", dir)
+		}
+		server, err := s.Server.Prepare(command, false)
+		if err != nil {
+			return err
+		}
+		return s.WithServer(ctx, server, func(ctx context.Context) (err error) {
+			if slices.Contains([]string{"list", "status", "apply"}, command.Name()) { // they need no stored login
+				_, err = s.RestorePasswords(ctx)
+			} else {
+				err = s.RequirePasswords(ctx)
+			}
+			if err != nil {
+				return err
+			}
+			return run(ctx, args)
+		})
+	})
+}
