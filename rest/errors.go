@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -29,9 +30,12 @@ var statuses = map[errs.Kind]int{
 func toAPIError(err error) *api.Error {
 	var answer *api.Error
 	var ofWorker *errs.Error
+	var refusals features.Findings
 	switch {
 	case errors.As(err, &answer):
 		return answer
+	case errors.As(err, &refusals):
+		return &api.Error{ErrorCode: http.StatusBadRequest, Message: err.Error(), Path: refusals[0].Path, Remedy: refusals[0].Remedy}
 	case errors.Is(err, access.ErrDenied):
 		return api.Errorf(http.StatusForbidden, "%v", err)
 	case errors.Is(err, access.ErrInvalid):

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -14,6 +15,7 @@ func TestErrorsBecomeStatuses(t *testing.T) {
 		err  error
 		want api.Error
 	}{
+		{features.Findings{{Path: "a", Cause: "b", Remedy: "C"}}, api.Error{ErrorCode: 400, Message: "b. C", Path: "a", Remedy: "C"}},
 		{errs.Errorf(errs.Invalid, "why"), api.Error{ErrorCode: 400, Message: "why"}},
 		{errs.Errorf(errs.NotFound, "why"), api.Error{ErrorCode: 404, Message: "why"}},
 		{errs.Errorf(errs.AlreadyExists, "why"), api.Error{ErrorCode: 409, Message: "why"}},

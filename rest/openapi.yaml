@@ -2241,6 +2241,8 @@ components:
       properties:
         error_code: {type: integer}
         message: {type: string}
+        path: {type: string, description: The first key that is refused in a pipeline file}
+        remedy: {type: string}
 
     Server:
       type: object

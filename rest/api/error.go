@@ -6,6 +6,10 @@ import "fmt"
 type Error struct {
 	ErrorCode int    `json:"error_code"`
 	Message   string `json:"message"`
+
+	// These describe the first key that is refused in a pipeline file. The message has all.
+	Path   string `json:"path,omitempty"`
+	Remedy string `json:"remedy,omitempty"`
 }
 
 func (e *Error) Error() string { return e.Message }

@@ -61,7 +61,7 @@ func (e *editor) pipelineToPreview(ctx context.Context, name string, file *api.P
 
 	before, _ := e.configs.Pipeline(name)
 	if err := features.CheckFile(*file); err != nil {
-		return before, errs.Errorf(errs.Invalid, "%v", err)
+		return before, invalid(err)
 	}
 	if err := e.checkChange(ctx, before, *file); err != nil {
 		return before, err

@@ -144,7 +144,7 @@ func (e *editor) ApplyPipeline(ctx context.Context, file api.Pipeline) (api.Pipe
 func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: file.Name}
 	if err := features.CheckFile(file); err != nil {
-		return result, errs.Errorf(errs.Invalid, "%v", err)
+		return result, invalid(err)
 	}
 	unlock, err := e.lock(ctx, file.Name)
 	if err != nil {

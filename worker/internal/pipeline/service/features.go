@@ -25,7 +25,9 @@ type invalidError struct{ error }
 
 func invalid(cause error) error { return invalidError{cause} }
 
-func (e invalidError) Unwrap() error { return errs.Errorf(errs.Invalid, "%v", e.error) }
+func (e invalidError) Unwrap() []error {
+	return []error{errs.Errorf(errs.Invalid, "%v", e.error), e.error}
+}
 
 // problemsIn returns an error about a file as the problems of its plan. Each refusal is one, with its path.
 func problemsIn(err error) (problems []api.PlanMessage) {

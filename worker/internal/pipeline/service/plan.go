@@ -30,7 +30,7 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	before, exists := e.configs.Pipeline(file.Name)
 	plan := api.PipelinePlan{Name: file.Name, Exists: exists, Tables: []api.PlannedTable{}}
 	if err := features.CheckDraft(file); err != nil {
-		return plan, errs.Errorf(errs.Invalid, "%v", err)
+		return plan, invalid(err)
 	}
 
 	var after topics.Pipeline
