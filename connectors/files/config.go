@@ -79,8 +79,8 @@ type Config struct {
 	Copy      string `connect:"replica.copy,default=,group=Replica,importance=low" doc:"Makes the source read its tables once. Only penstock copy sets it."`
 
 	// Package cdc reads these.
-	IncludedTables string              `connect:"table.include.list,default=,selects,group=Replica,importance=low,affects=rows" doc:"Regular expressions of the only tables that a pipeline takes, as namespace.table."`
-	ExcludedTables string              `connect:"table.exclude.list,default=,selects,group=Replica,importance=low,affects=rows" doc:"Regular expressions of the tables that a pipeline leaves out, as namespace.table."`
+	IncludedTables string              `connect:"table.include.list,default=,selects,group=Replica,importance=low" doc:"Regular expressions of the only tables that a pipeline takes, as namespace.table."`
+	ExcludedTables string              `connect:"table.exclude.list,default=,selects,group=Replica,importance=low" doc:"Regular expressions of the tables that a pipeline leaves out, as namespace.table."`
 	IsReplica      bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
 	TopicPrefix    string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
 	Rules          string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`

@@ -33,8 +33,9 @@ type tables struct {
 	reported map[string]bool // the files that have the condition not-replicated
 
 	// These are the offset. The position is the time of the last change in microseconds, so it grows even after a crash.
-	position int64
-	state    cdc.SnapshotState
+	position  int64
+	state     cdc.SnapshotState
+	selection string // see selectionField; empty in the offset of an earlier release
 
 	stored    atomic.Int64 // the position of the last offset that the worker has stored
 	additions []*addition  // that the present survey has found
@@ -87,6 +88,7 @@ func newTables(s *settings, host connectapi.SourceContext) (_ *tables, err error
 	if offset := host.Committed()[t.cdc.Partition()]; offset != "" {
 		fields, _ := offset.Fields() // Int64 reports its error
 		t.readsNewFormats = s.ReadsNewFormats || fields[newFormatsField] == true
+		t.selection, _ = fields[selectionField].(string)
 		t.position, err = offset.Int64("position")
 		if err := errors.Join(err, t.state.Decode(offset, nil)); err != nil {
 			return nil, fmt.Errorf("the committed offset can't be read: %w. Correct or delete it", err)
@@ -149,6 +151,9 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 
 	isEmpty := len(groups) == 0
 	maps.DeleteFunc(groups, func(id cdc.TableID, _ []inboxFile) bool { return !t.cdc.Captures(id) })
+	if !isEmpty {
+		t.dropUnlisted(groups)
+	}
 	for id := range t.replicas.Tables() {
 		if isEmpty {
 			t.pause(id, errNoFiles, "")
@@ -173,28 +178,6 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 		return unsettled, nil
 	}
 	return unsettled, t.sendAdditions(t.additions)
-}
-
-// pauseLeaks pauses the tables whose masks look misspelled. The validation can't find those, since it reads no files.
-func (t *tables) pauseLeaks() {
-	var outlines []cdc.Outline
-	for id := range t.pending { // it may have any column
-		outlines = append(outlines, cdc.Outline{ID: id})
-	}
-	for id, last := range t.byID {
-		if last.schema == nil {
-			continue
-		}
-		outline := cdc.Outline{ID: id}
-		for _, field := range last.schema.Fields() {
-			outline.Columns = append(outline.Columns, field.Name)
-		}
-		outlines = append(outlines, outline)
-	}
-
-	for id, problem := range t.cdc.FindMisspelledMasks(outlines) {
-		t.pause(id, problem, t.byID[id].digest)
-	}
 }
 
 // addUnopened adds each container whose parts are not known to the tables that it may have had, or else to one of its own. So
@@ -238,9 +221,7 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 			t.pause(id, fmt.Errorf("a file of table %s has changed during the copy. Run the copy again", id), next.digest)
 		}
 	case len(files) == 0 && (next.schema == nil || isSame && !t.replicas.IsLoading(id)): // its targets have no rows any more
-		t.replicas.Drop(id, 0)
-		t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
-		delete(t.byID, id)
+		t.drop(id)
 		return isSettled, nil
 	case isSame && before.Revision < revision:
 		return t.review(next, known)
@@ -410,10 +391,12 @@ func (t *tables) Checkpoint() cdc.Checkpoint {
 	if t.position == 0 {
 		return cdc.Checkpoint{}
 	}
+
+	fields := []any{"position", t.position, selectionField, t.selection}
 	if t.readsNewFormats {
-		return cdc.Checkpoint{Offset: t.state.Encode(nil, "position", t.position, newFormatsField, true)}
+		fields = append(fields, newFormatsField, true)
 	}
-	return cdc.Checkpoint{Offset: t.state.Encode(nil, "position", t.position)}
+	return cdc.Checkpoint{Offset: t.state.Encode(nil, fields...)}
 }
 
 // Position implements [cdc.Log].

@@ -339,7 +339,7 @@ func (c *Catalog) forgetOldTables() (streams []tablestream.Name) {
 func (c *Catalog) deselected() (found []Omission) {
 	for name, t := range c.byName {
 		if t.Stream == name && !c.needs(name) {
-			found = append(found, Omission{Table: name, Reason: c.rules.WhyLeftOut(name) + keptRows})
+			found = append(found, Omission{Table: name, Reason: "of the pipeline's selection of tables" + keptRows})
 		}
 	}
 	slices.SortFunc(found, func(a, b Omission) int { return cmp.Compare(a.String(), b.String()) })

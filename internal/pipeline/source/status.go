@@ -176,7 +176,7 @@ func (st *StatusTable) showFailures(t *sourceTable) {
 }
 
 func (st *StatusTable) showUnmatchedRules() {
-	if st.areRulesChecked || !st.state.HasBegun {
+	if st.areRulesChecked || !st.state.HasBegun || !st.state.isCaughtUp { // a new rule has no table before that
 		return
 	}
 	st.areRulesChecked = true

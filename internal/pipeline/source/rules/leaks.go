@@ -58,11 +58,18 @@ func (s *Set) describeShown(r *rule, t *Table) string {
 	return ""
 }
 
-// CheckSpelling returns an error if the rule of a table hides a column that none of some tables has, and the table
-// shows one with a similar name. A rule without a pattern pauses the table anyway, and so does a column that it has lost.
+// CheckSpelling returns an error if a table shows a column that its rule hides in another spelling, such as E-Mail for
+// email. If none of some tables has the hidden column, a similar name is enough. A rule without a pattern then pauses the
+// table anyway, and so does a column that the table has lost.
 func (s *Set) CheckSpelling(t *Table, all []*Table) error {
 	r := s.ruleFor(t.Name)
 	for _, name := range r.hiddenNames() {
+		for i, c := range t.Columns {
+			if lettersOf(c.Name) == lettersOf(name) && !s.Hides(t, i) {
+				return fmt.Errorf("table %s has the column %s, and its rule (match: %q) hides only %s. Add that spelling to the rule",
+					t.Name, c.Name, r.Match, name)
+			}
+		}
 		if !hasWildcard(r.Match) || containsFold(t.Lost, name) || t.Find(name) >= 0 {
 			continue
 		}
@@ -83,4 +90,13 @@ func isSimilar(name, column string) bool {
 	listed := strings.Split(strings.ToLower(strings.ReplaceAll(name, ", ", ",")), ",")
 	nearest, edits := connectapi.Nearest(strings.ToLower(column), listed)
 	return edits <= min(len(nearest)/2, 2)
+}
+
+var separators = strings.NewReplacer(" ", "", "-", "", "_", "", ".", "")
+
+// lettersOf returns a name in lower case, without the separators between its words. A first _ stays, since it marks
+// columns such as _id and _key.
+func lettersOf(name string) string {
+	rest := strings.TrimPrefix(name, "_")
+	return name[:len(name)-len(rest)] + strings.ToLower(separators.Replace(rest))
 }

@@ -77,8 +77,29 @@ func TestAMisspelledMaskPausesATableFromFiles(t *testing.T) {
 
 	useMask(`[{match: "p*", exclude: email}]`)
 	p.once()
-	p.expectOutput("orders is not replicated, because no rule matches it. The targets keep the rows")
+	p.expectOutput("orders is not replicated, because of the pipeline's selection of tables. The targets keep the rows")
 	expectRows(t, openTarget(t, copied), "SELECT id FROM people UNION ALL SELECT id FROM orders", "1 1")
+
+	p.writeFiles("in/partners.csv", "id,E-Mail\n2,bob@example.com\n")
+	p.expectFailure("has the column E-Mail")
+}
+
+func TestATableFromFilesLosesNoRowsWithoutAWord(t *testing.T) {
+	tier.In(t, tier.Full)
+	copied := newTarget(t, sqlite)
+	p := newPipelineOf(t, "", "files", copied)
+	p.writeFiles("in/o_1.csv", "id\n1\n", "in/o_2.csv", "id\n2\n", "in/c.jsonl", `{"id":3}`)
+	const file = `{name: shop, source: {url: "SOURCE"}, targets: {t: {url: "TARGET0"}}, tables: [{match: "o_*", to: o}, {match: "*"}]}`
+	p.useFile(&database{url: p.pathOf("in/*")}, file)
+	p.once()
+
+	p.useFile(&database{url: p.pathOf("in/*.csv")}, file)
+	p.once()
+	must(t, os.Remove(p.pathOf("in/o_2.csv")))
+	p.once()
+
+	p.expectOutput("o_2")
+	expectRows(t, openTarget(t, copied), "SELECT id FROM o UNION ALL SELECT id FROM c", "1 3")
 }
 
 func TestTheFlagsChooseAmongTheTablesOfTopics(t *testing.T) {
