@@ -13,6 +13,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // memoryTransaction changes the tables of a memory in place, and keeps what readers still see.
@@ -111,6 +112,7 @@ func (tx *memoryTransaction) Rollback() {
 }
 
 func TestReadersSeeOnlyStatesThatTheSourceHasHad(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for seed := range 2 * *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { replicatest.Run(t, seed, transactionalMemory(seed)) })
@@ -119,6 +121,7 @@ func TestReadersSeeOnlyStatesThatTheSourceHasHad(t *testing.T) {
 }
 
 func TestTheWayBackShowsWholeTransactionsThroughGapsAndResyncs(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for seed := range *seeds / 2 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

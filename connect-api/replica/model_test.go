@@ -12,11 +12,13 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
-var seeds = flag.Uint64("seeds", 12, "how many seeds the model runs with in each mode")
+var seeds = flag.Uint64("seeds", seedCount(6, 12), "how many seeds the model runs with in each mode")
 
 func TestReplicasEqualTheirSources(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for _, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
 		for seed := range *seeds {
 			t.Run(fmt.Sprint(mode, "/", seed), func(t *testing.T) {
@@ -37,6 +39,7 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 }
 
 func TestReplicasWithSpoolsEqualTheirSources(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for _, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
 		for seed := range *seeds {
 			t.Run(fmt.Sprint(mode, "/", seed), func(t *testing.T) {
@@ -50,6 +53,7 @@ func TestReplicasWithSpoolsEqualTheirSources(t *testing.T) {
 
 //tier:slowrace It takes a minute with the race detector.
 func TestReplicasLoadedInRangesEqualTheirSources(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for kind, newLoader := range map[string]func(*memory) replica.Target{
 		"by key":   func(m *memory) replica.Target { return loadingMemory{m} },
 		"recorded": func(m *memory) replica.Target { return loadingMemory{m} },
@@ -85,6 +89,7 @@ func TestReplicasLoadedInRangesEqualTheirSources(t *testing.T) {
 
 //tier:slowrace It takes a minute with the race detector.
 func TestOutagesLoseNoChangeOrMarkTheirGaps(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for kind, newTarget := range map[string]func(*memory) replica.Target{
 		"blocks":   func(m *memory) replica.Target { return m },
 		"by key":   func(m *memory) replica.Target { return loadingMemory{m} },
@@ -130,4 +135,12 @@ func randomDelays(seed uint64) func(context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// seedCount returns how many seeds a model has by default. make chaos runs many.
+func seedCount(inCI, many uint64) uint64 {
+	if tier.IsLong() {
+		return many
+	}
+	return inCI
 }

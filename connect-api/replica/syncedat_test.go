@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // incrementalReader looks at a table after each step, like an incremental model that runs all the time.
@@ -56,6 +57,7 @@ func readAfterEachStep(t *testing.T, m *memory) {
 //
 //tier:slowrace It takes a minute with the race detector.
 func TestAnIncrementalReaderMissesNoRow(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for kind, newTarget := range map[string]func(*memory) replica.Target{
 		"blocks":   func(m *memory) replica.Target { return spoolingMemory{m} },
 		"by key":   func(m *memory) replica.Target { return loadingMemory{m} },

@@ -9,18 +9,20 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 var (
 	firstSeed  = flag.Uint64("first", 0, "the first seed of the model")
-	seeds      = flag.Uint64("seeds", 200, "how many seeds the model has")
-	largeSeeds = flag.Uint64("large", 20, "how many of those also run with large ranges and shared snapshots, and with groups")
+	seeds      = flag.Uint64("seeds", seedCount(40, 200), "how many seeds the model has")
+	largeSeeds = flag.Uint64("large", seedCount(6, 20), "how many of those also run with large ranges and shared snapshots, and with groups")
 )
 
 // TestLoadsConvergeUnderChangesAndKills checks each row that reaches a target, and each table whose load ends.
 //
 //tier:slowrace It takes a minute with the race detector.
 func TestLoadsConvergeUnderChangesAndKills(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runModel(newWorld(t, seed)) })
@@ -291,4 +293,12 @@ func TestTinyTablesAreReadOnceForATargetWithGroupsAndOneWithout(t *testing.T) {
 			t.Errorf("%d tables were written in groups, and %d of %d rows were read", w.groupedRanges, w.readRows, rows)
 		}
 	})
+}
+
+// seedCount returns how many seeds a model has by default. make chaos runs many.
+func seedCount(inCI, many uint64) uint64 {
+	if tier.IsLong() {
+		return many
+	}
+	return inCI
 }
