@@ -24,7 +24,7 @@
 //
 //  1. [Engine.Follow] has the source read a transaction. For each change, [Engine.Changes] applies the schema changes
 //     before it, and [ChangeWriter.At] notes its place in the log.
-//  2. [ChangeWriter.Add] finds its table in the catalog. It drops the change if the table is paused or awaits a required load.
+//  2. [ChangeWriter.Add] finds its table in the catalog. It drops the change if the table is paused or wrong in all targets.
 //  3. The table's projection filters and masks the row, and the streamWriter appends it to the stream's pending record.
 //  4. Before the outbox hands the records to the worker, [Engine.Checkpoint] ends the pending records and updates
 //     the [State] for the offset.

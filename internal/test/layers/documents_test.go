@@ -37,13 +37,17 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 }
 
 func TestLinksLeadToFilesAndHeadings(t *testing.T) {
+	anchors := map[string][]string{} // by document
 	for _, document := range documents(t, projectRoot) {
 		for _, l := range linksOf(t, document) {
 			if _, err := os.Stat(filepath.Join(projectRoot, l.path)); err != nil {
 				t.Errorf("%s has a link to %s, which does not exist", document, l.path)
 				continue
 			}
-			if l.anchor != "" && !slices.Contains(anchorsOf(t, l.path), l.anchor) {
+			if l.anchor != "" && anchors[l.path] == nil {
+				anchors[l.path] = anchorsOf(t, l.path)
+			}
+			if l.anchor != "" && !slices.Contains(anchors[l.path], l.anchor) {
 				t.Errorf("%s has a link to %s#%s, but there is no such heading", document, l.path, l.anchor)
 			}
 		}

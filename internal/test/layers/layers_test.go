@@ -27,7 +27,7 @@ var allowed = map[string][]string{
 	},
 	"runtime":      {"access", "connect-api", "internal/pipeline/source/topictables"},
 	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
-	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/eventbus", "internal/approvals"},
+	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
 	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features"},
 
 	"internal/eventbus":              {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
@@ -80,7 +80,7 @@ var within = map[string][]string{
 var everywhere = []string{
 	"internal/wait", "internal/format/javaregexp", "internal/limits/regexpsize", "internal/limits/shorten", "internal/format/avroname", "internal/format/keystore",
 	"internal/legacy", "internal/limits/cellimits", "internal/format/textfile", "internal/format/textfile/yamlfile", "internal/installation",
-	"internal/format/parquetfile", "connectors/internal/parquetwrite", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/format/varint", "internal/sharedmemory",
+	"internal/format/parquetfile", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/format/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",
 	"internal/brokerinfo/producers", "internal/pipeline/follow", "internal/settingname",
 	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",

@@ -13,7 +13,7 @@ import (
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
 const FirstVersion, loadsVersion, gapsVersion, latestVersion = 1, 2, 3, 4
 
-// SharedVersion is the version of a table that several servers share. Its state has further members, see package shared.
+// SharedVersion is the version of a table that several servers share. Its state has further members, see package merged.
 const SharedVersion = 4
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.

@@ -59,7 +59,7 @@ func (s *Settings) StreamOf(name tablestream.Name) (_ tablestream.Name, isReplic
 // WhyLeftOut returns why a table is not selected.
 func (s *Settings) WhyLeftOut(name tablestream.Name) string { return s.rules.WhyLeftOut(name) }
 
-// ErrMayLeak is in each error of [Settings.CheckLeaks].
+// ErrMayLeak is in those errors of [Settings.CheckLeaks] that a further table can end.
 var ErrMayLeak = rules.ErrMayLeak
 
 // CheckLeaks returns an error if a table of a stream shows what a rule was probably meant to hide, since that rule finds

@@ -1,1 +1,1 @@
-../../../../examples/streams/pom.xml
+../../../../../examples/streams/pom.xml
