@@ -108,7 +108,7 @@ func (g *groupingMemory) withRandomLocks(seed uint64) *groupingMemory {
 
 //tier:slowrace It takes a minute with the race detector.
 func TestReplicasWrittenTogetherEqualTheirSources(t *testing.T) {
-	tier.In(t, tier.Full)
+	tier.In(t, tier.Full, tier.Chaos)
 	for _, kind := range []string{"groups", "outages", "concurrent", "receipts"} {
 		for seed := range *seeds / 2 {
 			t.Run(fmt.Sprint(kind, "/", seed), func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestReplicasWrittenTogetherEqualTheirSources(t *testing.T) {
 }
 
 func TestGroupsKeepTransactionsWhole(t *testing.T) {
-	tier.In(t, tier.Full)
+	tier.In(t, tier.Full, tier.Chaos)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
