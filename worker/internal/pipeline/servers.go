@@ -155,29 +155,33 @@ func (f Flow) matches(pattern string, table connectapi.TableStatus) bool {
 	return tablestream.Matches(pattern, f.NameOf(table))
 }
 
-// UnlistedTables returns the tables that nobody reports, since their server has been down since its task started. The topics
-// that the server's connector has written tell their names.
-func UnlistedTables(f Flow, source api.PipelineConnector, topics []string) (tables []api.PipelineTable) {
-	if source.HasListed || !source.IsDown() {
-		return nil
+// WithAbsentTables returns the tables in the status of one of several servers. If the server has been down since its task
+// started, it lists none, and a target reports only those with waiting changes. All its tables then show as failed. The topics
+// that its connector has written tell their names.
+func WithAbsentTables(f Flow, own api.PipelineStatus, topics []string) []api.PipelineTable {
+	if own.Source.HasListed || !own.Source.IsDown() {
+		return own.Tables
 	}
 
-	reported := f.AllTables()
+	tables, reported := own.Tables, f.AllTables()
 	for _, topic := range topics {
 		server, rest := tablestream.CutServer(topic)
-		if _, isReported := reported[topic]; isReported || !strings.HasPrefix(rest, "table.") {
-			continue
+		if _, isReported := reported[topic]; !isReported && strings.HasPrefix(rest, "table.") {
+			name := f.ShownName(connectapi.TableStatus{Topic: topic})
+			tables = append(tables, api.PipelineTable{Name: name, Topic: topic, Server: server, Targets: map[string]api.TableState{}})
 		}
+	}
 
-		unlisted := connectapi.TableStatus{Topic: topic}
-		table := api.PipelineTable{Name: f.ShownName(unlisted), Topic: topic, Server: server, Targets: map[string]api.TableState{}}
+	for _, table := range tables {
+		cause := "server " + f.ServerOf(table.Topic) + " is down. Its rows stay, and it goes on when the server is back"
 		for _, target := range f.Targets {
-			if f.Keeps(target, unlisted) {
-				cause := "server " + server + " is down. Its rows stay, and it goes on when the server is back"
-				table.Targets[target.Name] = api.TableState{State: api.TableFailed, Cause: cause, LagMillis: source.LagMillis}
+			state, isReported := table.Targets[target.Name]
+			isMissing := !isReported && f.Keeps(target, connectapi.TableStatus{Topic: table.Topic})
+			if table.Source == nil && (isMissing || state.State == api.TableStreaming) {
+				state.State, state.Cause, state.LagMillis = api.TableFailed, cause, max(state.LagMillis, own.Source.LagMillis)
+				table.Targets[target.Name] = state
 			}
 		}
-		tables = append(tables, table)
 	}
 	return tables
 }

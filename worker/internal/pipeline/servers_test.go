@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -31,5 +32,21 @@ func TestServersKeepTheirNamesAndTheirNamespace(t *testing.T) {
 		if got := fmt.Sprint(CheckChange(alike, after)); !strings.Contains(got, want) {
 			t.Errorf("the change to %v gives %s, want %s", after.Sources, got, want)
 		}
+	}
+}
+
+func TestAPartOfAnAbsentServerFailsInAllTargetsIfOnlyOneReportsIt(t *testing.T) {
+	const topic = "shop.abcdefghij.us.table.shop.orders"
+	reporting := Side{Name: "a", Tables: map[string]connectapi.TableStatus{topic: {Topic: topic}}}
+	f := Flow{Prefix: "shop.abcdefghij.us", HasServers: true, Targets: []Side{reporting, {Name: "b"}}}
+	own := api.PipelineStatus{
+		Source: api.PipelineConnector{State: api.Failed},
+		Tables: []api.PipelineTable{{Topic: topic, Targets: map[string]api.TableState{"a": {State: api.TableStreaming}}}},
+	}
+
+	tables := WithAbsentTables(f, own, []string{topic})
+
+	if len(tables) != 1 || tables[0].Targets["a"].State != api.TableFailed || tables[0].Targets["b"].State != api.TableFailed {
+		t.Errorf("the tables are %+v", tables)
 	}
 }

@@ -108,7 +108,7 @@ func (e *editor) describeServers(p topics.Pipeline, flow pipeline.Flow) (status 
 	for _, server := range pipelinefile.Servers(p.File) {
 		ofServer := e.flows.observe(e.flows.membersOf(p).on(server))
 		own, written := e.describeServer(p, server, ofServer), e.statuses.ActiveTopics(ofServer.Source.Connector)
-		own.Tables = append(own.Tables, pipeline.UnlistedTables(ofServer, own.Source, written)...)
+		own.Tables = pipeline.WithAbsentTables(ofServer, own, written)
 		pipeline.AddServer(&status, server, own)
 	}
 	slices.SortStableFunc(status.Tables, func(a, b api.PipelineTable) int { return cmp.Compare(a.Name, b.Name) })
