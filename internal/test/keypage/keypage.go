@@ -58,13 +58,7 @@ func (p *Page) addKeyRows(keys ...connectapi.ConfigKey) {
 
 // Compare checks a document in docs from its marker on. The marker is the command that writes it.
 func (p *Page) Compare(t *testing.T, document, marker string) {
-	const maxDepth = 8 // of the test's package
-	path := filepath.Join("docs", document)
-	for range maxDepth {
-		if _, err := os.Stat(path); err != nil {
-			path = filepath.Join("..", path)
-		}
-	}
+	path := pathOf(document)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +109,7 @@ const SharedTitle = "Shared settings"
 
 // splitShared returns the names of the keys that have the very same row among the shared settings, and the other keys.
 func splitShared(t *testing.T, keys []connectapi.ConfigKey) (own []connectapi.ConfigKey, shared []string) {
-	text, err := os.ReadFile("../../docs/reference/settings.md")
+	text, err := os.ReadFile(pathOf("reference/settings.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,4 +124,16 @@ func splitShared(t *testing.T, keys []connectapi.ConfigKey) (own []connectapi.Co
 		}
 	}
 	return own, shared
+}
+
+// pathOf returns the path of a document in docs, relative to the package of the test.
+func pathOf(document string) string {
+	const maxDepth = 8 // of that package
+	path := filepath.Join("docs", document)
+	for range maxDepth {
+		if _, err := os.Stat(path); err != nil {
+			path = filepath.Join("..", path)
+		}
+	}
+	return path
 }

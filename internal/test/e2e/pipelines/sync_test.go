@@ -19,6 +19,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
+//tier:split Its tests run one after another, and often wait.
+
 // pipeline is a data directory, and the arguments with which penstock sync runs in it.
 type pipeline struct {
 	t       *testing.T

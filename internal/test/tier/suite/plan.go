@@ -76,11 +76,22 @@ func (s suite) plan(packages []*testPackage) (jobs []job) {
 					j.tests = append(j.tests, t.name)
 				}
 			}
-			if len(j.tests) > 0 {
+			if p.isSplit && pass.tier == tier.Full {
+				jobs = append(jobs, j.split(s.jobsAtOnce)...)
+			} else if len(j.tests) > 0 {
 				jobs = append(jobs, j)
 			}
 		}
 		slices.SortStableFunc(jobs[first:], func(a, b job) int { return cmp.Compare(len(b.tests), len(a.tests)) })
+	}
+	return jobs
+}
+
+// split shares the tests of a job out among up to so many jobs. The comment //tier:split asks for that in a package whose
+// tests run one after another, and together would outlast all other jobs.
+func (j job) split(count int) (jobs []job) {
+	for tests := range slices.Chunk(j.tests, len(j.tests)/count+1) {
+		jobs = append(jobs, job{pass: j.pass, folder: j.folder, tests: tests})
 	}
 	return jobs
 }

@@ -38,6 +38,7 @@ type testPackage struct {
 	race        raceMode // for the tests that don't have a stricter one
 	hasRaceInCI bool     // make test-full runs its tests with the race detector
 	isFull      bool     // its tests of the tier Quick are in the tier Full instead
+	isSplit     bool     // its tests are shared out among several processes
 	tests       []test
 }
 
@@ -107,6 +108,7 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 		if !isDocOfTest[comments] {
 			p.race = max(p.race, declaredRaceMode(comments))
 			p.isFull = p.isFull || slices.ContainsFunc(comments.List, isDirective("//tier:full"))
+			p.isSplit = p.isSplit || slices.ContainsFunc(comments.List, isDirective("//tier:split"))
 			p.hasRaceInCI = p.hasRaceInCI || slices.ContainsFunc(comments.List, isDirective("//tier:race"))
 		}
 	}

@@ -142,3 +142,11 @@ func TestEveryTestOfTheProjectIsInASuite(t *testing.T) {
 		}
 	}
 }
+
+func TestASplitJobKeepsEachTestOnce(t *testing.T) {
+	whole := job{tests: []string{"a", "b", "c", "d", "e"}}
+
+	if jobs := whole.split(3); len(jobs) != 3 || !slices.Equal(testsOf(jobs), testsOf([]job{whole})) {
+		t.Errorf("the jobs are %v", jobs)
+	}
+}
