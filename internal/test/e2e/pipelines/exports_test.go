@@ -108,7 +108,7 @@ func TestSyncKeepsItsSelection(t *testing.T) {
 	once := append([]string{"sync", "--once"}, p.args...)
 	flags := slices.Concat(once, []string{"--tables", "a*", "--exclude-tables", "a2", "--query", "SELECT 1 AS n"})
 
-	p.expectPrinted(flags, 2, "add --changes poll")
+	p.expectPrinted(flags, 2, "set source.changes to poll (--changes poll)")
 	p.expectPrinted(append(flags, "--changes", "poll"), 0, "2 streaming")
 	p.expectPrinted(once, 0, "2 streaming")
 	p.expectPrinted(append(once, "--tables", "bb"), 1, "The nearest is main.b")
