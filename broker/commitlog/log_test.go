@@ -706,5 +706,3 @@ func TestSegmentOfANewerVersionIsNotTakenForDamaged(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
-
-//tier:race Its goroutines share state.

@@ -429,5 +429,3 @@ func TestRefusedRequestsLeaveNothingBehind(t *testing.T) {
 		t.Errorf("%d groups are left", n)
 	}
 }
-
-//tier:race Its goroutines share state.

@@ -32,5 +32,3 @@ func TestRequestsOfUnfinishedFeaturesAreNotAdvertised(t *testing.T) {
 		}
 	}
 }
-
-//tier:race Its goroutines share state.

@@ -167,5 +167,3 @@ func TestIdleProducersExpire(t *testing.T) {
 		t.Errorf("%+v are left", producers)
 	}
 }
-
-//tier:race Its goroutines share state.

@@ -37,7 +37,7 @@ func TestANewColumnWithAConstantDefaultNeedsNoResync(t *testing.T) {
 
 // A resync would copy the row that the binlog lacks.
 func TestANewColumnWithAConstantDefaultNeedsNoResyncInTheOtherTargets(t *testing.T) {
-	tier.In(t, tier.Full)
+	tier.In(t, tier.Oracle)
 	db := newUsers(t, mariaDB)
 	p := newPipeline(db, clickHouse, iceberg, delta, hudi, elasticsearch, mongoDB)
 	p.once()
