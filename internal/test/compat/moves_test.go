@@ -106,8 +106,11 @@ func (m moves) movedTypes(t *testing.T, data map[string][]byte) map[string]*type
 		home := types.NewPackage(aliases.Path(), aliases.Name())
 		packages[home.Path()] = home
 
-		for _, name := range aliases.Scope().Names() {
-			isMoved := types.Unalias(aliases.Scope().Lookup(name).Type()).String() == declared.Path()+"."+name
+		for _, name := range declared.Scope().Names() {
+			isMoved := !token.IsExported(name) // an exported field may have such a type
+			if alias := aliases.Scope().Lookup(name); alias != nil {
+				isMoved = types.Unalias(alias.Type()).String() == declared.Path()+"."+name
+			}
 			if moved, isType := declared.Scope().Lookup(name).(*types.TypeName); isType && isMoved {
 				*moved = *types.NewTypeName(token.NoPos, home, name, moved.Type())
 				home.Scope().Insert(moved)
@@ -130,7 +133,7 @@ func TestAMoveIsCompatibleUnlessAMethodGetsLost(t *testing.T) {
 		}
 		return goModule{dir: "."}.exportData(t, apidiff, dir, m)
 	}
-	const kept, other = "type T struct{}\nfunc (T) Use(*part.P) {}\n", "func (T) Close() {}"
+	const kept, other = "type n int\ntype T struct{ N n }\nfunc (T) Use(*part.P) {}\n", "func (T) Close() {}"
 	released := exportOf(map[string]string{
 		"internal/old": "type P int",
 		"public":       `import part "example.com/m/internal/old";` + kept + other,
