@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -112,14 +113,18 @@ func (r *copyRun) printReport(err error) error {
 }
 
 func summarizeCopy(status api.PipelineStatus, took time.Duration) string {
-	var tables, rows int64
+	var rows int64
+	tables := map[string]bool{}
 	for _, t := range status.Tables {
 		var most int64
 		for _, state := range t.Targets {
 			most = max(most, state.Rows)
 		}
-		tables, rows = tables+int64(min(len(t.Targets), 1)), rows+most
+		rows += most
+		if len(t.Targets) > 0 { // the parts of several servers count as one table
+			tables[strings.TrimSuffix(t.Name, tablestream.PartName("", t.Server))] = true
+		}
 	}
-	return fmt.Sprintf("Copied %s with %s in %.1f s.\n", english.Plural(int(tables), "table", ""), english.Plural(int(rows), "row", ""),
+	return fmt.Sprintf("Copied %s with %s in %.1f s.\n", english.Plural(len(tables), "table", ""), english.Plural(int(rows), "row", ""),
 		took.Seconds())
 }

@@ -405,6 +405,9 @@ func (t *sharedTable) abandonStaging(ctx context.Context, server, cause string) 
 
 // finishRebuild swaps the staging table in, and stores a state in which all parts are loaded (I3).
 func (t *sharedTable) finishRebuild(ctx context.Context, next *state) error {
+	if err := t.keepConstraints(ctx, next); err != nil {
+		return err
+	}
 	if err := t.guardStaging(ctx, ""); err != nil {
 		return err
 	}

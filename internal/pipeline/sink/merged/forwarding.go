@@ -137,7 +137,7 @@ func (g *Target) Identify(ctx context.Context, name contract.Name) (string, erro
 	return strconv.Itoa(t.replacements), nil
 }
 
-// KeepConstraints keeps none. The key has to include the shard, and other servers may still write to the staging table.
+// KeepConstraints leaves the constraints to the swap, since other servers may still write to the staging table.
 func (*Target) KeepConstraints(context.Context, *contract.Table) error { return nil }
 
 // ListParts returns the columns, constraints and indexes of the shared table, so that a copy can name those that it drops.

@@ -61,3 +61,34 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 		g.run("INSERT INTO t VALUES (3, 'c', NULL); INSERT INTO pairs VALUES (1, 'b'); INSERT INTO child VALUES (2)")
 	}
 }
+
+func TestReplaceFromSeveralServersKeepsConstraints(t *testing.T) {
+	tier.In(t, tier.Full, tier.Oracle)
+	eu, us := newDatabase(t, postgres), newDatabase(t, postgres)
+	f := newFleet(eu, us, sqlite)
+	f.execOnAll("CREATE TABLE keyed (id INT PRIMARY KEY, name TEXT); INSERT INTO keyed VALUES (1, 'new')",
+		"CREATE TABLE loose (id INT, name TEXT); INSERT INTO loose VALUES (1, 'new')")
+
+	for _, kind := range []string{postgres, mariaDB, sqlite} {
+		g := newSQLTarget(eu, kind)
+		g.run(`CREATE TABLE keyed (id INT PRIMARY KEY, name TEXT NOT NULL);
+			CREATE TABLE loose (id INT PRIMARY KEY, name TEXT NOT NULL); INSERT INTO loose VALUES (9, 'old')`)
+		f.targets = []*target{g.target}
+		f.read("eu", "us")
+
+		if tier.IsLong() { // the command waits for the swap to be tried again
+			us.exec("UPDATE loose SET id = 1")
+			f.expectRun("copy --replace", 1, "keeps its primary key (id)")
+			g.expectRows("SELECT name FROM loose", "old")
+		}
+
+		us.exec("UPDATE loose SET id = 2")
+		f.expectRun("copy --replace", 0, "Copied 2 tables with 4 rows")
+		g.expectRows("SELECT id, name FROM loose UNION ALL SELECT id, name FROM keyed ORDER BY id", "1,new 1,new 1,new 2,new")
+		const values = " (_shard, id, name) VALUES "
+		g.expectRefusal("INSERT INTO keyed" + values + "('x', 3, NULL)")
+		g.expectRefusal("INSERT INTO loose" + values + "('x', 3, NULL)")
+		g.expectRefusal("INSERT INTO loose" + values + "('x', 2, 'twin')")
+		g.run("INSERT INTO keyed" + values + "('x', 1, 'a'); INSERT INTO loose" + values + "('x', 3, 'a')")
+	}
+}
