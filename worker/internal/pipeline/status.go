@@ -113,6 +113,8 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 		state.State, state.Cause = api.TableFailed, target.Failure
 	case !isReported && source.State == connectapi.TableDropped:
 		state.State = api.TableDropped
+	case source.State == connectapi.TableDropped && source.Cause != "": // such a source does not tell its sinks
+		state.State, state.Cause = api.TableDropped, source.Cause
 	case !isReported:
 		state.State, state.Cause = api.TableLoading, cmp.Or(source.Cause, "the target has not reported it yet")
 	case hasFailed && sink.NeedsLoad:

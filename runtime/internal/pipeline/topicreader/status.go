@@ -126,6 +126,9 @@ func (s *stream) describe() connectapi.TableStatus {
 		Barrier: s.barrier,
 	}
 	switch {
+	case s.obstacle == nil && !s.needsLoad() && s.isAbandoned():
+		// The sinks get no Drop record. They would need a load when the topic is selected again, which it may not allow.
+		status.State, status.Cause = connectapi.TableDropped, "the pipeline no longer reads a topic into it"
 	case s.obstacle != nil:
 		status.State, status.Cause = connectapi.TablePaused, fmt.Sprintf("%.1000s", s.obstacle)
 	case s.needsLoad():
