@@ -48,6 +48,7 @@ func (in Input) eventSpecOf(name string) eventspec.Spec {
 		SkipsInitialLoad: skipsInitialLoad(target),
 		NeedsAvroNames:   pipelinefile.UsesRegistry(target),
 	}
+	spec.DiscardsInitialLoad = spec.SkipsInitialLoad && in.Polls()
 
 	if url, err := pipelinefile.ParseURL(in.File.Source.URL); err == nil && url.Host != "" {
 		spec.Database = url.Database()

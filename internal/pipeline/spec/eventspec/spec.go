@@ -41,6 +41,9 @@ type Spec struct {
 	HasOldValues     bool `json:"old_values,omitempty"`
 	SkipsInitialLoad bool `json:"skips_initial_load,omitempty"`
 	NeedsAvroNames   bool `json:"avro_names,omitempty"`
+
+	// DiscardsInitialLoad says that a skipped load has to run all the same, since a polled source hashes the rows in it.
+	DiscardsInitialLoad bool `json:"discards_initial_load,omitempty"`
 }
 
 // Parse reads the value of [Key].

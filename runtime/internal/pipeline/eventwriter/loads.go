@@ -96,7 +96,7 @@ func (t *table) serve(ctx context.Context, r request, rows []byte) (result respo
 		err = k.storeStates(ctx)
 	case r.Op == opOpen && t.isQueueFull():
 		return refusal(load.TargetBusy, "its consumer has yet to take the earlier rows")
-	case r.Op == opOpen:
+	case r.Op == opOpen, t.state.Load.DiscardsRows:
 	case len(t.state.Definition.Key) == 0 && t.isQueueFull(): // its only range may have any size
 		result.IsFull = true
 	default:

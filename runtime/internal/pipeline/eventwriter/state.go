@@ -57,6 +57,8 @@ const (
 )
 
 type loadState struct {
+	DiscardsRows bool `json:"discards,omitempty"` // see eventspec.Spec.DiscardsInitialLoad
+
 	Phase    phase                `json:"phase"`
 	Round    int                  `json:"round,omitempty"`
 	Until    int64                `json:"until,omitempty"`
@@ -108,6 +110,9 @@ func (s *state) needLoad(cause string) {
 func (s *state) forgetDestination() { s.DestinationID, s.QueueEnd, s.EventBytes = "", 0, 0 }
 
 func (s *state) abandonLoad() {
+	if s.Load.DiscardsRows { // consumers lack nothing
+		s.Load = loadState{}
+	}
 	if s.Load.Phase != noLoad {
 		s.Load = loadState{}
 		s.needLoad("its last load was interrupted")

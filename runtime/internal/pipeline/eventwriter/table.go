@@ -189,6 +189,10 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 
 	switch {
 	case t.isUnwantedLoad(r):
+		if t.task.Spec.DiscardsInitialLoad && r.Ranges != nil {
+			s.Load, s.Barrier = loadState{HidingID: r.HidingID, DiscardsRows: true}, 0
+			s.setProgress(s.progress().BeginLoad(s.Offset, r))
+		}
 		return nil
 	case r.Partial != "" && s.HasLoaded: // its end would delete the keys that it lacks
 		s.NeedsLoad, s.Cause, s.Gap = false, "", ""

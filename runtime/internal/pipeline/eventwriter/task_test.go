@@ -193,6 +193,26 @@ func TestNoLoadedRowFollowsANewerChange(t *testing.T) {
 	f.expect("r1old u1new r2old")
 }
 
+func TestTheSkippedLoadOfAPolledTableRunsWithoutEvents(t *testing.T) {
+	f := newFixture(t)
+	f.cfg.Spec.SkipsInitialLoad, f.cfg.Spec.DiscardsInitialLoad = true, true
+	f.start()
+
+	begin := tablestream.Header{Kind: tablestream.Describe, Targets: []string{"bus"}, Reason: tablestream.FirstLoadReason}
+	begin.Ranges = &tablestream.RangeMark{Step: tablestream.StepBegin}
+	for begin.Generation = 1; begin.Generation <= 2; begin.Generation++ { // the first load is interrupted
+		f.send(begin, nil)
+		f.must(f.write(f.openRange(begin.Generation, 0), 1, "old"))
+		f.stop()
+		f.start()
+		f.must(f.write(f.openRange(begin.Generation, 0), 2, "old"))
+	}
+	f.mark(tablestream.StepEnd, 2)
+	f.update(1, "new")
+
+	f.expect("u1new")
+}
+
 func TestVanishedKeysAreDeletedByATaskOnAnotherWorker(t *testing.T) {
 	f := newFixture(t)
 	f.start()
