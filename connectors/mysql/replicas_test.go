@@ -396,3 +396,18 @@ func TestReplicasAreLoadedWhenTheirStateIsLost(t *testing.T) {
 		r.wantEqual("t")
 	}
 }
+
+func TestAnotherSpellingOfAMaskedColumnPausesAMergedTable(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
+	r := f.replicate(`[{"match": "people_*", "to": "people", "mask": {"email": "null"}}]`,
+		"CREATE TABLE people_1 (id int PRIMARY KEY, email text)", "INSERT INTO people_1 VALUES (1, 'secret')")
+
+	r.apply("CREATE TABLE people_2 (id int PRIMARY KEY, E_Mail text)", "INSERT INTO people_2 VALUES (2, 'secret')")
+	r.WantState("people", connectapi.TablePaused, "has the column E_Mail")
+
+	f.Config["replica.rules"] = `[{"match": "people_*", "to": "people", "mask": {"email": "null", "E_Mail": "null"}}]`
+	f.Restart()
+	r.Sync()
+	r.Want("people", "_shard,id,email,E_Mail", "people_1,1,NULL,NULL", "people_2,2,NULL,NULL")
+	r.WantNowhere("secret")
+}

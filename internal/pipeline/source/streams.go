@@ -304,8 +304,8 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	if err := p.Definition.Seal(); err != nil {
 		p.Definition, p.Problem = nil, fmt.Errorf("table %s can't be described: %w. Check its rule", s.name, err)
 	}
-	if p.Problem != nil {
-		problem = cmp.Or(problem, obstacle{state: connectapi.TablePaused, cause: p.Problem.Error()})
+	if err := cmp.Or(p.Problem, set.checkSpellings(tables)); err != nil {
+		problem = cmp.Or(problem, obstacle{state: connectapi.TablePaused, cause: err.Error()})
 	}
 	return p.Definition, problem
 }
