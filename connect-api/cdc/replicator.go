@@ -189,6 +189,12 @@ func (r *Replicator) SetForeignKeys(keys []ForeignKey) {
 	r.engine.Cascades.SetForeignKeys(convertAll(keys, ForeignKey.forCascades))
 }
 
+// NoteMigrated says that an online migration has replaced a table by a copy that should have the same rows. The table is
+// verified while it streams, or else resynced. Define must follow.
+func (r *Replicator) NoteMigrated(id TableID) {
+	r.engine.Loads().NoteMigrated(id.name())
+}
+
 // Recheck queues a verification of a whole table, in which a foreign key may have changed any row.
 func (r *Replicator) Recheck(id TableID) {
 	r.engine.Cascades.Recheck(id.name())

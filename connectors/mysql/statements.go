@@ -43,6 +43,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 	switch query.Kind {
 	case schema.Truncate:
 		if s.replicas != nil {
+			s.trackMigrations(query.Statement, nil)
 			for _, id := range query.Tables {
 				s.replicateTruncate(query, id)
 			}
@@ -205,10 +206,11 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 			s.tables.NoteForgotten(id)
 		}
 	}
-	if s.replicas != nil {
-		s.replicateStatement(query, before, record.Changes)
-	} else {
+	if s.replicas == nil {
 		s.followWithJobs(query.Statement, before, record.Changes)
+	} else if !s.replicateSwap(before, record.Changes) {
+		s.trackMigrations(query.Statement, before)
+		s.replicateStatement(query, before, record.Changes)
 	}
 
 	if !s.wasSentByDebezium() {

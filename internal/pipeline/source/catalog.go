@@ -72,6 +72,8 @@ type sourceTable struct {
 
 	Departures tablestream.Departures `json:"departures,omitzero"` // of its stream; another table may have later ones
 
+	Unverified *migration `json:"unverified,omitempty"` // see migrations.go
+
 	// These are for filterwarnings.go.
 	RulesVersion    int   `json:"rules_version,omitempty"`
 	CorrectedMillis int64 `json:"corrected_ms,omitempty"`

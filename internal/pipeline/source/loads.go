@@ -137,6 +137,7 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 		return
 	}
 
+	l.streams.noteWholeLoad(s, r.Targets) // a load of only some rows must not count
 	wasLoading := l.scheduler.LoadsFor(s.route.Topic) != ""
 	isDefined := !s.load.hasJobs() && (s.canBeRead() || s.document != nil)
 	r.Reason = shortReason(r.Reason)

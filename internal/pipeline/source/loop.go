@@ -115,6 +115,7 @@ func (e *Engine) maintain(ctx context.Context, log Log) error {
 	}
 
 	e.streams.followPlace()
+	e.resyncUnverifiable(now)
 	e.streams.retryFailed(now)
 	return nil
 }

@@ -25,6 +25,8 @@ func (s *scanSession) sendMoment(ctx context.Context, moment tags.Moment) (tags.
 				table.Inconsistency = "joined documents are read after their changes, so they may be older or newer"
 			case awaitsCascade[table.Topic] != 0:
 				table.Inconsistency = "a foreign key cascade that the binlog lacks was not repaired yet"
+			case stream.migration() != nil:
+				table.Inconsistency = migrationReason + ", which was not verified yet"
 			}
 
 			header := tablestream.Header{Kind: tablestream.Describe, Position: e.out.position(describeSlot), Moment: moment.ID}

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
@@ -30,6 +31,8 @@ func (e *Engine) OpenScanner() connectapi.Scanner {
 	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
 	tags.SendMoment.Handle(s.Router, s.sendMoment)
 	erasures.Locate.Handle(s.Router, s.locateKeys)
+	migrations.List.Handle(s.Router, s.listMigrated)
+	migrations.End.Handle(s.Router, s.endMigrated)
 	return s
 }
 

@@ -37,6 +37,7 @@ type StatusTable struct {
 	areRulesChecked bool
 	loadsWaitFor    string
 	filterWarnings  rules.ShownWarnings
+	verifier        verifierWait
 
 	replacement           string // why the database looks restored or replaced; empty if it does not
 	isReplacementAccepted bool
@@ -86,6 +87,7 @@ func (st *StatusTable) Publish() {
 	}
 
 	held := st.cascades.HeldBarriers(st.cascades)
+	st.showMigrations(held)
 	for _, s := range st.streams.sorted() {
 		if s.isSilent {
 			continue

@@ -113,3 +113,20 @@ func TestTableChangesFitTheirSchema(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordOfAMigrationMatchesGoldenFile(t *testing.T) {
+	c := catalogAfter(t, testMariaDB, "CREATE TABLE t (n INT)")
+	table := c.Tables()[0]
+	shadow := TableID{table.ID.Database, "_t_gho"}
+	for _, sql := range []string{"CREATE TABLE _t_gho LIKE t", "ALTER TABLE _t_gho ADD m INT CHECK (m > 0)"} {
+		before, s := c.Table(shadow), testMariaDB.Parse(sql, testSession)
+		if _, err := c.Apply(s); err != nil {
+			t.Fatal(err)
+		}
+		table = table.WithMigration(table.MigrationAfter(s, before, c.Table(shadow)))
+	}
+
+	record := exampleRecord(t)
+	record.DDL, record.Changes = "", []Change{{Type: Alter, ID: table.ID, Table: table}}
+	expectGolden(t, "testdata/record-migration.json", record)
+}

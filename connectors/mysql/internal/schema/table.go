@@ -47,6 +47,8 @@ type Table struct {
 	// IsApproximate marks a definition that does not come from DDL, but from a table map or from the columns in a
 	// record of Debezium. Its indexes are incomplete, and its lengths may differ from the server's.
 	IsApproximate bool `json:"isApproximate,omitzero"`
+
+	Migration *Migration `json:"migration,omitempty"` // only a source of table streams sets it
 }
 
 // Period is an application-time period of MariaDB. Start and End are names of columns.
@@ -188,7 +190,7 @@ func (t *Table) IsTransactional() bool {
 // cloneAs returns a copy with the given name, which may be changed until it is put into a catalog.
 func (t *Table) cloneAs(id TableID) *Table {
 	clone := *t
-	clone.ID = id
+	clone.ID, clone.Migration = id, nil
 	clone.Columns = slices.Clone(t.Columns)
 	clone.Constraints = slices.Clone(t.Constraints)
 

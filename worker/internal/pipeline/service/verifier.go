@@ -37,6 +37,7 @@ type verifications struct {
 	running    sync.WaitGroup
 	cascading  sync.Map // the ids of the pipelines whose cascades are followed
 	pacing     sync.Map // the same for the commits of their documents
+	migrating  sync.Map // a migrationRun for each source whose migrated tables are verified
 }
 
 type verification struct {
@@ -283,6 +284,7 @@ func (v *verifier) followSchedules(ctx context.Context) {
 			for _, server := range pipelinefile.Servers(p.File) {
 				v.startIfDue(p, server)
 				v.followCascades(ctx, p, server)
+				v.followMigrations(ctx, p, server)
 			}
 			v.followCommits(ctx, p)
 		}

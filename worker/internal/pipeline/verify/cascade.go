@@ -353,7 +353,8 @@ func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error
 				return err
 			}
 			request := api.VerifyRequest{Repairs: true, IsConfirmed: true}
-			switch report := (verification{pipeline: r.pipeline, key: t.key, request: request, isForCascade: true}).run(ctx); report.Verdict {
+			v := verification{pipeline: r.pipeline, key: t.key, request: request, reasonForAll: cascadeReason, isForCascade: true}
+			switch report := v.run(ctx); report.Verdict {
 			case api.VerdictEqual, api.VerdictRepaired, api.VerdictUndecided: // the stream sends the keys that keep changing
 				return nil
 			default:

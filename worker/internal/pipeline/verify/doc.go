@@ -7,6 +7,7 @@
 //   - verify.go turns that into a verdict, and repairs.
 //   - exceptions.go adds to a report what no comparison can see.
 //   - cascade.go repairs the rows that foreign keys have changed, as the source asks for it.
+//   - migration.go verifies and repairs a table that an online migration has replaced.
 //
 // # Why a recheck is exact
 //

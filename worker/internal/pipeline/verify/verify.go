@@ -50,7 +50,10 @@ type verification struct {
 	key      pipeline.Key
 	request  api.VerifyRequest
 
-	isForCascade bool // it stands for all targets, and does not wait for cascades
+	// reasonForAll is set if the target stands for all. It is the reason for a resync, which all of them then get.
+	reasonForAll string
+
+	isForCascade bool // it does not wait for cascades
 }
 
 // attempt verifies the table, and repairs its rows. It starts again if the table is altered in place meanwhile.
@@ -131,8 +134,8 @@ func withError(report api.TableVerification, err error) api.TableVerification {
 // resync repairs a table by a load, and verifies it again. The report keeps what was wrong before.
 func (v verification) resync(ctx context.Context, report api.TableVerification) api.TableVerification {
 	targets, reason := []string{v.key.Target}, "verify has found it to differ from its source"
-	if v.isForCascade {
-		targets, reason = nil, cascadeReason
+	if v.reasonForAll != "" {
+		targets, reason = nil, v.reasonForAll
 	}
 	if err := resync(ctx, v.pipeline, v.key, targets, reason); err != nil {
 		return withError(report, err)
