@@ -179,6 +179,9 @@ func (s rangeSession) Open(ctx context.Context, spec *tableread.RangeSpec, membe
 				err = narrower.Narrow(condition)
 			}
 		}
+		if err == nil && m.HasBounds() {
+			err = confine(scan.Scan, m)
+		}
 		if err != nil {
 			return nil, err
 		}

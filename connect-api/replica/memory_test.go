@@ -49,7 +49,9 @@ type memoryTable struct {
 
 func newMemory(isAtomic bool) *memory {
 	return &memory{
-		traits: replica.Traits{MaxNameBytes: 40, IgnoresCase: true, HasAtomicWrites: isAtomic, HasAtomicDDL: isAtomic, FillsColumns: true},
+		traits: replica.Traits{
+			MaxNameBytes: 40, IgnoresCase: true, HasAtomicWrites: isAtomic, HasAtomicDDL: isAtomic, FillsColumns: true, HasScopes: true,
+		},
 		tables: map[replica.Name]*memoryTable{},
 		staged: map[replica.Name]*memoryTable{},
 		states: map[replica.Name]replica.State{},
@@ -135,7 +137,11 @@ func (m *memory) Stage(ctx context.Context, s *replica.Step) error {
 }
 
 func (m *memory) Swap(ctx context.Context, s *replica.Step) error {
-	return m.step(ctx, s, true, func(*memoryTable) error {
+	return m.step(ctx, s, true, func(t *memoryTable) error {
+		if s.Scope != nil {
+			t.replaceScope(s, m.staged[s.Table.Name])
+			return nil
+		}
 		m.tables[s.Table.Name] = m.staged[s.Table.Name]
 		delete(m.staged, s.Table.Name)
 		return nil
@@ -268,7 +274,7 @@ func (m *memory) Rename(_ context.Context, s *replica.Step) error {
 func (m *memory) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	return m.step(ctx, s, true, func(t *memoryTable) error {
 		for _, row := range t.rows {
-			marks := row["_is_deleted"] == "false" && row["_generation"] != strconv.FormatInt(generation, 10)
+			marks := row["_is_deleted"] == "false" && row["_generation"] != strconv.FormatInt(generation, 10) && isInScope(s, row)
 			if marks {
 				row["_is_deleted"] = "true"
 			}

@@ -27,4 +27,5 @@
 //	S7  The records of a [Commit] that is not open, together with those of all commits that it continues, are whole transactions.
 //	S8  A [Structure] without IsAhead was true of the table at a position at or before that of its record, and has the columns of
 //	    the record's definition. So all its constraints have held, but the source may have dropped some of them since.
+//	S9  A load in ranges goes on after an Invalid with a [Scope], so its rows may be wrong within that scope.
 package tablestream

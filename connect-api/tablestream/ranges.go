@@ -22,6 +22,9 @@ const (
 	// StepBegin precedes the read of each range. A sink prepares a table for the rows, and keeps the later changes in the topic.
 	StepBegin Step = "begin"
 
+	// StepBeginScope is like StepBegin for a load of the rows in [Header.Scope]. A sink that does not know it begins no load.
+	StepBeginScope Step = "begin-scope"
+
 	// StepRanges says that writers have stored some ranges, or have prepared them for the sink's commit.
 	StepRanges Step = "ranges"
 
@@ -34,6 +37,9 @@ const (
 	// StepEnd follows the last range. When the sink has applied the changes up to here, its table equals the source.
 	StepEnd Step = "end"
 )
+
+// IsBegin reports whether a load begins with the step.
+func (s Step) IsBegin() bool { return s == StepBegin || s == StepBeginScope }
 
 // RangeMark is a step of a load in ranges. Its record has the kind [Describe], and names the generation and the targets.
 type RangeMark struct {
@@ -56,6 +62,8 @@ type Receipt struct {
 	Rows     int64                  `json:"rows,omitempty"`
 	LastID   int64                  `json:"last_id,omitempty"`  // the highest _row_number that they may have
 	Replaced []connectapi.Condition `json:"replaced,omitempty"` // for the values that the target can't hold
+
+	HasInvalidDates bool `json:"invalid_dates,omitempty"` // a value has [LossOfDate]
 }
 
 // NamesTarget reports whether a list of targets, as in [Header.LoadsFor], includes a target.

@@ -84,6 +84,11 @@ type Header struct {
 	// DROP PARTITION, has given the table other rows.
 	IsRewrite bool `json:"rewrite,omitempty"`
 
+	// Scope limits an Invalid, or the load of a [StepBeginScope], to some rows. All other rows are the same in the epoch of an
+	// Invalid's definition as in the epoch FormerEpoch. A sink that ignores these two asks for all rows.
+	Scope       *Scope `json:"scope,omitempty"`
+	FormerEpoch string `json:"former_epoch,omitempty"`
+
 	// FollowsGap says that the source has not sent the changes before the record, for the Reason. Unlike an Invalid, such a record is
 	// never a repeat.
 	FollowsGap bool `json:"gap,omitempty"`

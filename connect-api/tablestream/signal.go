@@ -27,6 +27,7 @@ type Signal struct {
 	Topics  []string `json:"topics,omitempty"`  // empty: all
 	Targets []string `json:"targets,omitempty"` // of ActionLoad, see [Header.Targets]
 	Reason  string   `json:"reason,omitempty"`  // of ActionLoad
+	Scope   *Scope   `json:"scope,omitempty"`   // of ActionLoad; nil: all rows
 	Barrier int64    `json:"barrier,omitempty"` // larger than all earlier ones
 }
 

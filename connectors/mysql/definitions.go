@@ -107,7 +107,7 @@ func (t *task) useDefinitions(ctx context.Context, d definitions) error {
 // correctDefinition puts a definition into the catalog and the history, unless it is there already.
 func (t *task) correctDefinition(table *schema.Table) {
 	known := t.tables.Catalog.Table(table.ID)
-	if table.Equal(known) && len(table.Indexes) == len(known.Indexes) {
+	if table.Equal(known) && len(table.Indexes) == len(known.Indexes) && t.hasPartitionsOf(known, table) {
 		return
 	}
 

@@ -1,9 +1,11 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -127,7 +129,7 @@ func (s *snapshot) DefineTables() error {
 
 // replicateStatement tells the replicator what a statement has done. before has the definitions that its tables had.
 func (s *sender) replicateStatement(query binlog.Query, before map[schema.TableID]*schema.Table, changes []schema.Change) {
-	isExplained := map[schema.TableID]bool{}
+	isExplained, former := map[schema.TableID]bool{}, maps.Clone(before)
 	for _, change := range changes {
 		id, from := schema.ToCDC(change.ID), change.PreviousID
 		if from == (schema.TableID{}) {
@@ -156,8 +158,8 @@ func (s *sender) replicateStatement(query binlog.Query, before map[schema.TableI
 			s.replicas.Drop(schema.ToCDC(id), 0)
 		case table == nil && !isExplained[id]:
 			s.doubtReplica(id)
-		case table != nil && query.DropsRows:
-			s.replicas.Rewrite(schema.ToCDC(table.ID), 0, "a statement such as DROP PARTITION has changed rows without logging them")
+		case table != nil:
+			s.replicatePartitions(query, cmp.Or(former[table.ID], former[id]), table)
 		}
 	}
 }

@@ -30,9 +30,9 @@ func (s *rangeScan) Narrow(condition string) error {
 	return nil
 }
 
-// Measure implements [cdc.HeapScan]. A user who has set the size of chunks gets those.
+// Measure implements [cdc.HeapScan]. A user who has set the size of chunks gets those, and so does a scope.
 func (s *rangeScan) Measure() (cdc.Heap, error) {
-	if s.session.settings.SnapshotChunkRows != 0 {
+	if s.session.settings.SnapshotChunkRows != 0 || s.bounds != "" {
 		return cdc.Heap{}, nil
 	}
 	if s.heap == nil {

@@ -287,6 +287,7 @@ type rangeScan struct {
 	details   rangeDetails
 
 	prefilter string        // see Narrow
+	bounds    string        // see Confine
 	heap      *measuredHeap // nil until it is needed
 	plannedIn string        // the last shared snapshot
 
@@ -368,7 +369,7 @@ func (s *rangeScan) plan() error {
 	if err != nil {
 		return err
 	}
-	s.chunker, err = s.conn.NewChunker(s.table, d, key, filter, s.prefilter)
+	s.chunker, err = s.conn.NewChunker(s.table, d, key, filter, s.prefilter, s.bounds)
 	s.chunkRows = chunkRows(s.session.settings, s.table, d)
 	return err
 }
@@ -428,6 +429,11 @@ func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 		return nil, nil
 	}
 
+	if s.bounds != "" {
+		r := server.Range{After: within.After, Last: within.Last}
+		bound, err := s.chunker.Unfiltered().Where(s.bounds).NextBoundAmongMatches(s.conn, r, rows)
+		return bound, s.explainProbe(err)
+	}
 	bound, err := s.tableScan.NextBound(within, rows)
 	return bound, s.explainProbe(err)
 }

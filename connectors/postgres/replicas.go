@@ -87,12 +87,13 @@ func (t *task) lookAtSurvey(conn *server.Conn, c *publications.Coverage, isDue f
 	}
 
 	var oids []uint32
+	var changed []*server.Table
 	for _, table := range tables {
 		oid := table.Table.OID
 		l.present[oid] = true
 		applied, isKnown := t.looked[oid]
 		if !isKnown || applied.fingerprint != table.fingerprint || applied.problem != table.problem || isDue(oid) {
-			l.changed, oids = append(l.changed, table), append(oids, oid)
+			l.changed, changed, oids = append(l.changed, table), append(changed, table.Table), append(oids, oid)
 		}
 	}
 
@@ -102,11 +103,17 @@ func (t *task) lookAtSurvey(conn *server.Conn, c *publications.Coverage, isDue f
 		}
 	}
 
+	bounds, err := conn.PartitionBounds(changed)
+	if err != nil {
+		return nil, err
+	}
 	definitions, err := conn.Definitions(oids...)
 	if len(oids) > 0 {
 		t.factory.ForgetTypes()
 	}
 	for _, table := range l.changed {
+		table.Bounds = bounds
+		table.MayHaveStrayed = func(leaf uint32) bool { return t.describedLeaves[leaf] && c.Table(leaf) != nil }
 		if table.Definition = definitions[table.Table.OID]; err == nil && table.Definition != nil {
 			err = t.captureLooked(conn, table)
 		}
@@ -244,6 +251,7 @@ func (t *task) applyLook(l *look) {
 	maps.DeleteFunc(t.openWhenPublished, func(oid uint32, _ []uint32) bool { return !l.present[oid] })
 	maps.DeleteFunc(t.truncations, func(oid uint32, _ versions.Truncation) bool { return !l.present[oid] })
 
+	partitions := map[*lookedTable]*cdc.PartitionChange{}
 	for _, table := range l.changed {
 		id, oid := table.Table.ID, table.Table.OID
 		if slices.Contains(l.overtaken, oid) {
@@ -258,6 +266,9 @@ func (t *task) applyLook(l *look) {
 			v = table.Next(table.relation, known)
 			v.Table = table.capture.Events
 			addFills(v, known, &table.Catalog, table.capture)
+			if !v.IsRewritten {
+				partitions[table] = table.ChangedPartitions(known, v)
+			}
 		}
 		if table.problem.Text != "" {
 			v.Problem, v.Statement = table.problem.Text, table.problem.Statement
@@ -271,6 +282,14 @@ func (t *task) applyLook(l *look) {
 			t.openWhenPublished[oid] = l.open
 			t.replicas.Doubt(id, oid)
 		}
+	}
+	for _, table := range l.changed { // last, since this lets the definitions so far take effect
+		if change := partitions[table]; change != nil {
+			t.rewritePartitions(table, *change, l.open)
+		}
+	}
+	if len(l.overtaken) == 0 {
+		clear(t.describedLeaves)
 	}
 	t.showOmissions(l)
 }

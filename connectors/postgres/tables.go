@@ -56,6 +56,9 @@ func (s *stream) describeTable(described *pgoutput.Relation) {
 		isSignal:   s.settings.IsSignalTable(id),
 	}
 
+	if table.isLeaf() {
+		s.describedLeaves[described.OID] = true
+	}
 	if s.settings.SkipsAsWorkTable(id) {
 		s.status.WarnOfWorkTable(id)
 	}

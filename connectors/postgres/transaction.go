@@ -345,7 +345,7 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 	for _, oid := range m.OIDs {
 		table, err := s.tableOf(oid)
 		if err == nil && table.isLeaf() {
-			s.replicas.Rewrite(table.id, table.Relation.OID, "a partition was truncated")
+			s.truncateLeaf(table)
 		} else if err == nil && s.replicas != nil {
 			var isSent bool
 			if isSent, err = s.prepareReplica(ctx, table); isSent {

@@ -23,6 +23,7 @@
 //
 // # The other folders
 //
+//   - scopes tells which rows a resync of a partition or a shard replaces. Each engine has its part in scopes.go.
 //   - source/topictables makes tables of the messages in topics.
 //   - sink/merged lets several servers share the tables of a target.
 //   - keyhash stores the hashes by which polling finds changed rows.

@@ -20,6 +20,7 @@ type rangeLoad struct {
 	task       int64 // of its last StepResume
 	ranges     []*keyRange
 	snapshot   tablestream.Position // of a table without a key
+	scope      *tablestream.Scope   // nil: all rows
 }
 
 // keyRange has the keys from first on, and before end.
@@ -46,9 +47,12 @@ type attempt struct {
 }
 
 // beginRanges sends the first mark of a load, which takes the place of any other.
-func (s *source) beginRanges(t *sourceTable, targets []string) {
+func (s *source) beginRanges(t *sourceTable, targets []string) { s.beginScope(t, targets, nil) }
+
+// beginScope is like beginRanges for the rows in a scope, which may be nil.
+func (s *source) beginScope(t *sourceTable, targets []string, scope *tablestream.Scope) {
 	s.counter++
-	l := &rangeLoad{table: t, generation: int64(s.counter)}
+	l := &rangeLoad{table: t, generation: int64(s.counter), scope: scope}
 	if !slices.Contains(targets, targetName) {
 		h := tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: targets}
 		for _, step := range []tablestream.Step{tablestream.StepBegin, tablestream.StepEnd} {
@@ -76,6 +80,13 @@ func (s *source) mark(l *rangeLoad, m tablestream.RangeMark) {
 	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: []string{targetName}, Ranges: &m}
 	if m.Step == tablestream.StepBegin && s.random.IntN(2) == 0 { // a target may prepare a large table in another way
 		h.ExpectedRows = 10_000_000
+	}
+	if m.Step == tablestream.StepBegin && l.scope != nil {
+		s.story.add("%s: load %d has the scope %v", l.table.name.Table, l.generation, l.scope.Values)
+		m.Step, h.Scope = tablestream.StepBeginScope, l.scope
+	}
+	if m.Step == tablestream.StepEnd && l.scope != nil { // the deletes of a history get a time of their own
+		s.position++
 	}
 	s.send(l.table, h, nil)
 }
@@ -112,7 +123,7 @@ func (a *attempt) giveUp() {
 func (s *source) read(t *sourceTable, r *keyRange) (pieces [][]byte) {
 	isOutside := func(row sourceRow) bool {
 		key := row[t.columns[0].id]
-		return t.hasKey && (key < r.first || key >= r.end)
+		return t.hasKey && (key < r.first || key >= r.end) || !row.isIn(t.load.scope)
 	}
 
 	for rows := range slices.Chunk(slices.DeleteFunc(slices.Clone(t.rows), isOutside), 2) {
@@ -201,7 +212,7 @@ func (c *copiers) acquire(t *sourceTable) bool {
 		return false
 	}
 	if r := t.load.ranges[0]; !t.hasKey && r.isFree() && r.isRepeated { // another attempt would read it at another position
-		c.source.beginRanges(t, []string{targetName})
+		c.source.beginScope(t, []string{targetName}, t.load.scope)
 	}
 
 	a, ctx := &attempt{load: t.load}, c.t.Context()

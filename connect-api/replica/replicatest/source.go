@@ -336,6 +336,8 @@ func (s *source) step() {
 	switch n := s.random.IntN(100); {
 	case n < 5 && s.hasRanges && t.load == nil:
 		s.load(t, []string{targetName})
+	case n < 14 && s.hasRanges && !s.isWayBack && t != s.tables[0]: // the readers of the first table are checked
+		s.rewritePartition(t)
 	case n < 50 && s.commits != nil:
 		s.transact()
 	case n < 70, n < 80 && t.load != nil: // or few loads would reach their end
@@ -454,7 +456,7 @@ func (s *source) alter(t *sourceTable) {
 	s.announce(t, tablestream.Header{Kind: tablestream.Describe}, "%s: %v", what, t.columns)
 
 	if t.endedLoad = nil; t.load != nil { // its ranges have another definition
-		s.beginRanges(t, []string{targetName})
+		s.beginScope(t, []string{targetName}, t.load.scope)
 	}
 }
 

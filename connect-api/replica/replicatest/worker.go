@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
 )
 
 const targetName = "tested"
@@ -192,7 +193,12 @@ func (w *worker) finishLoads() {
 // answer sends the loads that tables need.
 func (w *worker) answer() {
 	for _, table := range w.source.tables {
-		if status := w.statusOf(table.topic()); (status.NeedsLoad || asksForResync(status)) && table.load == nil {
+		status := w.statusOf(table.topic())
+		switch progress, _ := load.ProgressOf(status.Loads, targetName); {
+		case table.load != nil:
+		case status.NeedsLoad && progress.Need != nil:
+			w.source.beginScope(table, []string{targetName}, progress.Need.Scope)
+		case status.NeedsLoad || asksForResync(status):
 			w.source.load(table, []string{targetName})
 		}
 	}

@@ -17,6 +17,7 @@ const (
 
 	NoteGap    // changes are missing, so the table needs a load
 	AskForLoad // no change is missing, but older rows have other values now
+	NoteScope  // the rows in the record's scope need a load, if the table has the record's former epoch
 
 	Describe // follow the record's definition
 	Apply    // apply those of its changes that are after the present position
@@ -102,7 +103,7 @@ func (s State) awaitsLoadIn(r *tablestream.Record) bool {
 // BeginsLoadFor reports whether a record begins a load that is addressed to a target.
 func BeginsLoadFor(target string, r *tablestream.Record) bool {
 	if r.Ranges != nil {
-		return r.Ranges.Step == tablestream.StepBegin && slices.Contains(r.Targets, target)
+		return r.Ranges.Step.IsBegin() && slices.Contains(r.Targets, target)
 	}
 	return r.Kind == tablestream.LoadBegin && (len(r.Targets) == 0 || slices.Contains(r.Targets, target))
 }
@@ -189,9 +190,12 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 			m.add(Drop, after, "the table was dropped or renamed during its load")
 		}
 	case tablestream.Invalid:
-		if order > 0 && r.IsRewrite {
+		switch {
+		case r.Scope != nil && (r.IsRewrite || !m.MindsGaps): // the epoch tells whether it is a repeat
+			m.add(NoteScope, m.State, r.Reason)
+		case order > 0 && r.IsRewrite:
 			m.add(AskForLoad, after.NeedLoad(), r.Reason)
-		} else if order > 0 {
+		case order > 0:
 			m.add(NoteGap, after.NeedLoad(), r.Reason)
 		}
 	default:

@@ -93,7 +93,6 @@ func (s *Scheduler) acquire(ctx context.Context, request leaseRequest) (a assign
 
 // grant gives a copier a range that has failed before, or else the next one.
 func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignment {
-	t := l.table
 	le := s.leases.grant(l, copierID{request.Worker, request.Copier}, now)
 	le.rate = s.workers.settings.RowsPerSecond
 	if !l.isTried {
@@ -104,17 +103,17 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 		Lease:   le.id,
 		Load:    l.id,
 		Targets: l.Targets,
-		Table:   Destination{Topic: l.Topic, Name: t.name, Generation: l.Generation, Round: l.Round, Task: l.task},
-		Read:    ReadRequest{SpecID: t.specID, RowsPerSecond: s.workers.settings.RowsPerSecond, Large: s.workers.largeRangesOf(l)},
-		IsProbe: s.outages.probe(l, now) || l.problem.Target != "" || t.description.IsExact && l.shared == nil,
+		Table:   Destination{Topic: l.Topic, Name: l.table.name, Generation: l.Generation, Round: l.Round, Task: l.task},
+		Read:    ReadRequest{SpecID: l.specID, RowsPerSecond: s.workers.settings.RowsPerSecond, Large: s.workers.largeRangesOf(l)},
+		IsProbe: s.outages.probe(l, now) || l.problem.Target != "" || l.description.IsExact && l.shared == nil,
 
 		WasBehind:   l.problem.Kind == TargetBehind,
-		IsTiny:      0 < t.expectedRows && t.expectedRows < tinyRows,
-		NeedsRows:   t.description.NeedsRows,
-		WithVectors: t.description.WithVectors,
+		IsTiny:      0 < l.expectedRows && l.expectedRows < tinyRows,
+		NeedsRows:   l.description.NeedsRows,
+		WithVectors: l.description.WithVectors,
 	}
-	if request.KnownSpec != t.specID {
-		a.Read.Spec = t.description.Spec
+	if request.KnownSpec != l.specID {
+		a.Read.Spec = l.description.Spec
 	}
 	if a.Read.MayShare = s.mayShare(l); l.shared != nil {
 		a.Read.Snapshot = l.shared.Snapshot
@@ -124,11 +123,11 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 	if r := le.open; r != nil {
 		a.Read.Range, a.IsAlone, a.IsRepeated = r.Range, r.isRestored, r.isRepeated
 	} else {
-		a.Read.Range = Range{Number: l.SplitRanges, Member: l.Member, After: l.After, Order: l.Order}
+		a.Read.Range = Range{Number: l.SplitRanges, Member: l.nextMember(), After: l.After, Order: l.Order}
 		a.Read.IsOpenEnded, a.Read.MaxRows, a.Read.Hint = true, maxRows, l.hint
 	}
 
-	s.workers.charge(le, min(int64(maxRows), t.expectedRows), now)
+	s.workers.charge(le, min(int64(maxRows), l.expectedRows), now)
 	return a
 }
 
@@ -153,7 +152,7 @@ func (s *Scheduler) clear(ctx context.Context, c clearance) (v verdict) {
 		default:
 			l := le.load
 			isStored := !l.hasSeveralRanges() || l.version <= s.journal.stored
-			v.IsCleared = le.isPassed && isStored && l.table.description != nil
+			v.IsCleared = le.isPassed && isStored && l.description != nil
 		}
 		return v.IsCleared || v.Failure != nil
 	})
@@ -163,7 +162,7 @@ func (s *Scheduler) clear(ctx context.Context, c clearance) (v verdict) {
 // split adds the range whose end a copier has found.
 func (s *Scheduler) split(le *lease) {
 	l, start := le.load, le.start
-	le.open = &openRange{Range: Range{Number: l.SplitRanges, Member: l.Member, After: l.After, Last: start.Last, Order: start.Order}, lease: le}
+	le.open = &openRange{Range: Range{Number: l.SplitRanges, Member: l.nextMember(), After: l.After, Last: start.Last, Order: start.Order}, lease: le}
 	le.open.IsLarge = start.IsLarge
 	l.Open, l.SplitRanges, l.SplitRows = append(l.Open, le.open), l.SplitRanges+1, l.SplitRows+int64(start.Rows)
 

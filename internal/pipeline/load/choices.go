@@ -65,7 +65,7 @@ func (s *Scheduler) chooseTiny(hasSessions bool, now time.Time) (first *load) {
 func (s *Scheduler) hasWork(l *load, now time.Time) bool {
 	const splitPatience = 500 * time.Millisecond
 	isWaiting := now.Before(l.problem.retryAt) || l.problem.isLasting() && l.leases > 0 || s.outages.holdsUp(l, now) || l.awaitsSnapshot()
-	if l.table.description == nil || l.table.revoked > 0 || isWaiting || s.workers.settings.isRoundOver(l, now) || l.isSpoiled() {
+	if l.description == nil || l.table.revoked > 0 || isWaiting || s.workers.settings.isRoundOver(l, now) || l.isSpoiled() {
 		return false
 	}
 

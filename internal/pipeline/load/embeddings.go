@@ -37,7 +37,7 @@ type Fill func(
 ) ([]connectapi.Condition, error)
 
 func (l *load) hasVectors() bool {
-	return l.table.description != nil && l.table.description.WithVectors != nil
+	return l.description != nil && l.description.WithVectors != nil
 }
 
 // writeWithVectors passes all pieces of a job to the targets.

@@ -47,7 +47,7 @@ type GroupResult struct {
 // formGroup reserves the tiny ones among some loads that have just begun, if there are enough of them.
 func (s *Scheduler) formGroup(begun []*load) {
 	tiny := slices.DeleteFunc(slices.Clone(begun), func(l *load) bool {
-		return l.size() >= maxGroupedRows || l.Members != 1 || l.hasVectors() || l.restarts > 0
+		return l.size() >= maxGroupedRows || l.Members != 1 || l.hasVectors() || l.restarts > 0 || l.Scope != nil
 	})
 	for _, l := range tiny {
 		l.isForGroup = len(tiny) >= minGroupTables

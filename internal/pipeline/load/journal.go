@@ -19,9 +19,11 @@ import (
 type Request struct {
 	Targets []string `json:"targets,omitempty"` // none: all that keep the table
 	Reason  string   `json:"reason,omitempty"`
+
+	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
 }
 
-// join returns the request for the targets of two.
+// join returns the request of all rows for the targets of two.
 func (r Request) join(other Request) Request {
 	joined := Request{Reason: cmp.Or(r.Reason, other.Reason)}
 	if len(r.Targets) > 0 && len(other.Targets) > 0 {
@@ -156,10 +158,7 @@ func (s *Scheduler) Checkpoint() Checkpoint {
 		c.Requests = map[string]*Request{}
 	}
 	for topic := range j.queue {
-		c.Requests[topic] = nil
-		if s.tables[topic] != nil && len(s.tables[topic].loads) > 0 {
-			c.Requests[topic] = new(s.tables[topic].request())
-		}
+		c.Requests[topic] = s.tables[topic].wholeRequest()
 	}
 	clear(j.queue)
 	return c
@@ -219,6 +218,6 @@ func (s *Scheduler) resume(t *table, p progress) {
 	}
 
 	s.queued.add(l)
-	s.begun, s.undescribed = append(s.begun, l), append(s.undescribed, t)
+	s.begun, s.undescribed = append(s.begun, l), append(s.undescribed, l)
 	s.clock = max(s.clock, p.Generation)
 }

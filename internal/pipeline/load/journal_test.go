@@ -12,6 +12,7 @@ import (
 func TestStoredProgressIsReadWhole(t *testing.T) {
 	expectReadWhole(t, "testdata/progress-v1.json")
 	expectReadWhole(t, "testdata/progress-v2.json")
+	expectReadWhole(t, "testdata/progress-v3.json")
 }
 
 func expectReadWhole(t *testing.T, path string) {

@@ -100,6 +100,9 @@ func (s *Scheduler) beginAgain(l *load, now time.Time) {
 	again := &load{progress: progress{Topic: l.Topic, Request: l.Request}, table: l.table, problem: l.problem, restarts: l.restarts + 1}
 	again.problem.since, again.losses, again.lossText = now, l.losses, l.lossText
 	again.largeRows, again.avoidsSharing = l.largeRows, l.avoidsSharing || l.problem.Kind == SnapshotLost
+	if l.problem.Kind == TargetLost || l.problem.Kind == TargetBehind { // its sink may need all rows, or know no scopes
+		again.Scope = nil
+	}
 	if l.problem.Kind == TargetLost {
 		if l.problem.Message != l.lossText {
 			again.losses, again.lossText = 0, l.problem.Message
@@ -123,7 +126,7 @@ func (l *load) isSpoiled() bool {
 
 func (l *load) detachWait() time.Duration {
 	const rowsPerSecond = 100_000
-	return min(time.Second+time.Duration(l.table.expectedRows/rowsPerSecond)*time.Second, maxDetachWait)
+	return min(time.Second+time.Duration(l.expectedRows/rowsPerSecond)*time.Second, maxDetachWait)
 }
 
 // detach moves a target of a load, with the load's problem, into a new load, and returns that.
@@ -134,6 +137,7 @@ func (s *Scheduler) detach(l *load, target string) *load {
 	own.Targets, own.rangeRows, own.largeRows, own.hint = []string{target}, l.rangeRows, l.largeRows, l.hint
 	own.isRestored, own.task, own.losses, own.lossText = l.isRestored, l.task, l.losses, l.lossText
 	l.table.loads, s.begun = append(l.table.loads, own), append(s.begun, own)
+	own.reading, s.undescribed = l.reading, append(s.undescribed, own)
 	l.problem, l.seconds = problem{}, nil
 
 	s.journal.noteSplit(l)

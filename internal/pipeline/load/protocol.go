@@ -171,6 +171,9 @@ type Place struct {
 // AllMembers is the [Range.Member] of the only range of a table without a key.
 const AllMembers = -1
 
+// NoMember is the [Range.Member] of a range without rows, whose source table is gone.
+const NoMember = -2
+
 // Range is a part of a table.
 type Range struct {
 	Number int64    `json:"number"`

@@ -29,13 +29,13 @@ func (q *loadQueue) sortSome(now time.Time, estimate func(*load) error) error {
 			return err
 		}
 
-		switch rows := l.table.expectedRows; {
+		switch rows := l.expectedRows; {
 		case l.Generation != 0: // it was restored
 		case rows <= smallRows:
 			q.small = append(q.small, l)
 		default:
 			at, _ := slices.BinarySearchFunc(q.large, rows, func(other *load, rows int64) int {
-				return cmp.Or(cmp.Compare(rows, other.table.expectedRows), -1)
+				return cmp.Or(cmp.Compare(rows, other.expectedRows), -1)
 			})
 			q.large = slices.Insert(q.large, at, l)
 		}

@@ -2,6 +2,7 @@ package load
 
 import (
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"math"
 	"math/rand/v2"
@@ -35,11 +36,12 @@ const (
 
 // Stream is the source's task, as a scheduler sees it. It is only called from [Scheduler.Step].
 type Stream interface {
-	// EstimateRows returns about how many rows a table has, or 0 if that is not known.
-	EstimateRows(topic string) (int64, error)
+	// EstimateRows returns about how many rows a table has in a scope, or 0 if that is not known. Nil stands for all rows.
+	EstimateRows(topic string, scope *tablestream.Scope) (int64, error)
 
 	// Describe returns what readers need to know about a table as it is now. It returns nil if the table can't be read yet.
-	Describe(topic string) (*Description, error)
+	// It returns [ErrNoScope] if readers can no longer select the scope.
+	Describe(topic string, scope *tablestream.Scope) (*Description, error)
 
 	// HasPassed reports whether the stream has passed a place. It returns an error if that is in another log.
 	HasPassed(p Place) (bool, error)
@@ -61,7 +63,7 @@ type Stream interface {
 type Description struct {
 	Spec    json.RawMessage // for a Reader
 	Digest  string          // if it changes, the ranges so far are void
-	Members int             // the number of its source tables
+	Members []string        // the sorted names of the source tables to read
 	IsExact bool            // it has no key, so all its rows must be read at one position
 	Share   ShareFunc       // nil unless several readers can do that
 
@@ -87,7 +89,7 @@ type Scheduler struct {
 
 	tables      map[string]*table // by topic
 	begun       []*load           // the oldest first
-	undescribed []*table
+	undescribed []*load           // that have begun
 	reviewAt    time.Time
 	clock       int64 // see nextTime
 }
@@ -98,10 +100,17 @@ type table struct {
 	name  tablestream.Name
 	loads []*load
 
+	revoked int // leases that their copiers may still write (I4)
+}
+
+// reading is what a source has said about the rows of a load.
+type reading struct {
 	expectedRows int64
 	description  *Description // nil while it is outdated
 	specID       int64
-	revoked      int // leases that their copiers may still write (I4)
+
+	members []string // those of the last description
+	mayGoOn bool     // with the next description, even if that has another digest; see [Scheduler.GoOn]
 }
 
 // load is the load of a table into some targets.
@@ -109,6 +118,7 @@ type load struct {
 	progress
 	table *table
 	id    int64 // changes when its open commits can't go on
+	reading
 
 	isEnded    bool
 	isTried    bool // a copier has had a range of it
@@ -169,7 +179,8 @@ func (s *Scheduler) IsBusy() bool {
 	return len(s.tables) > 0
 }
 
-// Queue has a table loaded from its start. Without targets it is loaded into all. A target leaves the load that it is in.
+// Queue has a table loaded from its start. Without targets it is loaded into all. A target leaves the load that it is in,
+// unless the request has a scope.
 func (s *Scheduler) Queue(topic string, name tablestream.Name, r Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,10 +194,15 @@ func (s *Scheduler) tableFor(topic string, name tablestream.Name) *table {
 	return s.tables[topic]
 }
 
-func (s *Scheduler) queue(t *table, r Request) *load {
+func (s *Scheduler) queue(t *table, r Request) {
+	if r.Scope != nil {
+		s.queueScope(t, r)
+		return
+	}
+
 	var queued *load
 	for _, l := range slices.Clone(t.loads) {
-		if l.Generation == 0 && l.problem.Kind == "" {
+		if l.Generation == 0 && l.problem.Kind == "" && l.Scope == nil {
 			queued = l
 		} else {
 			s.removeTargets(l, r.Targets)
@@ -200,7 +216,6 @@ func (s *Scheduler) queue(t *table, r Request) *load {
 	queued.Request = queued.join(r)
 	s.tables[t.topic] = t
 	s.journal.noteQueue(t.topic)
-	return queued
 }
 
 // Restart makes the loads of a table begin again, if it has any.
@@ -209,17 +224,17 @@ func (s *Scheduler) Restart(topic string) {
 	defer s.mu.Unlock()
 
 	if t := s.tables[topic]; t != nil && len(t.loads) > 0 {
-		s.restart(t)
+		s.restart(slices.Clone(t.loads)...)
 	}
 }
 
-func (s *Scheduler) restart(t *table) {
-	r := t.request()
-	for _, l := range slices.Clone(t.loads) {
+func (s *Scheduler) restart(loads ...*load) {
+	for _, l := range loads {
 		s.end(l)
 	}
-	t.description = nil
-	s.queue(t, r)
+	for _, l := range loads {
+		s.queue(l.table, l.Request)
+	}
 }
 
 // Refresh has a table described again before another of its ranges is handed out or written.
@@ -243,8 +258,10 @@ func (s *Scheduler) RefreshAll() {
 }
 
 func (s *Scheduler) refresh(t *table) {
-	if t.description != nil {
-		t.description, s.undescribed = nil, append(s.undescribed, t)
+	for _, l := range t.loads {
+		if l.description != nil {
+			l.description, s.undescribed = nil, append(s.undescribed, l)
+		}
 	}
 }
 
@@ -351,8 +368,8 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
 	return s.queued.sortSome(now, func(l *load) error {
 		var rows int64
-		if s.mu.unlocked(func() { rows, err = stream.EstimateRows(l.Topic) }); err == nil {
-			l.table.expectedRows, s.reviewAt = rows, time.Time{}
+		if s.mu.unlocked(func() { rows, err = stream.EstimateRows(l.Topic, l.Scope) }); err == nil {
+			l.expectedRows, s.reviewAt = rows, time.Time{}
 		}
 		return err
 	})
@@ -360,44 +377,49 @@ func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
 
 // describeAgain renews the descriptions that are outdated, and restarts the loads whose ranges no longer fit them.
 func (s *Scheduler) describeAgain(stream Stream) error {
-	for _, t := range slices.Clone(s.undescribed) {
-		if len(t.loads) == 0 || t.description != nil {
+	isSettled := func(l *load) bool { return l.isEnded || l.description != nil }
+	for _, l := range slices.Clone(s.undescribed) {
+		if isSettled(l) {
 			continue
-		}
-		if err := s.describe(t, stream); err != nil {
-			return err
 		}
 
-		if t.description == nil {
+		d, err := s.describe(l, stream)
+		switch {
+		case err != nil:
+			return err
+		case d == nil:
+			continue
+		case l.Digest != d.Digest && !s.carryOver(l, d):
+			s.restart(l)
 			continue
 		}
-		if slices.ContainsFunc(t.loads, func(l *load) bool { return l.Generation != 0 && l.Digest != t.description.Digest }) {
-			s.restart(t)
-		}
-		for _, l := range t.loads {
-			if l.isRestored {
-				l.isRestored, l.task = false, newID()
-				s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepResume, Task: l.task})
-			}
+
+		l.useDescription(d)
+		if l.isRestored {
+			l.isRestored, l.task = false, newID()
+			s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepResume, Task: l.task})
 		}
 		s.mu.wake()
 	}
 
-	s.undescribed = slices.DeleteFunc(s.undescribed, func(t *table) bool {
-		return t.description != nil || !slices.ContainsFunc(t.loads, func(l *load) bool { return l.Generation != 0 })
-	})
+	s.undescribed = slices.DeleteFunc(s.undescribed, isSettled)
 	return nil
 }
 
-func (s *Scheduler) describe(t *table, stream Stream) (err error) {
-	var d *Description
-	if s.mu.unlocked(func() { d, err = stream.Describe(t.topic) }); err == nil {
-		t.description, t.specID = d, newID()
+// describe returns nil if the load has to wait, or if a load of all rows has taken its place.
+func (s *Scheduler) describe(l *load, stream Stream) (d *Description, err error) {
+	s.mu.unlocked(func() { d, err = stream.Describe(l.Topic, l.Scope) })
+	if errors.Is(err, ErrNoScope) {
+		l.Scope = nil
+		s.restart(l)
+		return nil, nil
 	}
-	if t.description == nil && !slices.Contains(s.undescribed, t) {
-		s.undescribed = append(s.undescribed, t)
-	}
-	return err
+	return d, err
+}
+
+func (l *load) useDescription(d *Description) {
+	l.description, l.specID, l.members, l.mayGoOn = d, newID(), d.Members, false
+	l.Digest, l.Members = d.Digest, len(d.Members)
 }
 
 // beginQueued begins loads until enough of them wait for copiers. None begins before a worker has named the targets.
@@ -453,22 +475,26 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 
 // begin sends the first mark of a load. The table is described only now, so that readers prove that they see all before the mark.
 func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
-	t := l.table
-	if l.Targets = s.workers.settings.targetsAmong(l.Targets, t); len(l.Targets) == 0 {
+	if l.Targets = s.workers.settings.targetsAmong(l.Targets, l.table); len(l.Targets) == 0 {
 		s.end(l)
 		return nil
 	}
-	if err := s.describe(t, stream); err != nil || t.description == nil {
+	d, err := s.describe(l, stream)
+	if err != nil || d == nil {
 		return err
 	}
 
-	l.id, l.Generation, l.Digest, l.Members = newID(), s.nextTime(), t.description.Digest, t.description.Members
-	l.ChangeBytes, l.RoundMillis = 0, now.UnixMilli()
-	if t.description.IsExact {
+	l.useDescription(d)
+	l.id, l.Generation, l.ChangeBytes, l.RoundMillis = newID(), s.nextTime(), 0, now.UnixMilli()
+	if d.IsExact {
 		l.useSingleRange()
 	}
 
-	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepBegin})
+	step := tablestream.StepBegin
+	if l.Scope != nil {
+		step = tablestream.StepBeginScope
+	}
+	s.send(l, stream, tablestream.RangeMark{Step: step})
 	return nil
 }
 
@@ -486,8 +512,8 @@ func (s Settings) targetsAmong(names []string, t *table) (targets []string) {
 
 func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {
 	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.Generation, Targets: l.Targets, Ranges: &mark}
-	if mark.Step == tablestream.StepBegin {
-		h.Reason, h.ExpectedRows = l.Reason, l.table.expectedRows
+	if mark.Step.IsBegin() {
+		h.Reason, h.ExpectedRows, h.Scope = l.Reason, l.expectedRows, l.Scope
 	}
 
 	stream.Send(l.Topic, h, l.snapshot)
@@ -536,7 +562,7 @@ func (s Settings) isRoundOver(l *load, now time.Time) bool {
 }
 
 // size returns about how many rows a load has. An estimate may be far too low.
-func (l *load) size() int64 { return max(l.table.expectedRows, l.Rows, 1) }
+func (l *load) size() int64 { return max(l.expectedRows, l.Rows, 1) }
 
 func (l *load) isSmall() bool { return l.size() <= smallRows }
 

@@ -29,7 +29,7 @@ type sharedSnapshot struct {
 // share has a snapshot taken for a load whose single range has not been written. The snapshot follows the load's first mark, so
 // the topic has all later changes.
 func (s *Scheduler) share(l *load) {
-	d := l.table.description
+	d := l.description
 	if d == nil || d.Share == nil || l.isSpoiled() {
 		return
 	}
@@ -57,7 +57,7 @@ func (s *Scheduler) share(l *load) {
 // readers have work anyway.
 func (s *Scheduler) mayShare(l *load) bool {
 	const maxSnapshots = 2
-	if l.table.description.Share == nil || l.avoidsSharing || s.workers.settings.Readers == 1 {
+	if l.description.Share == nil || l.avoidsSharing || s.workers.settings.Readers == 1 {
 		return false
 	}
 

@@ -22,6 +22,8 @@ type Progress struct {
 	// State is set if the load makes the table fail or pause. Cause says why, or what the load waits for.
 	State connectapi.TableState `json:"state,omitempty"`
 	Cause string                `json:"cause,omitempty"`
+
+	Need *Need `json:"need,omitempty"` // of a sink that has no load yet, and does not need all rows
 }
 
 // EncodeProgress returns the text for [connectapi.TableStatus.Loads].
@@ -71,13 +73,14 @@ func (t *table) loadsFor() string {
 	return cmp.Or(strings.Join(t.request().Targets, ","), connectapi.AllTargets)
 }
 
-// IsLoadingEverywhere reports whether all targets that keep a table have a load of it.
+// IsLoadingEverywhere reports whether all targets that keep a table have a load of all its rows.
 func (s *Scheduler) IsLoadingEverywhere(topic string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	t := s.tables[topic]
-	return t != nil && len(t.loads) > 0 && len(s.workers.settings.targetsAmong(t.request().Targets, t)) == len(s.workers.settings.targetsAmong(nil, t))
+	r := t.wholeRequest()
+	return r != nil && len(s.workers.settings.targetsAmong(r.Targets, t)) == len(s.workers.settings.targetsAmong(nil, t))
 }
 
 // Status returns the status of a table's loads.
@@ -90,8 +93,9 @@ func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
 		return status
 	}
 
-	status.Reason, status.ExpectedRows = t.request().Reason, t.expectedRows
+	status.Reason = t.request().Reason
 	for _, l := range t.loads {
+		status.ExpectedRows = max(status.ExpectedRows, l.expectedRows)
 		if p := s.progressOf(l, now); l.isTried || l.SplitRanges > 0 || p.Cause != "" {
 			status.Loads, status.Rows = append(status.Loads, p), max(status.Rows, p.Rows)
 		}
@@ -103,7 +107,7 @@ func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
 	const noticeableWait = 3 * time.Second
 	p := Progress{Targets: l.Targets, Rows: l.Rows, Ranges: l.SplitRanges - int64(len(l.Open)), ExpectedRanges: l.SplitRanges}
 	if !l.IsSplit && l.SplitRows > 0 {
-		p.ExpectedRanges += max(1, (l.table.expectedRows-l.SplitRows)*l.SplitRanges/l.SplitRows)
+		p.ExpectedRanges += max(1, (l.expectedRows-l.SplitRows)*l.SplitRanges/l.SplitRows)
 	}
 
 	if l.leases > 0 {

@@ -91,7 +91,7 @@ func (w *workerSet) maxRows(l *load) int {
 		}
 	}
 
-	if left := l.table.expectedRows - l.SplitRows; left > 0 {
+	if left := l.expectedRows - l.SplitRows; left > 0 {
 		limit(max(int(left)/(rangesPerCopier*max(w.settings.Readers, defaultCopiers()*len(w.calledAt), 1)), minRows))
 	}
 	if rate := w.settings.RowsPerSecond; rate > 0 {

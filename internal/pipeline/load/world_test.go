@@ -206,7 +206,7 @@ func (k *task) definitionOf(table string) (definition int) {
 	return definition
 }
 
-func (k *task) EstimateRows(topic string) (rows int64, _ error) {
+func (k *task) EstimateRows(topic string, _ *tablestream.Scope) (rows int64, _ error) {
 	k.locked(func() { rows = int64(len(k.tables[topic].rows)) })
 	if topic == "large" {
 		rows += smallRows
@@ -220,9 +220,9 @@ type spec struct {
 	Position   int // a reader proves that it sees all entries up to this one
 }
 
-func (k *task) Describe(topic string) (d *Description, err error) {
+func (k *task) Describe(topic string, _ *tablestream.Scope) (d *Description, err error) {
 	p := spec{topic, k.definitionOf(topic), k.position}
-	d = &Description{Digest: strconv.Itoa(p.Definition), Members: 1}
+	d = &Description{Digest: strconv.Itoa(p.Definition), Members: []string{topic}}
 	k.locked(func() { d.IsExact = k.tables[topic].isKeyless })
 	if k.snapshots != nil {
 		d.Share = func(ctx context.Context) (Snapshot, error) { return k.share(ctx, topic) }

@@ -276,7 +276,7 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 		linger *= lingersInLoad
 	case r.Ranges != nil && r.Ranges.Step == tablestream.StepRanges: // nothing waits for it, and each commit delays other tables
 		linger = rangesLinger
-	case r.Ranges != nil: // after the last mark, a table should soon show as streaming
+	case r.Ranges != nil, r.Scope != nil: // a table should soon show as streaming, or show its need
 		linger = min(linger, maxMarkLinger)
 	}
 

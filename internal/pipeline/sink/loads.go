@@ -36,6 +36,9 @@ type loader struct {
 
 // begin begins the load of the record at an offset.
 func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record) error {
+	if r.Scope != nil {
+		return ld.beginScope(ctx, offset, r)
+	}
 	if r.Ranges != nil {
 		return ld.beginRanges(ctx, offset, r)
 	}
@@ -50,6 +53,9 @@ func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record
 
 // end ends a load at its last record.
 func (ld *loader) end(ctx context.Context, r *tablestream.Record) error {
+	if ld.table.state.LoadScope() != nil {
+		return ld.finishScope(ctx, r)
+	}
 	if r.Ranges != nil {
 		return ld.finishLoad(ctx)
 	}

@@ -117,6 +117,7 @@ func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) e
 	}
 
 	s.Rows += receipt.Rows
+	s.HasValidDates = s.HasValidDates && !receipt.HasInvalidDates
 	s.EditLoad(func(l *tablestate.RangeLoad) {
 		l.Done, l.LastID = l.Done.With(mark.Ranges), max(l.LastID, receipt.LastID)
 	})
@@ -159,6 +160,14 @@ func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestre
 		return ld.writer.abandonRanges("the topic lacks some ranges of its load")
 	}
 
+	if ld.table.state.LoadScope() != nil { // its other rows must have all changes so far
+		if err := ld.writer.flushRows(ctx); err != nil || !ld.table.state.TakesRanges() {
+			return err
+		}
+		if ld.table.state.NeedsLoad {
+			return ld.writer.abandonRanges("")
+		}
+	}
 	if err := ld.finishRanges(ctx, isLast); errclass.Is(err, errclass.Refused) {
 		return ld.writer.giveUpRanges(err)
 	} else if err != nil || !ld.table.state.TakesRanges() {

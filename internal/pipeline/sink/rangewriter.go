@@ -83,6 +83,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 	}
 
 	s.buffer, t.state.Rows, t.state.MayOverlap = rowbuffer.NewBuffer(t.encoder), 0, false
+	t.state.HasValidDates = true // for the receipt
 	s.buffer.Reuse(s.memory.spareData)
 	s.buffer.Stamp = t.state.RangeStamp().Text()
 	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{}, contract.Append
@@ -199,7 +200,7 @@ func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err e
 	}
 	defer s.Discard()
 
-	s.receipt.Rows = t.state.Rows
+	s.receipt.Rows, s.receipt.HasInvalidDates = t.state.Rows, !t.state.HasValidDates
 	for _, c := range s.status.replaced {
 		s.receipt.Replaced = append(s.receipt.Replaced, *c)
 	}

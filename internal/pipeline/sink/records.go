@@ -99,6 +99,9 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 		}
 	}
 
+	if s := &t.table.state; s.NeedsScope() {
+		t.loader.checkScope(s.Stale, r)
+	}
 	t.table.state.Offset = offset + 1
 	if r.Barrier == next.Barrier { // a load may have reset an earlier one
 		t.table.state.Barrier = next.Barrier
@@ -114,6 +117,8 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 	case follow.AskForLoad:
 		s.Position = action.Position
 		s.NeedLoad(action.Cause)
+	case follow.NoteScope:
+		return t.schema.rescope(ctx, r)
 	case follow.Describe:
 		return t.takeDescription(ctx, r)
 	case follow.Apply:
@@ -143,7 +148,9 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 		if err := t.writer.abandonRanges(action.Cause); err != nil {
 			return err
 		}
-		s.NeedLoad(action.Cause)
+		if s.HasLoad() {
+			s.NeedLoad(action.Cause)
+		}
 	}
 	return nil
 }
@@ -195,6 +202,12 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last t
 	}
 	if err := t.schema.follow(ctx, r); err != nil {
 		return err
+	}
+	if takes := t.table.changeFilter(r.Definition); takes != nil {
+		add = func(b *rowbuffer.Builder, r *tablestream.Record) error {
+			b.Takes = takes
+			return b.AddChanges(r)
+		}
 	}
 	if t.table.state.IsFollowing() {
 		if err := t.writer.fill(r, add); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 )
 
@@ -80,6 +81,10 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 
 	if t.writer.isIdle {
 		status.Barrier = t.table.state.Barrier
+	}
+	if s.NeedsScope() && !s.IsDropped {
+		need := &load.Need{Scope: s.Stale, Epoch: s.Live.Epoch}
+		status.NeedsLoad, status.Loads = true, load.EncodeProgress(load.Progress{Need: need})
 	}
 	if s.Load != nil {
 		status.NeedsLoad, status.Loads = false, t.loader.describeLoad(s)

@@ -66,6 +66,11 @@ func (t *storedTable) sweep(ctx context.Context, next tablestate.State, generati
 	}
 
 	step := contract.Step{Table: enc.Table}
+	if generation != 0 { // a truncation has no scope
+		if step.Scope, err = filterFor(next.LoadScope(), loaded); err != nil {
+			return err
+		}
+	}
 	if loaded.HasSyncedAt() {
 		if t.traits.Stamping == 0 {
 			return &contract.BlockedError{Err: errors.New("its plugin can't set _synced_at in deleted rows. Remove synced_at")}

@@ -88,6 +88,7 @@ type sourceTable struct {
 	structure  tableStructure
 	checked    *tableread.Layout // the last layout that matched the columns
 	isChanged  bool
+	digest     string // see shardVersion; empty after a change
 }
 
 func (t *sourceTable) ref() TableRef { return TableRef{t.Name, t.Number} }
@@ -251,6 +252,7 @@ func (c *Catalog) changeEpoch(t *sourceTable) {
 // that no target is written for it.
 func (c *Catalog) touch(t *sourceTable) {
 	t.IsGone = t.IsGone || !c.needs(t.Name)
+	t.digest = ""
 	c.store.note(t)
 	c.structures.noteRedefined(t)
 	if !t.isChanged {

@@ -51,6 +51,10 @@ func (set *Streams) invalidate(t *sourceTable, reason string) {
 }
 
 func (set *Streams) rewrite(t *sourceTable, reason string) {
+	if t.stream != nil && set.takesScopes(t.stream) && t.wholeShard() != nil {
+		set.rescope(t, rescoping{scope: t.wholeShard(), reason: reason})
+		return
+	}
 	set.sendInvalid(t, tablestream.Header{Reason: reason, IsRewrite: true})
 }
 
@@ -83,7 +87,8 @@ func (set *Streams) followPlace() {
 func (set *Streams) invalidateKeyless() {
 	for _, t := range set.tables.live() {
 		if t.projection != nil && !t.projection.HasKey() {
-			set.rewrite(t, "the binlog or WAL of another server is read now, which may repeat changes of a table without a key")
+			const reason = "the binlog or WAL of another server is read now, which may repeat changes of a table without a key"
+			set.sendInvalid(t, tablestream.Header{Reason: reason, IsRewrite: true})
 		}
 	}
 	set.settle()

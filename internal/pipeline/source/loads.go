@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -137,7 +138,13 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 		return
 	}
 
-	l.streams.noteWholeLoad(s, r.Targets) // a load of only some rows must not count
+	if !l.hasScopes() {
+		r.Scope = nil
+	}
+	if r.Scope == nil {
+		l.streams.noteWholeLoad(s, r.Targets)
+	}
+
 	wasLoading := l.scheduler.LoadsFor(s.route.Topic) != ""
 	isDefined := !s.load.hasJobs() && (s.canBeRead() || s.document != nil)
 	r.Reason = shortReason(r.Reason)
@@ -147,6 +154,27 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 		return
 	}
 	l.queue(s, Load{Targets: r.Targets, Reason: r.Reason})
+}
+
+// hasScopes reports whether a load can have a scope.
+func (l *Loads) hasScopes() bool {
+	_, hasRanges := l.loader.(*RangeLoader)
+	return hasRanges && !l.isPolled && !l.out.hasNoLog() && !l.settings.LoadsOnRequest
+}
+
+// awaitSuffix follows the topic in the jobs of awaitSnapshot. No topic has it, so a release without scopes removes such jobs.
+const awaitSuffix = " (scope)"
+
+// awaitSnapshot holds the loads of a stream until a snapshot has defined some of its tables. Its changes go on.
+func (l *Loads) awaitSnapshot(s *tableStream, tables []*sourceTable) {
+	topic := s.route.Topic + awaitSuffix
+	queued := l.jobs.TablesOf(topic)
+	for _, t := range tables {
+		s.awaitsSnapshot = true
+		if !slices.Contains(queued, t.ref()) {
+			l.jobs.Add(Job{Table: t.ref(), Load: Load{Topic: topic}})
+		}
+	}
 }
 
 // repair is like request for a table whose replicas were found to be wrong. If loads need a request, it only tells the sinks.
@@ -207,6 +235,10 @@ func (l *Loads) queue(s *tableStream, next Load) {
 // cancel ends the load of a stream, if it has one.
 func (l *Loads) cancel(s *tableStream) {
 	l.scheduler.Cancel(s.route.Topic)
+	if s.awaitsSnapshot {
+		s.awaitsSnapshot = false
+		l.jobs.Remove(func(topic string) bool { return topic == s.route.Topic+awaitSuffix })
+	}
 	if s.load.hasJobs() {
 		l.jobs.Remove(func(topic string) bool { return topic == s.route.Topic })
 		s.load = loadState{}
@@ -239,10 +271,10 @@ func (l *Loads) keep(s *tableStream, hasOtherRows bool) {
 
 // Fail fails the stream with a topic if it has jobs. A key that is not unique pauses the stream instead.
 func (l *Loads) Fail(topic string, cause error, statement string) {
-	s := l.streams.byTopic[topic]
+	s := l.streams.byTopic[strings.TrimSuffix(topic, awaitSuffix)]
 	if repeated, ok := errors.AsType[*tableread.RepeatedKeyError](cause); ok {
 		l.streams.pauseForRepeatedKey(s, repeated)
-	} else if s != nil && s.load.hasJobs() {
+	} else if s != nil && (s.load.hasJobs() || s.awaitsSnapshot) {
 		l.streams.fail(s, cause, statement)
 	}
 }
@@ -251,6 +283,7 @@ func (l *Loads) Fail(topic string, cause error, statement string) {
 func (l *Loads) handOver() {
 	l.jobs.Remove(func(string) bool { return true })
 	for _, s := range l.streams.sorted() {
+		s.awaitsSnapshot = false
 		if !s.load.hasJobs() {
 			continue
 		}
@@ -333,12 +366,19 @@ func (l *Loads) resumeInterrupted() {
 // restore recovers the loads of an earlier task. It removes the jobs that belong to no stream.
 func (l *Loads) restore() error {
 	l.jobs.Remove(func(topic string) bool {
+		topic, isAwaited := strings.CutSuffix(topic, awaitSuffix)
 		s := l.streams.byTopic[topic]
-		return s == nil || s.isDropped()
+		return s == nil || s.isDropped() || isAwaited && !l.hasScopes()
 	})
 
 	for _, job := range l.jobs.All() {
-		s := l.streams.byTopic[job.Load.Topic]
+		topic, isAwaited := strings.CutSuffix(job.Load.Topic, awaitSuffix)
+		s := l.streams.byTopic[topic]
+		if isAwaited {
+			s.awaitsSnapshot = true
+			continue
+		}
+
 		s.load = loadState{Load: job.Load, phase: loadQueued, rows: s.load.rows + job.Rows}
 		if job.Load.Generation != 0 {
 			s.load.phase = loadSending

@@ -148,9 +148,16 @@ func (s *tableStream) tablesToRead() (members []tableread.Member) {
 	return members
 }
 
-func (s scheduledStream) EstimateRows(topic string) (total int64, _ error) {
-	for _, m := range s.streams.byTopic[topic].tablesToRead() {
-		rows, err := s.db.EstimateRows(m.Name)
+func (s scheduledStream) EstimateRows(topic string, scope *tablestream.Scope) (total int64, _ error) {
+	if scope != nil && scope.Column != "" {
+		return 0, nil
+	}
+
+	stream := s.streams.byTopic[topic]
+	members := stream.tablesToRead()
+	reads, _ := stream.membersIn(scope) // Describe meets the same error
+	for _, i := range reads {
+		rows, err := s.db.EstimateRows(members[i].Name)
 		if err != nil && s.db.IsTransient(err) { // a reader finds out what else is wrong with the table
 			return 0, err
 		}
@@ -159,10 +166,14 @@ func (s scheduledStream) EstimateRows(topic string) (total int64, _ error) {
 	return total, nil
 }
 
-func (s scheduledStream) Describe(topic string) (_ *load.Description, err error) {
+func (s scheduledStream) Describe(topic string, scope *tablestream.Scope) (*load.Description, error) {
 	stream := s.streams.byTopic[topic]
-	if !stream.canBeRead() {
+	if !stream.canBeRead() || stream.awaitsSnapshot {
 		return nil, nil
+	}
+	reads, err := stream.membersIn(scope)
+	if err != nil {
+		return nil, err
 	}
 
 	spec := tableread.RangeSpec{
@@ -171,15 +182,20 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 		Place:   s.db.Place(),
 		Polling: s.describePolling(stream),
 	}
-	spec.Columns = spec.DigestOf(stream.definition)
+	if scope != nil {
+		spec.Scope, spec.Reads = scope, reads
+	}
+	spec.Columns = spec.Seal(stream.definition)
 	if d := stream.document; d != nil {
 		spec.Joins = d.Plan.Joins
 		spec.Joined = slices.DeleteFunc(s.documents.TablesOf(d), func(t *documents.Table) bool { return t.Err != nil })
 	}
 
 	var names []cascades.TableID // the stored digest is made of their JSON
-	for i, m := range spec.Members {
-		names = append(names, cascadeID(m.Name))
+	var members []string
+	for _, i := range reads {
+		m := spec.Members[i]
+		names, members = append(names, cascadeID(m.Name)), append(members, m.Name.String())
 		spec.Members[i].Details, err = s.log.DescribeRanges(m.Name, m.Number)
 		if errors.Is(err, ErrNotReady) {
 			return nil, nil
@@ -190,14 +206,17 @@ func (s scheduledStream) Describe(topic string) (_ *load.Description, err error)
 
 	d := &load.Description{
 		Digest:    rules.Digest(stream.digest, names),
-		Members:   len(names),
+		Members:   members,
 		IsExact:   len(stream.definition.Key) == 0,
 		NeedsRows: stream.whyRows(),
+	}
+	if scope != nil {
+		d.Digest = rules.Digest(d.Digest, scope)
 	}
 	if len(stream.definition.Vectors) > 0 {
 		d.WithVectors = stream.definition
 	}
-	if d.IsExact && spec.Polling == nil {
+	if d.IsExact && spec.Polling == nil && scope == nil {
 		d.Share = s.log.PrepareSnapshot(refsOf(stream.members))
 	}
 	d.Spec, err = json.Marshal(spec)
@@ -222,7 +241,7 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 	h.Position = s.out.position(describeSlot)
 
 	switch h.Ranges.Step {
-	case tablestream.StepBegin:
+	case tablestream.StepBegin, tablestream.StepBeginScope:
 		stream.isInvalid, stream.hasGap = false, false
 		stream.noteChange(nil)
 		s.cascades.NoteReplaced(stream.cascadeID())

@@ -54,6 +54,8 @@ type loadControl interface {
 	require(s *tableStream, reason string)
 	keep(s *tableStream, hasOtherRows bool)
 	cancel(s *tableStream)
+	hasScopes() bool
+	awaitSnapshot(s *tableStream, tables []*sourceTable)
 }
 
 // tableStream is a replicated table, with its topic.
@@ -71,6 +73,11 @@ type tableStream struct {
 
 	shards     []tablestream.Name // see departures.go
 	departures tablestream.Departures
+
+	// These are for scopes.go.
+	shardVersions  map[string]shardVersion
+	rescoping      *rescoping // for the next call of refresh
+	awaitsSnapshot bool
 
 	obstacle obstacle // why no rows are sent; zero if there is none
 	failure  failure
@@ -235,6 +242,7 @@ func (set *Streams) drop(s *tableStream) {
 	set.loads.cancel(s)
 	set.setObstacle(s, obstacle{})
 	s.failure = failure{}
+	s.shardVersions = nil
 
 	set.out.send(s, tablestream.Header{Kind: tablestream.Drop, Position: set.out.position(dropSlot), MovedTo: s.movedTo}, nil)
 	if s.movedTo != "" || !s.isSent {
@@ -250,7 +258,8 @@ func (set *Streams) refresh(s *tableStream) {
 
 	isStale := problem.cause != "" || slices.ContainsFunc(s.members, func(t *sourceTable) bool { return t.IsStale })
 	reason := cmp.Or(problem.cause, set.lossReason, set.staleReason, "the binlog or WAL does not have all rows of the table")
-	if isStale && wasFlowing {
+	rescoped, before := set.findRescoping(s, definition), s.definition
+	if isStale && wasFlowing && (rescoped == nil || problem.cause != "") {
 		header := tablestream.Header{Kind: tablestream.Invalid, Position: set.out.position(invalidSlot), Reason: reason}
 		set.out.send(s, header, nil)
 	}
@@ -267,6 +276,8 @@ func (set *Streams) refresh(s *tableStream) {
 	switch {
 	case problem.cause != "":
 		set.loads.cancel(s)
+	case rescoped != nil:
+		set.announce(s, rescoped, before)
 	case isStale && s.isSent:
 		set.loads.require(s, reason)
 	case isStale:
@@ -400,6 +411,9 @@ func (set *Streams) restore() {
 	for _, s := range set.byTopic {
 		restore(s)
 		s.shards = s.memberNames()
+		if s.isSent {
+			s.noteShardVersions()
+		}
 	}
 	for _, t := range set.tables.byName {
 		if t.IsGone && t.Stream.Table != "" && len(t.Columns) > 0 && set.byTopic[set.topicOf(t.Stream)] == nil {

@@ -338,7 +338,7 @@ func (set *Structures) dataFor(s *tableStream, h *tablestream.Header, data []byt
 		}
 		set.written[s] = true
 	case h.Kind == tablestream.LoadBegin,
-		h.Kind == tablestream.Describe && (h.Ranges == nil || h.Ranges.Step == tablestream.StepBegin):
+		h.Kind == tablestream.Describe && (h.Ranges == nil || h.Ranges.Step.IsBegin()):
 		if structure := set.structureOf(s); structure != nil {
 			return encodeWithinLimit(structure)
 		}

@@ -57,6 +57,9 @@ type tableState struct {
 	neededAt  time.Time // when it was last seen in need
 
 	hasFailed bool
+
+	need      string // the last scope that it has asked for, as its status has that
+	needSince time.Time
 }
 
 // HasFailed reports whether the loads of a table do not converge.
@@ -120,6 +123,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		if table.Barrier < s.requested && !isHalted(table) {
 			p.unanswered++
 		}
+		p.awaitsOthers = s.hasUndecidedTarget(f, table)
 		for _, target := range f.Targets {
 			key := Key{target.Name, topic}
 			if !f.Keeps(target, table) {
@@ -138,7 +142,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 
 	// While many tables are loaded, there is always one that the source has finished and a sink has not reported yet. Such tables
 	// wait for a later barrier, which most of them no longer need.
-	signals := p.loadSignals()
+	signals := append(p.loadSignals(), p.scoped...)
 	count := len(f.Source.Tables)
 	if len(signals) == 0 && count >= manyTables && now.Sub(s.sentAt) < time.Duration(count)*timePerTable {
 		p.awaiting = nil
@@ -174,6 +178,10 @@ type plan struct {
 	unanswered int                 // answers to earlier barriers that are missing
 	loads      map[string][]string // targets, by topic
 	reasons    map[string]string   // by topic
+
+	// These are for scopes.go.
+	scoped       []tablestream.Signal
+	awaitsOthers bool // of the present table
 }
 
 // decide returns the next state of a table. sink is the zero value if the target has not reported it.
@@ -189,7 +197,7 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		}
 		isLoading := sink.State == connectapi.TableLoading || sink.State == connectapi.TableResyncing
 		if isLoading && t.loads > 0 { // the load may still fail
-			return tableState{loads: t.loads, loadDelay: t.loadDelay, nextLoad: t.nextLoad, neededAt: p.now}
+			return tableState{loads: t.loads, loadDelay: t.loadDelay, nextLoad: t.nextLoad, neededAt: p.now, need: t.need}
 		}
 		if p.now.Sub(t.neededAt) >= quietTime {
 			return tableState{}
@@ -203,12 +211,14 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		t.neededAt = p.now
 	}
 
+	scope := t.followNeed(sink, p.now)
 	switch {
 	case isBeingLoaded:
 	case t.awaited == 0:
 		p.awaiting = append(p.awaiting, key)
 	case sink.Barrier < t.awaited:
 		p.unanswered++
+	case scope != nil && p.awaitsOthers && p.now.Sub(t.needSince) < maxSharingWait:
 	case p.now.Before(t.nextLoad), t.loads >= MaxLoads && isRefusingLoads(sink):
 		t.hasFailed = t.loads >= MaxLoads
 	default:
@@ -218,6 +228,10 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		t.nextLoad = p.now.Add(t.loadDelay)
 
 		p.awaiting = append(p.awaiting, key)
+		if scope != nil {
+			p.addScope(key, scope, sink.Cause)
+			break
+		}
 		p.loads[key.Topic] = append(p.loads[key.Topic], key.Target)
 		p.reasons[key.Topic] = cmp.Or(p.reasons[key.Topic], sink.Cause)
 	}
@@ -242,11 +256,15 @@ func (p *plan) loadSignals() (signals []tablestream.Signal) {
 				Action:  tablestream.ActionLoad,
 				Topics:  topics,
 				Targets: p.loads[topics[0]],
-				Reason:  strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], ""),
+				Reason:  shortReason(reason),
 			})
 		}
 	}
 	return signals
+}
+
+func shortReason(reason string) string {
+	return strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
 }
 
 // UserReason is the reason of a load that a user asks for.

@@ -62,7 +62,7 @@ func IsChange(h *tablestream.Header, target string) bool {
 	if h.Kind != tablestream.Describe {
 		return true
 	}
-	return h.Ranges != nil && h.Ranges.Step == tablestream.StepBegin && slices.Contains(h.Targets, target)
+	return h.Ranges != nil && h.Ranges.Step.IsBegin() && slices.Contains(h.Targets, target)
 }
 
 // MeasureLags returns the next measurement.

@@ -64,7 +64,7 @@ func (s State) followLoads(f Flow) map[Key]int64 {
 	rows := map[Key]int64{}
 	for topic, source := range f.Source.Tables {
 		for _, target := range f.Targets {
-			if sink := target.Tables[topic]; sink.Loads != "" && !isHalted(sink) {
+			if sink := target.Tables[topic]; sink.Loads != "" && !sink.NeedsLoad && !isHalted(sink) {
 				key := Key{target.Name, topic}
 				rows[key] = max(s.loadedRows[key], describeInTarget(source, target, topic, false).Rows)
 			}

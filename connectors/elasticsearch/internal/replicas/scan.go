@@ -51,6 +51,12 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 func (t *Target) Scan(
 	ctx context.Context, of *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
+	return t.scan(ctx, of, columns, queryFor(columns, f), emit)
+}
+
+func (t *Target) scan(
+	ctx context.Context, of *replica.Table, columns []replica.Column, query object, emit func(*tablescan.Row) error,
+) error {
 	const pageSize, smallestPageSize = 2000, 10
 	var row tablescan.Row
 	hasOwnForms := make([]bool, len(columns))
@@ -60,22 +66,14 @@ func (t *Target) Scan(
 
 	for size, hasRows := pageSize, false; ; size /= 10 {
 		var failure error
-		for h, err := range t.search(ctx, aliasOf(of), object{"size": size, "query": queryFor(columns, f)}) {
+		for h, err := range t.search(ctx, aliasOf(of), object{"size": size, "query": query}) {
 			if failure = err; err != nil {
 				break
 			}
 
 			row.Reset()
 			for i, c := range columns {
-				value := h.Source[c.Name]
-				if hasOwnForms[i] {
-					if unindexed, exists := h.Source[c.Name+unindexedSuffix]; exists {
-						value = unindexed
-					}
-					value = usualJSON(c.Type, value)
-				}
-
-				if value == nil || string(value) == "null" {
+				if value := h.valueOf(c, hasOwnForms[i]); value == nil {
 					row.AddNull()
 				} else {
 					row.Add(tablescan.AppendJSON(row.Buffer(), c.Type, value))
@@ -93,6 +91,21 @@ func (t *Target) Scan(
 			return failure
 		}
 	}
+}
+
+// valueOf returns the usual JSON of a document's column, or nil for null.
+func (h hit) valueOf(c replica.Column, hasOwnForms bool) []byte {
+	value := h.Source[c.Name]
+	if hasOwnForms {
+		if unindexed, exists := h.Source[c.Name+unindexedSuffix]; exists {
+			value = unindexed
+		}
+		value = usualJSON(c.Type, value)
+	}
+	if string(value) == "null" {
+		return nil
+	}
+	return value
 }
 
 // queryFor returns a query that leaves out most documents which a filter refuses.

@@ -47,6 +47,7 @@ func (*Target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: maxTableBytes,
 		FillsColumns: true,
+		HasScopes:    true,
 		Concurrency:  16,
 		Stamping:     replica.StampsMarkedRows,
 	}
@@ -136,6 +137,9 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 
 // Swap moves the aliases to the staging index.
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
+	if s.Scope != nil {
+		return t.swapScope(ctx, s)
+	}
 	return t.step(ctx, s, func(claimed *slot) error {
 		claimed.Record.IsAdopting = false
 		return t.swap(ctx, s.Table.Name.Table)
@@ -264,7 +268,7 @@ func (t *Target) fill(ctx context.Context, s *replica.Step) error {
 	if err := e.encode(cluster.OpUpdate, s.Fill.Rows[0]); err != nil {
 		return table.Reject(err)
 	}
-	return t.updateAll(ctx, s.Table, object{"match_all": object{}}, e.source)
+	return t.updateAll(ctx, s, object{"match_all": object{}}, e.source)
 }
 
 // copyRenamed adds the documents of a table to a bulk, with the names that their fields have after a step.
@@ -342,13 +346,13 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 		return err
 	}
 	unmarked := object{"must_not": []object{term(deleted, true), term(s.Table.ColumnWith(replica.RoleGeneration).Name, generation)}}
-	return t.step(ctx, s, func(*slot) error { return t.updateAll(ctx, s.Table, object{"bool": unmarked}, mark) })
+	return t.step(ctx, s, func(*slot) error { return t.updateAll(ctx, s, object{"bool": unmarked}, mark) })
 }
 
-// updateAll sets some fields, which are given as a JSON object, in the documents that a query matches.
-func (t *Target) updateAll(ctx context.Context, of *replica.Table, query object, fields []byte) error {
-	return t.bulk(ctx, aliasOf(of), func(b *bulk) error {
-		for h, err := range t.search(ctx, b.alias, object{"size": idsInPage, "_source": false, "query": query}) {
+// updateAll sets some fields, which are given as a JSON object, in the documents of a step's scope that a query matches.
+func (t *Target) updateAll(ctx context.Context, s *replica.Step, query object, fields []byte) error {
+	return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
+		for h, err := range t.searchScope(ctx, s, query) {
 			if err != nil {
 				return err
 			}

@@ -37,6 +37,7 @@ func (r *Replicas) Traits() replica.Traits {
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Stamping:    replica.StampsNulls,
 		Concurrency: 8, // a small commit mostly waits for its files
+		HasScopes:   true,
 		BatchBytes:  r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
 	}
 }
@@ -230,6 +231,9 @@ func (r *Replicas) Swap(ctx context.Context, s *replica.Step) error {
 	return r.run(ctx, s, func(e *logtables.Edit) error {
 		if e.Replica.Staged == nil {
 			return errNoStaging
+		}
+		if s.Scope != nil {
+			return r.swapScope(ctx, e, s)
 		}
 		return e.Swap(ctx)
 	})

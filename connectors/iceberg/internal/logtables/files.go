@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/RoaringBitmap/roaring/v2"
+
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/sorting"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
@@ -257,6 +259,38 @@ func (e *Edit) Update(ctx context.Context, c *Contents, change func(rows.Row) ro
 			}
 			return row
 		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Delete removes the rows that a function selects by some of their columns.
+func (e *Edit) Delete(ctx context.Context, c *Contents, deciding Columns, selects func(rows.Row) bool) error {
+	for _, f := range inOrder(c.Files) {
+		found := roaring.New()
+		err := e.table.Scan(ctx, map[string]*File{f.Path: f}, deciding, func(_ *File, position uint32, row rows.Row) error {
+			if selects(row) {
+				found.Add(position)
+			}
+			return nil
+		})
+
+		switch {
+		case err != nil, found.IsEmpty():
+		case e.AllowsVectors && isMostlyAlive(f, int(found.GetCardinality())):
+			marked := *f
+			marked.Deleted = roaring.Or(found, cmp.Or(f.Deleted, found))
+			c.Files[f.Path] = &marked
+		default:
+			err = e.rewrite(ctx, c, f, c.Columns, func(position uint32, row rows.Row) rows.Row {
+				if found.Contains(position) {
+					return nil
+				}
+				return row
+			})
+		}
 		if err != nil {
 			return err
 		}

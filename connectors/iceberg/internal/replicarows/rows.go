@@ -60,9 +60,10 @@ func Sweeper(s *replica.Step, generation int64) (func(rows.Row) rows.Row, error)
 		return (of == nil || rows.Int(of) != generation) && !bytes.Equal(row.Field(deletedAt), isTrue)
 	}
 
+	isInScope := InScope(s, t.Columns)
 	stamp, err := Filler(s)
 	return func(row rows.Row) rows.Row {
-		if deletedAt >= 0 && needsMark(row) {
+		if deletedAt >= 0 && needsMark(row) && isInScope(row) {
 			row = mark.Complete(row, isGiven)
 		} else if stamp == nil || row.Field(stampAt) != nil {
 			return nil

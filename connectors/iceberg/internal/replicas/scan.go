@@ -9,16 +9,27 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
+// visitor gets a row with its place.
+type visitor = func(file *tables.File, position uint32, row rows.Row) error
+
 // scan calls visit for each row of a branch that is not deleted.
-func (t *Target) scan(
-	ctx context.Context, of *tables.Table, layout *rows.Layout, visit func(file *tables.File, position uint32, row rows.Row) error,
+func (t *Target) scan(ctx context.Context, of *tables.Table, layout *rows.Layout, visit visitor) error {
+	return t.scanFiles(ctx, of, layout, func(*tables.File) bool { return true }, visit)
+}
+
+// scanFiles is like scan for some data files.
+func (t *Target) scanFiles(
+	ctx context.Context, of *tables.Table, layout *rows.Layout, isWanted func(*tables.File) bool, visit visitor,
 ) error {
 	contents, err := t.contentsOf(ctx, of)
 	if err != nil {
 		return err
 	}
-
 	for _, file := range contents.Data {
+		if !isWanted(file) {
+			continue
+		}
+
 		deleted := contents.Deleted(file)
 		err := of.Read(ctx, file, layout, func(position uint32, row rows.Row) error {
 			if deleted.Contains(position) {
@@ -53,7 +64,7 @@ func (c *commit) addAll(ctx context.Context, layout *rows.Layout, produce func(a
 	return err
 }
 
-// copyTable plans to add the rows of the table that a step renames.
+// copyTable plans to add the rows of a branch that has the columns of s.From.
 func (c *commit) copyTable(ctx context.Context, from *tables.Table, s *replica.Step) error {
 	fromLayout, err := layoutOf(from, s.From)
 	if err != nil {
@@ -82,9 +93,9 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 			return err
 		}
 
-		replaced := map[*tables.File][]uint32{}
+		replaced, isWanted := map[*tables.File][]uint32{}, mayBeInScope(c.table, s.Table, s.Scope)
 		err = c.addAll(ctx, layout, func(add func(rows.Row) error) error {
-			return c.scan(ctx, c.table, layout, func(file *tables.File, position uint32, row rows.Row) error {
+			return c.scanFiles(ctx, c.table, layout, isWanted, func(file *tables.File, position uint32, row rows.Row) error {
 				marked := sweep(row)
 				if marked == nil {
 					return nil

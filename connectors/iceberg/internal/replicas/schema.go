@@ -167,6 +167,10 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 
 // Swap makes the staging branch the main one.
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
+	if s.Scope != nil {
+		return t.run(ctx, s.Table, s, func(c *commit) error { return c.replaceScope(ctx, s) })
+	}
+
 	staged := *s.Table
 	staged.IsStaged = true
 	return t.redefine(ctx, &staged, s, func(c *commit) error {

@@ -67,6 +67,7 @@ func (t *Target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Stamping:    replica.StampsNulls,
+		HasScopes:   true,
 		Concurrency: 16, // a small commit mostly waits for its files
 		BatchBytes:  t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
 	}

@@ -43,6 +43,7 @@ type Change struct {
 	Schema          *iceberg.Schema        // that of the branch from now on; nil: it stays
 	Spec            *iceberg.PartitionSpec // that of the added data files, see [Table.WithSpec]; with Publishes, [Table.PublishedSpec]
 	Publishes       bool                   // the staging branch becomes the main one, with its schema
+	EndsStaging     bool                   // the staging branch is removed
 }
 
 // NewSnapshotID returns a random id for a snapshot.

@@ -46,6 +46,13 @@ func (t *Table) WithSchema(schema *iceberg.Schema) *Table {
 	return &other
 }
 
+// Staging returns the same version of the table at its staging branch.
+func (t *Table) Staging() *Table {
+	other := *t
+	other.Branch = StagingBranch
+	return &other
+}
+
 // HasBranches reports whether the table can have other branches than the main one. In Nessie it can't, since that has branches of
 // the whole catalog instead.
 func (t *Table) HasBranches() bool { return t.Properties()["nessie.catalog.content-id"] == "" }
@@ -76,7 +83,7 @@ func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates
 	if change.Schema != nil {
 		updates = append(updates, table.NewAddSchemaUpdate(change.Schema))
 	}
-	if change.Publishes {
+	if change.Publishes || change.EndsStaging {
 		branch, updates = table.MainBranch, append(updates, table.NewRemoveSnapshotRefUpdate(StagingBranch))
 	}
 

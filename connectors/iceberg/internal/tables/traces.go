@@ -92,6 +92,19 @@ func (tr *tracer) hasOtherBounds(f iceberg.DataFile) bool {
 	return false
 }
 
+// BoundsOf returns the lowest and the highest value that a file has in a column, as two int64 or two strings. A date counts in
+// days, and a timestamp in microseconds. It returns nil if they are not known, or if the file may have null there.
+func BoundsOf(f iceberg.DataFile, column iceberg.NestedField) (low, high any) {
+	if nulls, isCounted := f.NullValueCounts()[column.ID]; !column.Required && (!isCounted || nulls > 0) {
+		return nil, nil
+	}
+	switch column.Type.(type) {
+	case iceberg.DateType, iceberg.TimestampType, iceberg.TimestampTzType:
+		column.Type = iceberg.PrimitiveTypes.Int64
+	}
+	return decodeBound(column.Type, f.LowerBoundValues()[column.ID]), decodeBound(column.Type, f.UpperBoundValues()[column.ID])
+}
+
 // decodeBound returns the bound of an integer or a string, and otherwise nil.
 func decodeBound(columnType iceberg.Type, bound []byte) any {
 	isInteger := columnType == iceberg.PrimitiveTypes.Int32 || columnType == iceberg.PrimitiveTypes.Int64

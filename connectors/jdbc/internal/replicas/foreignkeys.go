@@ -94,6 +94,7 @@ func (s swap) mergeRows(ctx context.Context, c rowCopy) error {
 	}
 
 	isGone := " WHERE NOT EXISTS (SELECT FROM " + s.staged + " n WHERE " + strings.Join(c.keyMatches, " AND ") + ")"
+	isGone += s.andInScope(s.Step, "t.")
 	if key, err := firstInUse(ctx, s.tx, all, s.live, isGone); err != nil {
 		return err
 	} else if key != nil {

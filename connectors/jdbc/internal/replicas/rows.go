@@ -295,7 +295,7 @@ func (r *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 	}
 	if deleted := s.Table.ColumnWith(replica.RoleDeleted); deleted != nil {
 		statements = append(statements, update+fmt.Sprintf("%s = TRUE%s WHERE %s <> %d AND NOT %[1]s",
-			quote(deleted.Name), stamp, quote(s.Table.ColumnWith(replica.RoleGeneration).Name), generation))
+			quote(deleted.Name), stamp, quote(s.Table.ColumnWith(replica.RoleGeneration).Name), generation)+r.andInScope(s, ""))
 	}
 
 	return r.InTransaction(ctx, func(tx *batches.Transaction) error {

@@ -108,6 +108,13 @@ func (r *Target) compareColumns(description *sqldb.Table, t *replica.Table, colu
 func (r *Target) Scan(
 	ctx context.Context, t *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
+	return r.scan(ctx, t, columns, func(stored []replica.Column) string { return r.whereClause(stored, f) }, emit)
+}
+
+// scan is Scan for the rows of a clause WHERE, which is made for the columns as the table has them.
+func (r *Target) scan(
+	ctx context.Context, t *replica.Table, columns []replica.Column, where func([]replica.Column) string, emit func(*tablescan.Row) error,
+) error {
 	d := r.DB.Dialect
 	var selected []string
 	var decoders []cells.Decoder
@@ -143,7 +150,7 @@ func (r *Target) Scan(
 		exact, selected = r.newExactScan(described, columns, selected, decoders)
 	}
 
-	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + r.Quoted(t) + r.whereClause(columns, f)
+	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + r.Quoted(t) + where(columns)
 
 	var row tablescan.Row
 	each := func(stored [][]byte) error {

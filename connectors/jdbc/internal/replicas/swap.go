@@ -32,6 +32,9 @@ type swap struct {
 }
 
 func (r *Target) Swap(ctx context.Context, step *replica.Step) error {
+	if step.Scope != nil {
+		return r.swapScope(ctx, step)
+	}
 	if r.IsCopy { // two swaps at once could drop the same foreign key
 		r.swapping.Lock()
 		defer r.swapping.Unlock()
@@ -171,21 +174,15 @@ func (s swap) insert(c rowCopy) string {
 	return fmt.Sprintf(format, s.live, strings.Join(c.into, ", "), strings.Join(c.from, ", "), s.staged)
 }
 
-// copyRows replaces the rows of a table that has all columns of its staging table, and drops that.
-func (s swap) copyRows(ctx context.Context, found references) error {
-	present, err := s.Describe(ctx, s.tx, s.NameOf(s.Table))
-	if err != nil {
-		return err
-	}
-
-	var c rowCopy
+// planCopy returns the parts of the statements for a table that has all columns of its staging table.
+func (s swap) planCopy(present *catalog.Table) (c rowCopy, _ error) {
 	for _, column := range s.Table.Columns {
 		if lacksColumn(s.Table, column) {
 			continue
 		}
 		to := present.Description.Column(column.Name)
 		if to == nil {
-			return fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, column.Name)
+			return c, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, column.Name)
 		}
 
 		name, stagedName := s.DB.Dialect.Quote(to.Name), s.DB.Dialect.Quote(column.Name)
@@ -198,6 +195,20 @@ func (s swap) copyRows(ctx context.Context, found references) error {
 			c.assignments = append(c.assignments, name+" = excluded."+name)
 		}
 		c.into, c.from = append(c.into, name), append(c.from, "n."+stagedName)
+	}
+	return c, nil
+}
+
+// copyRows replaces the rows of a table that has all columns of its staging table, and drops that.
+func (s swap) copyRows(ctx context.Context, found references) error {
+	present, err := s.Describe(ctx, s.tx, s.NameOf(s.Table))
+	if err != nil {
+		return err
+	}
+
+	c, err := s.planCopy(present)
+	if err != nil {
+		return err
 	}
 
 	own, err := s.ownColumns(ctx, present)

@@ -134,6 +134,7 @@ func (r *Target) Traits() replica.Traits {
 	traits := replica.Traits{
 		HasAtomicWrites:   true,
 		FillsColumns:      true,
+		HasScopes:         true,
 		KeepsTransactions: r.keepsTransactions,
 		Stamping:          replica.StampsNulls,
 		CopiesPlainly:     true,

@@ -17,6 +17,7 @@ type createTable struct {
 	ifNotExists bool
 	definition  *alteration
 	like        TableID
+	partitions  *partitionClause
 }
 
 func (o createTable) apply(c *Catalog) ([]Change, error) {
@@ -38,12 +39,14 @@ func (o createTable) apply(c *Catalog) ([]Change, error) {
 		return nil, fmt.Errorf("creating table %s: %w", o.id, err)
 	}
 
+	t.Partitioning = t.Partitioning.after(o.partitions)
 	return c.commit(Change{Type: Create, ID: o.id, Table: t}), nil
 }
 
 type alterTable struct {
 	id         TableID
 	alteration *alteration
+	statement  *Statement
 }
 
 func (o alterTable) apply(c *Catalog) ([]Change, error) {
@@ -58,6 +61,10 @@ func (o alterTable) apply(c *Catalog) ([]Change, error) {
 		return nil, fmt.Errorf("altering table %s: %w", o.id, err)
 	}
 
+	if p := old.Partitioning; p != nil && !isSameName(o.statement.OldName(p.Column), p.Column) {
+		t.Partitioning = nil
+	}
+	t.Partitioning = t.Partitioning.after(o.statement.partitions)
 	return c.commit(changeBetween(old, t)), nil
 }
 

@@ -6,7 +6,7 @@ func (p *parser) alterTable() {
 	p.skipWait()
 
 	a := p.newAlteration()
-	p.addOperation(alterTable{id, a})
+	p.addOperation(alterTable{id, a, p.statement})
 	for !p.isAtEnd() {
 		if !p.accept(",") && !p.acceptPartitionClause(id) {
 			p.alterClause(a)
@@ -18,6 +18,7 @@ func (p *parser) alterTable() {
 
 // acceptPartitionClause reads a clause about partitions or tablespaces. Such a clause ends the statement.
 func (p *parser) acceptPartitionClause(id TableID) bool {
+	p.statement.partitions = p.fork().partitionClause()
 	switch {
 	case p.accept("CONVERT PARTITION"):
 		p.name()

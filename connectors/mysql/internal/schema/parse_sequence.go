@@ -42,7 +42,7 @@ func (p *parser) alterSequence() {
 	}
 
 	p.statement.keepsColumns = a.isEmpty()
-	p.addOperation(alterTable{id, a})
+	p.addOperation(alterTable{id, a, p.statement})
 }
 
 // sequenceOptions reads the rest of the statement, and returns the type of the values if it names one.

@@ -125,7 +125,7 @@ func (p *parser) create() Kind {
 		if replaces {
 			a.droppedIndexes = []dropSpec{{name: index.Name, ifExists: true}}
 		}
-		p.addOperation(alterTable{id, a})
+		p.addOperation(alterTable{id, a, p.statement})
 
 	case p.accept("DATABASE", "SCHEMA"):
 		ifNotExists := p.accept("IF NOT EXISTS")
@@ -190,7 +190,7 @@ func (p *parser) drop() Kind {
 		a := p.newAlteration()
 		a.droppedIndexes = []dropSpec{p.dropSpec()}
 		p.expect("ON")
-		p.addOperation(alterTable{p.target(), a})
+		p.addOperation(alterTable{p.target(), a, p.statement})
 
 	case p.accept("DATABASE", "SCHEMA"):
 		p.accept("IF EXISTS")

@@ -16,7 +16,7 @@ func (p *parser) createTable() {
 		create.like = p.tableID()
 		p.accept(")")
 	} else if definition := p.tableDefinition(); !p.statement.CopiesRows {
-		create.definition = definition
+		create.definition, create.partitions = definition, p.statement.partitions
 	}
 
 	p.addOperation(create)
@@ -36,6 +36,7 @@ func (p *parser) tableDefinition() *alteration {
 			p.statement.CopiesRows = true
 			p.skipUntil()
 		case p.accept("PARTITION BY"):
+			p.statement.partitions = &partitionClause{replacesAll: true, replacement: p.fork().partitioning()}
 			for !p.isAtEnd() && !p.isAtQuery() {
 				p.skip()
 			}

@@ -52,9 +52,10 @@ type Statement struct {
 	session       Session
 	operations    []operation
 	dropsDatabase bool
-	keepsColumns  bool            // ALTER TABLE that is only about partitions or storage
-	err           error           // why a Definition is unreadable
-	mentions      map[string]bool // all names in an unreadable Definition whose Tables may be incomplete
+	partitions    *partitionClause // nil if it has none
+	keepsColumns  bool             // ALTER TABLE that is only about partitions or storage
+	err           error            // why a Definition is unreadable
+	mentions      map[string]bool  // all names in an unreadable Definition whose Tables may be incomplete
 }
 
 // Parse reads a statement in UTF-8. If it is a Definition that cannot be read, [Catalog.Apply] returns the error.
@@ -110,6 +111,7 @@ func (d Dialect) ParseTable(id TableID, showCreateTable string) (*Table, error) 
 		return nil, fmt.Errorf("reading the definition of table %s: %w", id, err)
 	}
 
+	t.Partitioning = t.Partitioning.after(p.statement.partitions)
 	return t, nil
 }
 

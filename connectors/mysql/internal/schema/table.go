@@ -40,6 +40,8 @@ type Table struct {
 	Indexes []Index `json:"indexes,omitempty"` // the unique ones come first, in the server's order
 	Period  Period  `json:"period,omitzero"`
 
+	Partitioning *Partitioning `json:"partitioning,omitempty"` // nil if it has none, or if its bounds are not known
+
 	// Constraints contains the names that statements gave to foreign keys and checks. DROP CONSTRAINT prefers these to
 	// a unique index of the same name.
 	Constraints []string `json:"constraints,omitempty"`

@@ -116,6 +116,14 @@ func (c *Chunker) Select(columns string, r Range) string {
 	return "SELECT " + columns + " FROM " + c.From() + " WHERE " + c.prefilter + c.where(r)
 }
 
+// Confine leaves out the rows that do not meet a condition on the partitioning column. Bounds count only the other rows.
+func (c *Chunker) Confine(condition string) {
+	if c.condition != "" {
+		condition += " AND (" + c.condition + ")"
+	}
+	c.condition = condition
+}
+
 // Narrow leaves out the rows that do not meet a condition. Bounds count only the other rows if an index finds those. Otherwise
 // a single range might have to search the whole table.
 func (c *Chunker) Narrow(conn *Conn, condition string) error {

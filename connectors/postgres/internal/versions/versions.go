@@ -1,7 +1,6 @@
 package versions
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -25,6 +25,8 @@ type Note struct {
 
 	Partitions map[uint32]string `json:"partitions,omitempty"` // their files and attachments; "" for one that no look has seen
 	Leaves     map[uint32]uint32 `json:"leaves,omitempty"`     // see [Catalog]
+
+	Bounds map[uint32]*tablestream.Scope `json:"bounds,omitempty"` // of the partitions, as far as they are known
 
 	ComputesGenerated bool `json:"computes_generated,omitempty"` // see [server.Definition]
 
@@ -55,11 +57,16 @@ type Catalog struct {
 	Labels      server.Labels       // the same
 	Definition  *server.Definition
 	Storage     *server.Storage
-	Partitions  map[uint32]*server.Storage // at all levels
+	Partitions  map[uint32]*server.Storage       // at all levels
+	Bounds      map[uint32]server.PartitionBound // not needed for Settle and Fingerprint
 
 	// If the table is published by its leaves, Leaves has the OID of each one's place in the publication. Otherwise it is nil.
 	Leaves   map[uint32]uint32
 	Seamless map[uint32]publications.Seamless
+
+	// MayHaveStrayed reports whether a former leaf may have been written after it was detached. The stream may then have sent
+	// rows outside its bounds as those of the table.
+	MayHaveStrayed func(leaf uint32) bool
 
 	Truncation Truncation // the last that the stream has sent; zero if none is known
 }
@@ -259,6 +266,7 @@ func (c *Catalog) note(before Note) Note {
 		Writers:    map[int64]uint32{},
 		Composites: map[int64]string{},
 		Partitions: map[uint32]string{},
+		Bounds:     map[uint32]*tablestream.Scope{},
 		Leaves:     c.Leaves,
 		JSONArrays: before.JSONArrays,
 
@@ -276,6 +284,7 @@ func (c *Catalog) note(before Note) Note {
 	for oid, partition := range c.Partitions {
 		n.Partitions[oid] = markOf(partition)
 	}
+	c.addBounds(n.Bounds, c.Table)
 	for oid := range c.labelsUpTo(^uint32(0)) {
 		n.LastLabel = max(n.LastLabel, oid)
 	}
@@ -283,7 +292,8 @@ func (c *Catalog) note(before Note) Note {
 	return n
 }
 
-// isRewritten is false only if the differences between two looks are known to be harmless.
+// isRewritten is false only if the differences between two looks are known to be harmless, apart from those of
+// [Catalog.ChangedPartitions].
 func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) bool {
 	// If the catalog was older than a change, that may have been sent under the ID of a dropped column with the same name.
 	hasLost := slices.ContainsFunc(knownNumbers, func(number int64) bool { return !slices.Contains(numbers, number) })
@@ -301,7 +311,7 @@ func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) b
 	if c.hasLeftPublication(before, now) || before.Indexes != now.Indexes || hasRenamedLabel {
 		return true
 	}
-	return before.File != now.File && !c.isOnlyMoved(before, now) || c.hasOtherPartitions(before)
+	return before.File != now.File && !c.isOnlyMoved(before, now)
 }
 
 // HasLeftPublication reports whether the table may have been written while it was not published, after the known version.
@@ -309,20 +319,9 @@ func (c *Catalog) HasLeftPublication(known cdc.Version) bool {
 	return c.hasLeftPublication(NoteOf(known), Note{Membership: c.membership()})
 }
 
-// hasLeftPublication reports whether the table, or one of its leaves, may have been written while it was not published.
+// hasLeftPublication reports whether the whole table may have been written while it was not published.
 func (c *Catalog) hasLeftPublication(before, now Note) bool {
-	if c.Leaves == nil {
-		return before.Membership != now.Membership
-	}
-
-	for oid, membership := range c.Leaves {
-		earlier, wasThere := before.Leaves[oid]
-		addition, isSeamless := c.Seamless[oid]
-		if !wasThere && (!isSeamless || addition.Membership != membership) || wasThere && earlier != membership {
-			return true
-		}
-	}
-	return before.Membership[0] != now.Membership[0]
+	return before.Membership[0] != now.Membership[0] || c.Leaves == nil && before.Membership != now.Membership
 }
 
 // isOnlyMoved reports whether a table has a new file because of TRUNCATE, which is logged, or of something like VACUUM FULL.
@@ -344,23 +343,6 @@ func (c *Catalog) mayHaveRewrittenRows(writer uint32) bool {
 	t := c.Truncation
 	isEarlier := int32(writer-t.XID) < 0
 	return t.XID == 0 || c.Storage.Writer != t.XID || t.IsRefilled && !isEarlier
-}
-
-// hasOtherPartitions reports whether a partition was attached, detached, dropped, truncated or rewritten.
-func (c *Catalog) hasOtherPartitions(before Note) bool {
-	for oid := range before.Partitions {
-		if c.Partitions[oid] == nil {
-			return true
-		}
-	}
-
-	for oid, partition := range c.Partitions {
-		isCreated := partition.IsNative && cmp.Or(partition.File, oid) == oid || c.Seamless[oid].WasEmpty
-		if mark := before.Partitions[oid]; mark != markOf(partition) && (mark != "" || !isCreated) {
-			return true
-		}
-	}
-	return false
 }
 
 // Settle returns the version that a Relation message means, without its Table, and whether the catalog settles that. The

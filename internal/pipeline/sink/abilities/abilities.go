@@ -39,12 +39,13 @@ type Target struct {
 	Transactor     contract.Transactor
 
 	// Reads, erasures and tags:
-	Purger    contract.Purger
-	Remover   contract.Remover
-	Rewriter  contract.Rewriter
-	Scanner   contract.Scanner
-	Tagger    contract.Tagger
-	TagWarner contract.TagWarner
+	Purger       contract.Purger
+	Remover      contract.Remover
+	Rewriter     contract.Rewriter
+	Scanner      contract.Scanner
+	ScopeScanner contract.ScopeScanner
+	Tagger       contract.Tagger
+	TagWarner    contract.TagWarner
 
 	// Cutovers:
 	Attacher      contract.Attacher
@@ -83,6 +84,7 @@ func Of(target contract.Target) *Target {
 	t.Remover, _ = target.(contract.Remover)
 	t.Rewriter, _ = target.(contract.Rewriter)
 	t.Scanner, _ = target.(contract.Scanner)
+	t.ScopeScanner, _ = target.(contract.ScopeScanner)
 	t.Tagger, _ = target.(contract.Tagger)
 	t.TagWarner, _ = target.(contract.TagWarner)
 

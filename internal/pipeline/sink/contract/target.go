@@ -103,6 +103,9 @@ type Traits struct {
 
 	Stamping Stamping
 
+	// HasScopes says that Swap and Sweep obey [Step.Scope]. Otherwise each resync has all rows.
+	HasScopes bool
+
 	// CopiesPlainly is true if the tables of a one-off copy end without the columns that have a role. Their rows are then
 	// not hashed.
 	CopiesPlainly bool
@@ -171,6 +174,10 @@ type Step struct {
 	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
 	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad. For Sweep, see [Stamping].
 	Fill *Batch
+
+	// Scope limits Swap and Sweep to some rows, and is nil otherwise. Swap then replaces the table's rows in the scope by those of the
+	// staging table, which has the same columns. It must be atomic or repeatable, so the staging table goes after the State is stored.
+	Scope *Scope
 
 	// Structure is for Create, Stage and [Furnisher.Furnish] of a table with the full schema. The first two may lack it.
 	Structure *tablestream.Structure

@@ -23,15 +23,6 @@ type refusal struct {
 	cause error
 }
 
-// definitionOf returns the columns that a shape has of its source, and their key.
-func definitionOf(s *shapes.Shape) *tablestream.Definition {
-	d := &tablestream.Definition{Key: s.SourceKey}
-	for _, c := range s.SourceColumns() {
-		d.Columns = append(d.Columns, tablestream.Column{ID: c.SourceID, Name: c.Source, Schema: c.Schema})
-	}
-	return d
-}
-
 func indexOf(d *tablestream.Definition, column string) int {
 	return slices.IndexFunc(d.Columns, func(c tablestream.Column) bool { return c.Name == column })
 }
@@ -84,7 +75,7 @@ func holds(whole, of *shapes.Shape) bool {
 		return false
 	}
 
-	d := definitionOf(whole)
+	d := whole.Definition()
 	return !slices.ContainsFunc(of.SourceColumns(), func(c shapes.Column) bool {
 		at := indexOf(d, c.Source)
 		return at < 0 || !shapes.Holds(d.Columns[at].Schema, c.Schema)
@@ -110,7 +101,7 @@ func (t *sharedTable) noteRefusal(server string, r refusal) {
 
 // planInPlace returns the shape with which a table also holds the rows of a server, or why it can't get that in place.
 func (t *sharedTable) planInPlace(s *state, d *tablestream.Definition) (*shapes.Shape, error) {
-	joined, err := t.join(definitionOf(s.Current()), d)
+	joined, err := t.join(s.Current().Definition(), d)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +134,7 @@ func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes
 		}
 
 		var err error
-		if joined, err = t.join(joined, cmp.Or(latest[other], definitionOf(p.State.Current()))); err != nil {
+		if joined, err = t.join(joined, cmp.Or(latest[other], p.State.Current().Definition())); err != nil {
 			return nil, fmt.Errorf("%w. It goes on when all servers have columns that fit together", cause)
 		}
 	}
@@ -200,13 +191,13 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 	}
 
 	s, own := t.stored.Load(), step.state.Current()
-	t.noteLatest(step.server, definitionOf(own))
+	t.noteLatest(step.server, own.Definition())
 	t.noteRefusal(step.server, refusal{})
 	if !s.exists || t.isForeign(s) {
 		return t.create(ctx, step, s.exists)
 	}
 
-	next, cause := t.planInPlace(s, definitionOf(own))
+	next, cause := t.planInPlace(s, own.Definition())
 	if cause == nil {
 		if cause = t.admitInPlace(ctx, step, next); cause == nil {
 			return t.commitTogether(ctx, []*partStep{step})
@@ -244,7 +235,7 @@ func (t *sharedTable) create(ctx context.Context, step *partStep, replaces bool)
 	t.identity = ""
 	t.forgetRefusals()
 
-	shape := t.compactLike(own, t.designer.Evolve(nil, definitionOf(own)).Next)
+	shape := t.compactLike(own, t.designer.Evolve(nil, own.Definition()).Next)
 	if replaces {
 		next.Staged = shape
 		return t.store(ctx, next, contract.Step{}, t.real.Stage)
@@ -344,7 +335,7 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 		}
 	}
 
-	all, used := definitionOf(s.Live), definitionOf(s.Live)
+	all, used := s.Live.Definition(), s.Live.Definition()
 	used.Columns = slices.DeleteFunc(used.Columns, func(c tablestream.Column) bool { return !isUsed[c.Name] })
 	if used.Key = nil; len(used.Columns) == len(all.Columns) {
 		return nil

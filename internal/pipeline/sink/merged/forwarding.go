@@ -40,6 +40,7 @@ type declined interface {
 	contract.Purger
 	contract.Remover
 	contract.Rewriter
+	contract.ScopeScanner
 	contract.Tagger
 	contract.TagWarner
 

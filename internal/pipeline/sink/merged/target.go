@@ -80,7 +80,7 @@ func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
 // Traits returns those of the real target, except that each step on a part can be repeated, and that none fills a column.
 func (g *Target) Traits() contract.Traits {
 	traits := g.real.Traits()
-	traits.HasAtomicDDL, traits.FillsColumns = true, false
+	traits.HasAtomicDDL, traits.FillsColumns, traits.HasScopes = true, false, false
 	return traits
 }
 

@@ -19,6 +19,8 @@ type Builder struct {
 	Hidden  []int                   // the columns whose values must not be written
 	Keeper  contract.OriginalKeeper // nil if the target stores no originals
 
+	Takes func(*tablestream.Change) bool // nil: the table takes all changes
+
 	NoteReplaced func(connectapi.Condition) // is called for each value that the target can't hold
 }
 
@@ -120,6 +122,10 @@ func (rb *Builder) AddChanges(r *tablestream.Record) error {
 		}
 
 		rb.State.Position, rb.State.MayOverlap = c.Position, true
+		if rb.Takes != nil && !rb.Takes(c) {
+			rb.noteInvalidDates(c.Originals)
+			continue
+		}
 		if len(rb.Hidden) > 0 {
 			c.Unavailable = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Unavailable, rb.Hidden))))
 		}
@@ -379,4 +385,9 @@ func (rb *Builder) AddTruncation(r *tablestream.Record, mark string) error {
 		rb.Encoder.set(contract.RoleUnavailable, []byte(mark))
 	}
 	return rb.addEvent(truncated, r.Millis, nil)
+}
+
+// AddVanished adds the delete of an encoded key for which the source has sent no change.
+func (rb *Builder) AddVanished(key []byte, millis int64) error {
+	return rb.addChange(&tablestream.Change{Op: tablestream.Delete, Row: key}, millis)
 }

@@ -14,6 +14,7 @@ import (
 
 // takeOriginals keeps those originals of the present row that the target stores, and reports the values that it lacks.
 func (rb *Builder) takeOriginals(originals tablestream.Originals) error {
+	rb.noteInvalidDates(originals)
 	enc := rb.Encoder
 	for o := range originals.All() {
 		switch c := &enc.Columns[o.Column]; {
@@ -27,6 +28,14 @@ func (rb *Builder) takeOriginals(originals tablestream.Originals) error {
 		}
 	}
 	return nil
+}
+
+func (rb *Builder) noteInvalidDates(originals tablestream.Originals) {
+	for o := range originals.All() {
+		if o.Loss == tablestream.LossOfDate {
+			rb.State.HasValidDates = false
+		}
+	}
 }
 
 func (rb *Builder) stores(c *contract.Column, o tablestream.Original) bool {

@@ -27,7 +27,7 @@ func (s *State) Phase() follow.Phase {
 		return follow.Replaying
 	case s.IsLoading:
 		return follow.InBlocks
-	case s.NeedsLoad:
+	case s.NeedsLoad, s.Stale != nil:
 		return follow.AwaitingLoad
 	}
 	return follow.Streaming
@@ -99,7 +99,7 @@ func (s *State) IsFollowing() bool {
 
 // IsCurrent reports whether the table that readers see has all changes that it has taken.
 func (s *State) IsCurrent() bool {
-	return s.IsFollowing() && !s.NeedsLoad && !s.IsLoading && !s.IsDropped
+	return s.IsFollowing() && !s.NeedsLoad && !s.IsLoading && !s.IsDropped && s.Stale == nil && s.LoadScope() == nil
 }
 
 // Loaded returns the shape of the table that a load fills, and whether that is the staging table.
@@ -115,7 +115,7 @@ func (s *State) BeginLoad(r *tablestream.Record) {
 	if !s.NeedsLoad || s.IsRejected {
 		s.Cause = r.Reason
 	}
-	s.Load = nil
+	s.Load, s.Scopes = nil, Scopes{HasValidDates: r.SendsOriginals}
 	s.setProgress(s.Progress().BeginLoad(s.Offset, r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
 	s.MayOverlap, s.NeedsLoad, s.IsRejected, s.IsSwapRefused, s.SkipsChanges = false, false, false, false, false
@@ -185,13 +185,19 @@ func (s *State) PostponeSwap(cause string) {
 }
 
 // ForgetRanges drops the load of a table that takes ranges. Writers may have stored rows that were not published, so
-// later rows get numbers above all that those can have.
+// later rows get numbers above all that those can have. After the load of a scope, only that scope needs another.
 func (s *State) ForgetRanges(cause string) {
 	if l := s.Load; s.Staged == nil {
 		s.LastID = max(s.LastID, l.FirstID+(l.Done.Count()+load.MaxOpenRanges)*IDsPerRange)
 	}
+
+	scope := s.Load.Scope
 	s.setProgress(s.Progress().AbandonLoad())
-	s.NeedLoad(cause)
+	if scope == nil {
+		s.NeedLoad(cause)
+	} else {
+		s.Stale, s.Staged = s.Stale.Union(scope), nil
+	}
 }
 
 // NeedLoad notes that the table which gets the changes needs a load. The first cause stays. It ends the present load, unless
@@ -208,6 +214,9 @@ func (s *State) EndLoad() {
 	s.setProgress(s.Progress().EndLoad())
 	s.HasLoaded, s.Cause = true, ""
 	s.FailedLoads, s.IsSwapRefused = 0, false
+	if s.Stale != nil {
+		s.Cause = "some of its partitions or shards have changed during its load"
+	}
 	if !s.Gap.IsUnmarked() {
 		s.Gap = Gap{}
 	}

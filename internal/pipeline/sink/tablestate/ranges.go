@@ -26,6 +26,8 @@ type RangeLoad struct {
 	LastID     int64    `json:"last_id,omitempty"`
 	Task       int64    `json:"task,omitempty"` // of the last StepResume
 
+	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
+
 	// These are for the replay.
 	End         int64 `json:"end,omitempty"`      // the offset of the mark at which it ends; 0 before it begins
 	WasOutdated bool  `json:"outdated,omitempty"` // the old table did not follow changes before it

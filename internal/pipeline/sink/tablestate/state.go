@@ -11,7 +11,7 @@ import (
 
 // These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
-const FirstVersion, loadsVersion, gapsVersion, latestVersion = 1, 2, 3, 4
+const FirstVersion, loadsVersion, gapsVersion, stampsVersion, latestVersion = 1, 2, 3, 4, 5
 
 // SharedVersion is the version of a table that several servers share. Its state has further members, see package merged.
 const SharedVersion = 4
@@ -67,6 +67,8 @@ type State struct {
 	FailedLoads   int  `json:"failed_loads,omitempty"` // that the target has spoiled in a row
 	IsSwapRefused bool `json:"swap_refused,omitempty"` // see lateswap.go; it only counts with IsLoading
 
+	Scopes // see scopes.go
+
 	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
 	SkipsChanges bool `json:"gap,omitempty"`
 
@@ -114,9 +116,15 @@ func (s *State) fitsVersion2() bool {
 
 // Encode returns a state in the lowest version of the format that holds it.
 func Encode(s State) ([]byte, error) {
+	if s.NeedsScope() {
+		s.NeedsLoad, s.IsOnlyStale = true, true
+	}
+
 	switch {
-	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
+	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad():
 		s.Version = latestVersion
+	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
+		s.Version = stampsVersion
 	case !s.fitsVersion2():
 		s.Version = gapsVersion
 	case !s.fitsVersion1():
@@ -134,6 +142,9 @@ func Decode(data []byte) (s State, err error) {
 	}
 	if s.Version < FirstVersion || s.Version > latestVersion {
 		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, latestVersion)
+	}
+	if s.IsOnlyStale {
+		s.NeedsLoad, s.IsOnlyStale = false, false
 	}
 	return s, nil
 }

@@ -65,11 +65,15 @@ type RangeSource interface {
 // RangeSpec is all that a reader needs to know about a stream, besides the connector's configuration.
 type RangeSpec struct {
 	Name    tablestream.Name `json:"name"`
-	Columns string           `json:"columns"` // see DigestOf
+	Columns string           `json:"columns"` // see Seal
 	Place   load.Place       `json:"place"`
 	Members []Member         `json:"members"` // for documents, their root
 
 	Polling *Polling `json:"polling,omitempty"` // nil unless the rows have to be hashed
+
+	// These are set if only some rows are read. The members of ranges then count within Reads, which has indexes of Members.
+	Scope *tablestream.Scope `json:"scope,omitempty"`
+	Reads []int              `json:"reads,omitempty"`
 
 	// These are set for documents.
 	Joined []*documents.Table `json:"joined,omitempty"`
@@ -115,6 +119,7 @@ type RangeReader struct {
 	specID   int64
 	spec     RangeSpec
 	members  []*rangeMember
+	read     []*rangeMember      // those in the scope, by load.Range.Member
 	open     map[int]*OpenTables // in the present session, by load.Range.Member
 	document *documents.Plan     // nil unless the stream has documents
 
@@ -206,8 +211,11 @@ func (r *RangeReader) useSpec(request *load.ReadRequest) error {
 	}
 
 	r.definition = r.applyRules(tables)
-	if r.definition == nil || r.spec.DigestOf(r.definition) != r.spec.Columns {
+	if r.definition == nil || r.spec.Seal(r.definition) != r.spec.Columns {
 		return errors.New("this worker has other rules for the table than the source's task")
+	}
+	if err := r.useScope(); err != nil {
+		return err
 	}
 	r.specID = request.SpecID
 	return nil
@@ -313,6 +321,10 @@ type rangeRead struct {
 }
 
 func (r *rangeRead) run(ctx context.Context) error {
+	if r.request.Range.Member == load.NoMember || len(r.read) == 0 {
+		return r.out.Start(load.Start{Place: r.spec.Place})
+	}
+
 	members, tables, err := r.openTables(ctx)
 	if err != nil {
 		return err
@@ -339,7 +351,7 @@ func (r *rangeRead) run(ctx context.Context) error {
 
 // openTables opens the source tables of the range, unless the session has them.
 func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *OpenTables, _ error) {
-	members, index := r.members, r.request.Range.Member
+	members, index := r.read, r.request.Range.Member
 	if index != load.AllMembers {
 		if index < 0 || index >= len(members) {
 			return nil, nil, fmt.Errorf("the spec has no table %d", index)

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -44,6 +45,7 @@ type Member struct {
 	Details json.RawMessage `json:"details,omitempty"` // what else the source needs to read ranges
 
 	Projection *rules.Projection `json:"-"`
+	scope      *scopes.Filter    // nil unless only some of its rows are read
 	checked    *Layout           // the last one that was found to match
 }
 

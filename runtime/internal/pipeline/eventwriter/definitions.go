@@ -1,6 +1,7 @@
 package eventwriter
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -55,6 +56,29 @@ func (t *table) follow(r *tablestream.Record) error {
 	t.warnOfDepartures(old, next)
 	s.Definition, s.Fields = next, fields
 	return nil
+}
+
+// rescope takes a record which says that only some rows differ in the next epoch.
+func (t *table) rescope(r *tablestream.Record) {
+	s := &t.state
+	if s.Definition.Epoch != r.FormerEpoch {
+		if r.Position.Compare(s.Position) > 0 && s.Definition.Epoch != r.Definition.Epoch {
+			s.needLoad(r.Reason)
+		}
+		return
+	}
+
+	next := *s.Definition
+	next.Epoch = r.Definition.Epoch
+	s.Definition, s.Stale, s.Cause = &next, s.Stale.Union(r.Scope), cmp.Or(s.Cause, r.Reason)
+	t.task.isUrgent = true
+
+	switch {
+	case len(next.Key) == 0:
+		s.needLoad(r.Reason + ", and the whole table is resynced since it has no key")
+	case s.Stale.IsWhole():
+		s.needLoad(r.Reason + ", and the whole table is resynced since too many of its parts have changed")
+	}
 }
 
 // codeShardRemoved is the same code as in the sinks that keep copies of tables.

@@ -2,7 +2,6 @@ package eventwriter
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -42,7 +41,7 @@ func (k *Task) storeStates(ctx context.Context) error {
 		}
 
 		t.state.QueueEnd = t.queueEnd.Load()
-		value, err := json.Marshal(t.state)
+		value, err := encodeState(t.state)
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 )
 
-const stateVersion = 1
+// A state is stored with scopesVersion only while a release without scopes would misread it.
+const stateVersion, scopesVersion = 1, 2
 
 // state is the stored state of a table. The values that it points to are immutable, so a shallow copy is independent.
 type state struct {
@@ -41,6 +42,10 @@ type state struct {
 	IsDropped  bool      `json:"dropped,omitempty"`
 	HasMoved   bool      `json:"moved,omitempty"`
 
+	// Stale has the rows that need a load, or is nil. IsOnlyStale is only set in the stored form, together with NeedsLoad.
+	Stale       *tablestream.Scope `json:"stale,omitempty"`
+	IsOnlyStale bool               `json:"only_stale,omitempty"`
+
 	// These are for a queue: the offset after its last event, and the size of its recent events.
 	QueueEnd   int64 `json:"queue_end,omitempty"`
 	EventBytes int64 `json:"event_bytes,omitempty"`
@@ -65,6 +70,7 @@ type loadState struct {
 	Snapshot tablestream.Position `json:"snapshot,omitzero"` // at which a table without a key was read
 	HidingID string               `json:"hiding,omitempty"`
 	Sweeps   bool                 `json:"sweeps,omitempty"` // consumers may have had rows before it
+	Scope    *tablestream.Scope   `json:"scope,omitempty"`  // nil: all rows
 }
 
 var storedPhases = [...]phase{follow.Copying: copying, follow.Replaying: replaying, follow.InBlocks: inBlocks}
@@ -80,7 +86,7 @@ func (s *state) progress() follow.State {
 		Generation: s.Generation,
 		Round:      follow.Round{Number: s.Load.Round, Start: s.Offset, From: s.Position, End: s.Load.Until},
 	}
-	if p.Phase == follow.Streaming && s.NeedsLoad {
+	if p.Phase == follow.Streaming && (s.NeedsLoad || s.Stale != nil) {
 		p.Phase = follow.AwaitingLoad
 	}
 	return p
@@ -113,15 +119,34 @@ func (s *state) abandonLoad() {
 	if s.Load.DiscardsRows { // consumers lack nothing
 		s.Load = loadState{}
 	}
-	if s.Load.Phase != noLoad {
-		s.Load = loadState{}
+	if s.Load.Phase != noLoad && s.Load.Scope == nil {
 		s.needLoad("its last load was interrupted")
 	}
+	s.Load, s.Stale = loadState{}, s.Stale.Union(s.Load.Scope)
+}
+
+// needsScope reports whether the table waits for a load of its stale rows, and has sent all others.
+func (s *state) needsScope() bool { return s.Stale != nil && !s.NeedsLoad && s.Load.Phase == noLoad }
+
+func encodeState(s state) ([]byte, error) {
+	if s.needsScope() {
+		s.NeedsLoad, s.IsOnlyStale = true, true
+	}
+	if s.Load.Scope != nil || s.Stale != nil && s.Load.Phase != noLoad || s.Sweep != nil && s.Sweep.Scope != nil {
+		s.Version = scopesVersion
+	}
+	return json.Marshal(s)
 }
 
 func decodeState(data []byte) (s state, err error) {
 	if err := json.Unmarshal(data, &s); err != nil {
 		return s, err
+	}
+	if s.Version == scopesVersion {
+		s.Version = stateVersion
+	}
+	if s.IsOnlyStale {
+		s.NeedsLoad, s.IsOnlyStale = false, false
 	}
 	if s.Version != stateVersion || s.Definition == nil || s.Sweep != nil && s.Sweep.Definition == nil {
 		return s, fmt.Errorf("it has version %d, or is damaged. Upgrade this worker, or give the target another name", s.Version)

@@ -1,19 +1,24 @@
 package eventwriter
 
 import (
-	"encoding/json"
 	"os"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 func TestStoredStateKeepsItsFormat(t *testing.T) {
-	const file = "testdata/state-v1.json"
+	t.Run("v1", func(t *testing.T) { expectStoredState(t, "testdata/state-v1.json", nil) })
+	t.Run("v2", func(t *testing.T) { expectStoredState(t, "testdata/state-v2.json", &tablestream.Scope{Shards: []string{"a"}}) })
+}
+
+func expectStoredState(t *testing.T, file string, scope *tablestream.Scope) {
 	f := newFixture(t)
 	s := state{Version: stateVersion, Destination: "/t", Offset: 7, Sequence: 9, Generation: 3, Definition: f.definition}
 	s.Load, s.Sweep = loadState{Phase: replaying, Until: 8, Sweeps: true}, &sweep{Keeps: noGeneration, Sequence: 9, Definition: f.definition}
-	encoded, err := json.Marshal(s)
+	s.Stale, s.Load.Scope, s.Sweep.Scope = scope, scope, scope
+	encoded, err := encodeState(s)
 	f.must(err)
 	if golden.IsUpdating() {
 		f.must(os.WriteFile(file, encoded, 0o600))
@@ -24,7 +29,7 @@ func TestStoredStateKeepsItsFormat(t *testing.T) {
 	decoded, err := decodeState(stored)
 	f.must(err)
 
-	if again, _ := json.Marshal(decoded); string(again) != string(encoded) || string(stored) != string(encoded) {
+	if again, _ := encodeState(decoded); string(again) != string(encoded) || string(stored) != string(encoded) {
 		t.Errorf("%s is read as %s, want %s", file, again, encoded)
 	}
 }

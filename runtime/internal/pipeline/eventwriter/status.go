@@ -80,6 +80,10 @@ func (t *table) describe() connectapi.TableStatus {
 	hasLoad := s.Load.Phase != noLoad
 	isLoadDelivered := t.delivered.generation == s.Generation && !t.delivered.isLoading
 	status.NeedsLoad = s.NeedsLoad && !hasLoad && !s.IsDropped
+	if s.needsScope() && !s.IsDropped {
+		need := &load.Need{Scope: s.Stale, Epoch: s.Definition.Epoch}
+		status.NeedsLoad, status.Loads = true, load.EncodeProgress(load.Progress{Need: need})
+	}
 	if isLoadDelivered {
 		status.Barrier = t.delivered.barrier
 	}
@@ -95,7 +99,7 @@ func (t *table) describe() connectapi.TableStatus {
 		status.State, status.Cause = connectapi.TableDropped, ""
 	case s.Sweep != nil:
 		status.State, status.Cause = connectapi.TableResyncing, "it deletes the keys that have vanished"
-	case !hasLoad && !s.NeedsLoad:
+	case !hasLoad && !s.NeedsLoad && s.Stale == nil:
 		status.State = connectapi.TableStreaming
 	case s.HasLoaded:
 		status.State = connectapi.TableResyncing

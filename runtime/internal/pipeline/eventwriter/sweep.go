@@ -2,6 +2,7 @@ package eventwriter
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
+	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -34,6 +36,7 @@ type sweep struct {
 	KeyLayout  int64                   `json:"key_layout,omitempty"`
 	Definition *tablestream.Definition `json:"definition"`
 	Fields     fieldNames              `json:"fields,omitempty"`
+	Scope      *tablestream.Scope      `json:"scope,omitempty"` // nil: all keys
 }
 
 func (t *table) beginSweep(keeps, millis int64) {
@@ -82,10 +85,15 @@ func (t *table) runSweep(ctx context.Context, w *sweep) (err error) {
 	}
 	defer func() { err = errors.Join(err, vanished.Close()) }()
 
+	within, err := scopes.NewFilter(cmp.Or(w.Scope, &tablestream.Scope{}), w.Definition)
+	if err != nil {
+		return err
+	}
+
 	kept, layout := connectapi.AppendInt(nil, w.Keeps), connectapi.AppendInt(nil, w.KeyLayout)
 	err = k.readTopic(ctx, topic, func(r *kgo.Record) error {
 		switch key, hasLayout := bytes.CutPrefix(r.Key, layout); {
-		case !hasLayout:
+		case !hasLayout, !within.HasChange(w.Definition, &tablestream.Change{Op: tablestream.Delete, Row: key}):
 			return nil
 		case r.Value == nil || bytes.Equal(r.Value, kept):
 			return vanished.Remove(key)

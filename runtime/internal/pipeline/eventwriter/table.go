@@ -154,6 +154,8 @@ func (t *table) carryOut(action follow.Action, r *tablestream.Record) error {
 	case follow.AskForLoad:
 		s.Position = action.Position
 		s.needLoad(action.Cause)
+	case follow.NoteScope:
+		t.rescope(r)
 	case follow.Apply, follow.AddBlock:
 		return t.addRecord(r)
 	case follow.Truncate:
@@ -200,13 +202,21 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 	case len(t.task.hiddenIn(r.Definition, r.HidingID)) > 0:
 		s.needLoad(hiddenCause)
 		return nil
+	case r.Scope != nil && (s.NeedsLoad || len(r.Definition.Key) == 0): // the copiers find that the load is lost
+		s.needLoad(r.Reason)
+		return nil
 	case !s.NeedsLoad:
 		s.Cause = r.Reason
 	}
 
 	hadRows, hasKey := s.Sequence != 0, len(r.Definition.Key) > 0
-	s.Load = loadState{HidingID: r.HidingID, Sweeps: hadRows && hasKey}
+	s.Load = loadState{HidingID: r.HidingID, Sweeps: hadRows && hasKey, Scope: r.Scope}
+	s.Stale = s.Stale.Without(cmp.Or(r.Scope, &tablestream.Scope{}))
+	reached := s.Position
 	s.setProgress(s.progress().BeginLoad(s.Offset, r))
+	if r.Scope != nil && reached.Compare(s.Position) > 0 { // a restarted source repeats changes
+		s.Position = reached
+	}
 	s.Barrier, s.Rows = 0, 0 // the source sends the barrier again after the load
 	s.NeedsLoad, s.Gap, s.DroppedColumns = false, "", nil
 
@@ -234,13 +244,14 @@ func (t *table) endLoad(r *tablestream.Record) {
 	s := &t.state
 	if s.Load.Sweeps && !s.NeedsLoad {
 		t.beginSweep(s.Generation, r.Millis)
+		s.Sweep.Scope = s.Load.Scope
 	}
 	if s.Load.Snapshot.Compare(s.Position) > 0 {
 		s.Position = s.Load.Snapshot
 	}
 
 	s.Load, s.HasLoaded = loadState{}, true
-	if !s.NeedsLoad {
+	if !s.NeedsLoad && s.Stale == nil {
 		s.Cause = ""
 	}
 }

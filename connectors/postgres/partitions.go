@@ -1,0 +1,40 @@
+package postgres
+
+import (
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
+)
+
+// rewritePartitions has the rows of the partitions resynced that a look has found changed. open has the transactions that were
+// open at that look.
+func (t *task) rewritePartitions(table *lookedTable, change cdc.PartitionChange, open []uint32) {
+	id, oid := table.Table.ID, table.Table.OID
+	t.replicas.RewritePartitions(id, oid, change)
+	if table.Leaves == nil || !t.loadsRanges() {
+		return
+	}
+
+	// A snapshot begins a new stream, which decides again which table each leaf belongs to.
+	t.openWhenPublished[oid] = unionOf(t.openWhenPublished[oid], open)
+	if !t.replicas.AwaitSnapshot(id, oid) {
+		t.replicas.Doubt(id, oid)
+	}
+}
+
+// truncateLeaf has the rows of a partition resynced that is published by itself.
+func (s *sender) truncateLeaf(leaf *streamedTable) {
+	known, _ := s.replicas.Known(leaf.id, leaf.Relation.OID)
+	bounds := versions.NoteOf(known).BoundsOf(leaf.described.OID)
+	s.replicas.RewritePartitions(leaf.id, leaf.Relation.OID, cdc.PartitionChange{Bounds: *bounds, Reason: "a partition was truncated"})
+}
+
+var _ cdc.Confiner = (*rangeScan)(nil)
+
+// QuoteName implements [cdc.Confiner].
+func (*rangeScan) QuoteName(name string) string { return server.QuoteName(name) }
+
+// Confine implements [cdc.Confiner].
+func (s *rangeScan) Confine(condition string) {
+	s.bounds, s.chunker = condition, s.chunker.Where(condition)
+}

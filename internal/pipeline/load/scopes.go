@@ -1,0 +1,101 @@
+package load
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// ErrNoScope is an error of [Stream.Describe], after which all rows are loaded.
+var ErrNoScope = errors.New("the table can't be read within a scope")
+
+// queueScope queues a load of a scope for those targets that have no load. The others ask again when theirs has ended.
+// For the same reason the queue of such loads is not stored.
+func (s *Scheduler) queueScope(t *table, r Request) {
+	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(name string) bool {
+		return tablestream.NamesTarget(t.loadsFor(), name)
+	})
+	if len(r.Targets) == 0 {
+		s.forgetIfIdle(t)
+		return
+	}
+
+	s.queued.add(&load{progress: progress{Topic: t.topic, Request: r}, table: t})
+	s.tables[t.topic] = t
+	s.journal.noteQueue(t.topic)
+}
+
+// wholeRequest returns the request for the loads of all rows, or nil if there are none. The table may be nil.
+func (t *table) wholeRequest() (r *Request) {
+	if t == nil {
+		return nil
+	}
+	for _, l := range t.loads {
+		if l.Scope == nil {
+			r = new(cmp.Or(r, &l.Request).join(l.Request))
+		}
+	}
+	return r
+}
+
+// GoOn is like Refresh for a table that has the same columns, and whose sinks know in which scope its rows have changed.
+// They ask for that scope later, so its loads keep their ranges. A load of many days could otherwise never end.
+func (s *Scheduler) GoOn(topic string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.tables[topic]; t != nil {
+		for _, l := range t.loads {
+			l.mayGoOn = l.Generation != 0 && !l.isRestored
+		}
+		s.refresh(t)
+	}
+}
+
+// carryOver makes the ranges of a load refer to the source tables of a new description. It reports false if they are void.
+func (s *Scheduler) carryOver(l *load, d *Description) bool {
+	s.journal.noteProgress(l)
+	switch {
+	case !l.mayGoOn:
+		return false
+	case slices.Equal(l.members, d.Members):
+		return true
+	case d.IsExact: // its tables are read together
+		return false
+	}
+
+	find := func(member int) (index int, exists bool) {
+		if member < 0 || member >= len(l.members) {
+			return len(d.Members), false
+		}
+		return slices.BinarySearch(d.Members, l.members[member])
+	}
+
+	s.leases.revoke(l)
+	var exists bool
+	for _, r := range l.Open {
+		if r.Member, exists = find(r.Member); !exists {
+			r.Member = NoMember
+		}
+	}
+	if l.Member, exists = find(l.Member); !exists {
+		l.After, l.Order, l.hint = nil, "", 0
+	}
+	return true
+}
+
+// nextMember returns the source table of the next range.
+func (l *load) nextMember() int {
+	if l.Member >= l.Members {
+		return NoMember
+	}
+	return l.Member
+}
+
+// Need is the part of a table for which a sink waits.
+type Need struct {
+	Scope *tablestream.Scope `json:"scope"`
+	Epoch string             `json:"epoch"` // tells two needs of the same scope apart
+}

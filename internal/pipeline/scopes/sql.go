@@ -1,0 +1,51 @@
+package scopes
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Condition returns SQL that selects exactly the rows in which an expression has one of the filter's Values. Only PostgreSQL's
+// dialect differs from the others. Their sessions must have the time zone UTC.
+func (f *Filter) Condition(dialect, expression string) string {
+	compare := func(operator string, n int64) string {
+		if dialect == tablestream.PostgreSQL { // or a user could have an operator on the search path called
+			operator = "OPERATOR(pg_catalog." + operator + ")"
+		}
+		return expression + " " + operator + " " + f.literal(dialect, n)
+	}
+
+	var choices []string
+	for _, s := range f.Spans {
+		var limits []string
+		if s[0] > math.MinInt64 {
+			limits = append(limits, compare(">=", s[0]))
+		}
+		if s[1] < math.MaxInt64 {
+			limits = append(limits, compare("<", s[1]+1))
+		}
+		choices = append(choices, cmp.Or(strings.Join(limits, " AND "), expression+" IS NOT NULL"))
+	}
+	if f.HasNull {
+		choices = append(choices, expression+" IS NULL")
+	}
+	return "(" + cmp.Or(strings.Join(choices, " OR "), "FALSE") + ")"
+}
+
+func (f *Filter) literal(dialect string, n int64) string {
+	switch at, kind := time.UnixMicro(n).UTC(), f.Type.Kind; {
+	case kind == table.Date:
+		return "'" + at.Format(time.DateOnly) + "'"
+	case kind == table.Instant && dialect == tablestream.PostgreSQL:
+		return "'" + at.Format(time.RFC3339) + "'"
+	case kind.HasDate():
+		return "'" + at.Format(time.DateTime) + "'"
+	}
+	return strconv.FormatInt(n, 10)
+}

@@ -1,0 +1,17 @@
+package contract
+
+import (
+	"context"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/scopes"
+)
+
+// Scope selects the rows that a resync replaces. It names columns by their indexes in a [Table].
+type Scope = scopes.Filter
+
+// ScopeScanner is a [Target] with [Traits.HasScopes] whose histories get scopes too. The task finds their vanished keys with it.
+type ScopeScanner interface {
+	// ScanScope is like [Scanner.Scan]. It may leave out the rows outside a scope, unless they have null in the scope's columns.
+	ScanScope(ctx context.Context, t *Table, columns []Column, s *Scope, emit func(*tablescan.Row) error) error
+}

@@ -1,0 +1,124 @@
+package pipelines
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+func TestAScopeDoesNotRestartTheLoadOfItsTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	p := newPipelineOf(t, db.url, mySQL, newTargetsInAllModes(t)...)
+	cases := []scopeCase{mySQLScopeCases(db)[0], mergedScopeCases(db)[0]}
+	setUpScopeCases(db, p, cases)
+	p.editFile("tables:", "loads: {rows_per_second: 20}\ntables:")
+
+	p.start()
+	history := openTargetFile(t, p.targets[2])
+	testenv.Eventually(t, patience, "the load has begun", func() bool {
+		return history.QueryRow("SELECT id FROM mergednew").Scan(new(int)) == nil
+	})
+	db.exec("ALTER TABLE dropped DROP PARTITION p1; DROP TABLE mergednew_1, mergednew_8;" +
+		"CREATE TABLE mergednew_0 LIKE mergednew_2; INSERT INTO mergednew_0 VALUES (1, 1); UPDATE mergednew_2 SET v = 0")
+	if code, printed := p.run("pipeline", "wait", "scopes", "--within", "1m"); code != 0 {
+		t.Fatal(printed)
+	}
+
+	for _, c := range cases {
+		expectScopeCase(db, c, p.targets...)
+		if counts := countOperations(t, p.targets[2], c.name); counts["t"] != "0" {
+			t.Errorf("the load of table %s has begun again: %v", c.name, counts)
+		}
+	}
+}
+
+func (p *pipeline) editFile(old, replacement string) {
+	text, err := os.ReadFile(p.args[1])
+	must(p.t, err)
+	must(p.t, os.WriteFile(p.args[1], []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
+}
+
+func TestScopesWorkWithTheOptionsOfATarget(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	p, cases := newPipeline(db, postgres, postgres), postgresScopeCases(db)
+	setUpScopeCases(db, p, cases)
+	p.editFile("t0: {", "t0: {schema: full, consistency: transactional, ")
+	p.editFile("t1: {", "t1: {synced_at: true, ")
+
+	runScopeEvents(db, p, cases)
+}
+
+func TestEventsDeleteOnlyTheKeysOfAScope(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, hook := newDatabase(t, postgres), startHook(t)
+	db.exec(strings.ReplaceAll(postgresScopeCases(db)[0].setUp, "@", "a"))
+	s := startEventServer(db)
+	s.file.Targets["hook"] = hook.target
+	s.apply()
+	s.awaitBarrier()
+
+	db.exec("DROP TABLE a_2; UPDATE a SET v = 1 WHERE id = 8")
+	s.awaitBarrier()
+
+	expectEqual(db, consumerOf("webhook", hook.eventsOf))
+	if count := len(hook.eventsOf("a")); count != 80+10+1 {
+		t.Errorf("there are %d events", count)
+	}
+}
+
+func TestReleasedProgramsAnswerAScopeWithAllRows(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	const server, source, sink = "penstock", "plugins/penstock-connector-mysql", "plugins/penstock-connector-jdbc"
+	released := t.TempDir()
+	build := exec.Command("bash", "-ec", `git archive 2d25ad07 | tar x -C "$0"; cd "$0"; make build-server build-plugin-mysql build-plugin-jdbc`, released)
+	build.Dir = testenv.Root()
+	if printed, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, printed)
+	}
+
+	db := newDatabase(t, mariaDB)
+	p := newPipelineOf(t, db.url, mySQL, newTargetsInAllModes(t)...)
+	cases, present := []scopeCase{mySQLScopeCases(db)[0], mergedScopeCases(db)[0]}, filepath.Dir(p.program)
+	setUpScopeCases(db, p, cases)
+	useReleased := func(programs ...string) {
+		p.program = filepath.Join(p.folder, server)
+		for _, name := range []string{server, source, sink} {
+			from := present
+			if slices.Contains(programs, name) {
+				from = filepath.Join(released, "bin")
+			}
+			os.Remove(filepath.Join(p.folder, name))
+			must(t, os.Link(filepath.Join(from, name), filepath.Join(p.folder, name)))
+		}
+	}
+
+	useReleased(server, source, sink)
+	p.once()
+	useReleased()
+	p.once()
+	if counts := countOperations(t, p.targets[2], "mergednew"); counts["r"] != "80" {
+		t.Errorf("the upgrade has resynced the merged table: %v", counts)
+	}
+
+	for i, program := range []string{sink, "", server, source} {
+		useReleased(program)
+		db.exec(fmt.Sprintf("ALTER TABLE dropped DROP PARTITION p%d; DROP TABLE mergednew_%[1]d", i+1))
+		read := p.countLoadedRows()
+
+		for _, c := range cases {
+			expectScopeCase(db, c, p.targets...)
+			if rows := read[db.namespace+"."+c.name]; (rows == 0) != (program == "") {
+				t.Errorf("with the released program %q, %d rows of table %s were read", program, rows, c.name)
+			}
+		}
+	}
+}
