@@ -23,7 +23,7 @@ func (p *parser) acceptPartitionClause(id TableID) bool {
 	case p.accept("CONVERT PARTITION"):
 		p.name()
 		p.expect("TO TABLE")
-		p.addOperation(createTable{id: p.target(), like: id})
+		p.addOperation(createTable{id: p.target(), like: id, partitions: &partitionClause{replacesAll: true}})
 		p.statement.DropsRows = true
 
 	case p.accept("CONVERT TABLE"):
