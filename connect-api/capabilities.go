@@ -22,6 +22,10 @@ type Capabilities struct {
 	// ranges, and a sink writes them, in the sessions of its OpenScanner. A pipeline does so if all its connectors can.
 	LoadsRanges bool `json:"loads_ranges,omitempty"`
 
+	// LoadsParts is true if a sink with LoadsRanges also takes ranges for tables that several servers share, and if those can
+	// have all options of a target. Package serve sets it.
+	LoadsParts bool `json:"loads_parts,omitempty"`
+
 	// ReadsPages is true if a source loads a table whose keys are scattered in a few large ranges, in the order of its
 	// pages. A pipeline's loads.max_range_time limits those.
 	ReadsPages bool `json:"reads_pages,omitempty"`
