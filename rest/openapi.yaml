@@ -2638,6 +2638,8 @@ components:
         partition_by: {type: array, items: {type: string}}
         sort_by: {type: array, items: {type: string}}
         layout_problems: {type: array, items: {type: string}, description: Why fields of the table's rule are left out}
+        column_kinds: {type: object, additionalProperties: {type: string}, description: What the columns of an existing table hold in a copy}
+        in_source: {type: boolean, description: A copy would add rows in a database that it reads}
 
     PipelineResult:
       type: object
@@ -2680,6 +2682,7 @@ components:
         source_url: {type: string, description: The old database with a login for the way back}
         target_url: {type: string, description: The new database with a login for the way back}
         allow_missing: {type: boolean, description: "Go on although a target has refused some indexes, constraints or defaults"}
+        staged_tables: {type: integer, description: Commit the rows that a copy has staged for so many existing tables}
     Cutover:
       type: object
       required: [pipeline, state, targets, steps, verified]
@@ -2692,6 +2695,15 @@ components:
         stopped_at_ms: {type: integer, description: When the pipeline has stopped for good}
         targets: {type: array, items: {type: string}, description: Those that an application can take over}
         missing: {type: array, items: {type: string}, description: What the tables lack of the source's schema}
+        added:
+          type: array
+          items:
+            type: object
+            required: [table, inserted, updated]
+            properties:
+              table: {type: string}
+              inserted: {type: integer}
+              updated: {type: integer}
         steps:
           type: array
           items:

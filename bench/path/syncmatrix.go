@@ -40,7 +40,7 @@ type cell struct {
 	arms   func(source) (ours arm, peers []arm)
 }
 
-var matrixPlugins = []string{"postgres", "mysql", "jdbc", "iceberg"}
+var matrixPlugins = []string{"postgres", "mysql", "jdbc", "iceberg", "files", "lake"}
 
 // installPrograms replaces the built programs by copies. Linux may map a file that the linker has just written in huge pages. The
 // processes then seem to need over 100 MB more than those of an installation.
@@ -71,7 +71,7 @@ func matrixSection(rows, rounds int) error {
 	defer m.close()
 
 	var ratios []float64
-	var failures []error
+	failures := m.measureFileRoutes()
 	for _, s := range shapes {
 		count := func(ratio float64) {
 			if s.rule == "" { // otherwise Penstock is compared with itself

@@ -12,7 +12,7 @@ func TestTheCommandsOfSimilarProgramsGetAdvice(t *testing.T) {
 		"run --src-conn a --tgt-conn b":     "penstock copy SOURCE TARGET",
 		"tables a":                          "penstock plan SOURCE",
 		"copy a b --compression zstd":       "always compressed",
-		"copy a b --append":                 "INSERT INTO",
+		"copy a b --mode append":            "--append, --upsert or --replace",
 		"copy a b --schema-only":            "pg_dump --schema-only",
 		"copy a b --partition-by day":       "partition_by",
 		"copy a b --delimiter ; --null NIL": "DuckDB's COPY",

@@ -40,6 +40,7 @@ var version, buildCommit string
 
 func main() {
 	installation.Stamp.Version, installation.Stamp.Commit = version, buildCommit
+	os.Args = copysync.SpellStdin(os.Args)
 	os.Exit(client.Execute(rootCommand()))
 }
 

@@ -48,9 +48,11 @@ func appendInstant(dst []byte, t time.Time) []byte {
 type kind int
 
 const (
-	textKind kind = iota
+	textKind    kind = iota
+	literalKind      // a text that a database will parse; see declared.go
 	booleanKind
 	integerKind
+	numeralKind // such a text that is known to be a number
 	floatKind
 	decimalKind
 	timeKind
@@ -79,6 +81,9 @@ type converter struct {
 
 	decimalMark  byte
 	isMonthFirst bool
+	declared     ColumnKind
+
+	scratch []byte
 }
 
 func newConverter(field connectapi.Field) (c converter, err error) {
@@ -120,6 +125,8 @@ func (c *converter) append(dst, text []byte, isNull bool) ([]byte, error) {
 	switch c.kind {
 	case textKind:
 		dst = connectapi.AppendBytes(dst, text)
+	case literalKind, numeralKind:
+		dst = connectapi.AppendBytes(dst, c.literal(text))
 	case booleanKind:
 		var value bool
 		value, ok = parseBoolean(text)
@@ -143,6 +150,19 @@ func (c *converter) append(dst, text []byte, isNull bool) ([]byte, error) {
 func parseBoolean(text []byte) (value, ok bool) {
 	value = len(text) == 4 && bytes.EqualFold(text, []byte("true"))
 	return value, value || len(text) == 5 && bytes.EqualFold(text, []byte("false"))
+}
+
+// plainNumber is a shortcut that returns the value of a usual integer, or the unscaled value of a usual decimal.
+func (c *converter) plainNumber(text []byte) (_ int64, ok bool) {
+	n, whole, fraction := parsePlain(text)
+	if whole == 0 || fraction > c.scale || whole+c.scale > maxInt64Digits || fraction > 0 && c.decimalMark != '.' {
+		return 0, false
+	}
+
+	for range c.scale - fraction {
+		n *= 10
+	}
+	return n, c.bits == 64
 }
 
 func (c *converter) appendNumber(dst, text []byte) ([]byte, bool) {

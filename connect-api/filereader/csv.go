@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -23,9 +24,11 @@ type csvRows struct {
 	followsEmptyRow bool
 
 	hasSwallowedRows bool
+	skippedRows      int64 // that could be data, since they have a cell for each column
 }
 
-// nextCells returns a cell for each column. It skips blank rows, and the header where files were joined.
+// nextCells returns a cell for each column. It skips blank rows, and the header where files were joined. In a table with
+// one column, an empty line is how programs write null, so that is a row.
 func (r *csvRows) nextCells() ([]cell, error) {
 	r.followsEmptyRow = false
 	for {
@@ -38,7 +41,11 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		for filled > 0 && len(trim(cells[filled-1].text)) == 0 {
 			filled--
 		}
-		if filled == 0 || r.isHeader(cells[:filled]) {
+		keepsEmpty := width == 1 && r.file.NeedsColumns && r.file.Part.Sheet == ""
+		if filled == 0 && !keepsEmpty || r.isHeader(cells[:filled]) {
+			if len(cells) >= max(width, 2) {
+				r.skippedRows++
+			}
 			r.followsEmptyRow = filled == 0
 			continue
 		}
@@ -210,6 +217,7 @@ func (d *csvDecoder) plan() (err error) {
 		}
 
 		if c.index >= 0 && f.Profile != nil {
+			c.declare(f.declaredKind(field.Name), &f.Profile.columns[c.index])
 			if err := f.Profile.chooseSpelling(f, c.index, &c.converter); err != nil {
 				return err
 			}
@@ -229,7 +237,7 @@ func (d *csvDecoder) inferSchema() (*connectapi.Schema, error) {
 	b := connectapi.NewStruct("")
 	for i, name := range d.layout.names {
 		if p := d.file.Profile; p != nil && d.file.InfersTypes {
-			b.Field(name, p.schemaOf(d.file, i))
+			b.Field(name, p.declaredSchemaOf(d.file, i))
 		} else {
 			b.Field(name, connectapi.OptionalStringSchema)
 		}
@@ -248,17 +256,30 @@ func indexOfName(names []string, name string) int {
 func (d *csvDecoder) schema() *connectapi.Schema { return d.target }
 
 func (d *csvDecoder) next(r *Record) error {
-	cells, err := d.nextCells()
-	if err != nil {
+	if _, err := d.nextCells(); err != nil {
 		return err
 	}
+	return d.encode(r)
+}
 
+func (d *csvDecoder) nextInto(vectors []*columns.Vector) (isComplete bool, _ error) {
+	if _, err := d.nextCells(); err != nil {
+		return false, err
+	}
+
+	for i, v := range vectors {
+		c := &d.columns[i]
+		if text, isNull := d.valueOf(c); !c.appendTo(v, text, isNull) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+func (d *csvDecoder) encode(r *Record) error {
 	for i := range d.columns {
 		c := &d.columns[i]
-		text, isNull := []byte(nil), true
-		if c.index >= 0 {
-			text, isNull = d.valueOf(cells[c.index], c)
-		}
+		text, isNull := d.valueOf(c)
 
 		value, err := c.append(r.Value, text, isNull)
 		if err != nil {
@@ -269,7 +290,13 @@ func (d *csvDecoder) next(r *Record) error {
 	return nil
 }
 
-func (d *csvDecoder) valueOf(c cell, column *csvColumn) (text []byte, isNull bool) {
+// valueOf returns a cell of the last row.
+func (d *csvDecoder) valueOf(column *csvColumn) (text []byte, isNull bool) {
+	if column.index < 0 {
+		return nil, true
+	}
+
+	c := &d.splitter.cells[column.index]
 	switch {
 	case column.kind != textKind:
 		text = trim(c.text)

@@ -14,6 +14,11 @@
 //
 // JSON has a record in each line, or is an array or indented (jsondocument.go).
 //
+// # Large files
+//
+// The pass uses all cores (pass.go). It also finds [Reader.Pieces], which several readers can share. [Reader.NextInto] decodes
+// a record straight into column vectors (vectors.go).
+//
 // # Archives and workbooks
 //
 // [ListParts] returns the files of a zip archive and the sheets of a workbook, and [Open] reads one of them, from a temporary
@@ -29,4 +34,5 @@
 //	I1  A reader that is opened at a position returns exactly the records after it, with the same values.
 //	I2  Memory is bounded by Config.MaxRecordBytes, and by the blocks of Avro and the pages of Parquet, which have a limit too.
 //	I3  No value is changed to fit a type. A column whose cells do not all fit one is text.
+//	I4  Types, values and messages do not depend on the number of cores or readers.
 package filereader

@@ -84,10 +84,15 @@ func (d *jsonDecoder) nextOfDocument() ([]byte, error) {
 	if err != nil {
 		return nil, brokenRow(d.line, value, err)
 	}
+	if d.file.NeedsColumns && d.object.scan(converted) && !d.object.hasNestedSpace { // its members are compact
+		return converted, nil
+	}
+
 	d.compacted.Reset()
 	if err := json.Compact(&d.compacted, converted); err != nil {
 		return nil, brokenRow(d.line, value, fmt.Errorf("it is not JSON: %w", err))
 	}
+	d.object.scan(d.compacted.Bytes())
 	return d.compacted.Bytes(), nil
 }
 

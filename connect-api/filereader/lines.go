@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"math"
-	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
@@ -59,6 +57,8 @@ func (d lineDecoder) next(r *Record) error {
 type jsonDecoder struct {
 	*text
 	parser jsonvalue.Parser
+	object jsonObject // the last record
+	fields memberIndex
 	line   int64 // on which the last record begins
 
 	form      jsonForm
@@ -78,7 +78,7 @@ func openJSONLines(f *file) (_ decoder, err error) {
 				return nil, err
 			}
 		}
-		target = f.Profile.schema
+		target = f.declaredJSONSchema()
 	}
 
 	var converters []converter
@@ -88,6 +88,7 @@ func openJSONLines(f *file) (_ decoder, err error) {
 			if err != nil {
 				return nil, err
 			}
+			c.declare(f.declaredKind(field.Name), nil)
 			converters = append(converters, c)
 		}
 	}
@@ -121,7 +122,7 @@ func (d *jsonDecoder) nextValue() ([]byte, error) {
 		switch {
 		case err != nil:
 			return nil, brokenRow(d.at.Row, line, err)
-		case json.Valid(converted):
+		case d.object.scan(converted), json.Valid(converted):
 			return converted, nil
 		}
 
@@ -139,20 +140,26 @@ func beginsWithValue(text []byte) bool {
 	return json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage)) == nil
 }
 
-func (d *jsonDecoder) nextMembers() (line []byte, members []jsonvalue.Member, err error) {
-	if line, err = d.nextValue(); err != nil {
-		return nil, nil, err
+// nextObject reads the next record into d.object.
+func (d *jsonDecoder) nextObject() error {
+	line, err := d.nextValue()
+	switch {
+	case err != nil || d.object.isScanned:
+		return err
+	case line[0] != '{':
+		return brokenRow(d.line, line, errors.New("it is not an object, so it has no columns; write one object for each row"))
 	}
 
-	if line[0] != '{' {
-		err = errors.New("it is not an object, so it has no columns; write one object for each row")
-	} else {
-		members, err = d.parser.Members(line)
-	}
+	members, err := d.parser.Members(line)
 	if err != nil {
-		return nil, nil, brokenRow(d.line, line, err)
+		return brokenRow(d.line, line, err)
 	}
-	return line, members, nil
+
+	d.object.members, d.object.hasEscapes = d.object.members[:0], true
+	for _, m := range members {
+		d.object.members = append(d.object.members, jsonMember{[]byte(m.Name), m.Value})
+	}
+	return nil
 }
 
 func (d *jsonDecoder) next(r *Record) error {
@@ -162,139 +169,66 @@ func (d *jsonDecoder) next(r *Record) error {
 		return err
 	}
 
-	line, members, err := d.nextMembers()
-	if err != nil {
+	if err := d.nextValues(); err != nil {
 		return err
 	}
+	return d.encode(r)
+}
+
+// nextValues reads the next record into d.values, where null is nil and strings have no quotes.
+func (d *jsonDecoder) nextValues() error {
+	if err := d.nextObject(); err != nil {
+		return err
+	}
+
 	clear(d.values)
-	for _, m := range members {
-		if i := d.target.FieldIndex(d.file.fieldOf(m.Name)); i >= 0 {
-			d.values[i] = m.Value
-		} else {
+	fieldOf := func(name []byte) int { return d.target.FieldIndex(d.file.fieldOf(string(name))) }
+	for place, m := range d.object.members {
+		switch i := d.fields.find(place, m.name, fieldOf); {
+		case i < 0:
 			d.file.note("members that the schema lacks are left out")
+		case m.value[0] == 'n':
+			d.values[i] = nil
+		case m.value[0] == '"' && d.converters[i].field.Schema.Name() != jsonName:
+			d.values[i] = d.object.unquote(m.value)
+		default:
+			d.values[i] = m.value
 		}
+	}
+	return nil
+}
+
+func (d *jsonDecoder) nextInto(vectors []*columns.Vector) (isComplete bool, _ error) {
+	if err := d.nextValues(); err != nil {
+		return false, err
 	}
 
 	for i, text := range d.values {
-		c, isNull := &d.converters[i], text == nil || string(text) == "null"
-		if !isNull && text[0] == '"' && c.field.Schema.Name() != jsonName {
-			text = unquoteJSON(text)
+		c := &d.converters[i]
+		if c.kind >= dateKind && isUnorderedDate(text) || !c.appendTo(vectors[i], text, text == nil) {
+			return false, nil
 		}
-		if c.kind >= dateKind && !isNull {
-			if m, ok := parseMoment(text); ok && m.isUnordered {
-				return brokenRow(d.line, line, fmt.Errorf("the date of %q does not begin with its year", c.field.Name))
-			}
+	}
+	return true, nil
+}
+
+func (d *jsonDecoder) encode(r *Record) error {
+	for i, text := range d.values {
+		c := &d.converters[i]
+		if c.kind >= dateKind && isUnorderedDate(text) {
+			return brokenRow(d.line, d.object.text, fmt.Errorf("the date of %q does not begin with its year", c.field.Name))
 		}
 
-		value, err := c.append(r.Value, text, isNull)
+		value, err := c.append(r.Value, text, text == nil)
 		if err != nil {
-			return brokenRow(d.line, line, err)
+			return brokenRow(d.line, d.object.text, err)
 		}
 		r.endField(value)
 	}
 	return nil
 }
 
-func unquoteJSON(text []byte) []byte {
-	if bytes.IndexByte(text, '\\') < 0 {
-		return text[1 : len(text)-1]
-	}
-
-	var s string
-	_ = json.Unmarshal(text, &s) // it is a valid string
-	return []byte(s)
-}
-
-// profileJSON finds a column for each member of the objects.
-func profileJSON(f *file) (*Profile, error) {
-	from := f.From
-	f.From = Position{}
-	d, err := openJSONText(f)
-	if f.From = from; err != nil {
-		return nil, err
-	}
-	defer d.close()
-
-	var names []string
-	schemas, hasLongInteger := map[string]*connectapi.Schema{}, map[string]bool{}
-	for {
-		_, members, err := d.nextMembers()
-		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
-			break
-		}
-		if err != nil && !isBrokenRow(err) {
-			return nil, err
-		}
-
-		for _, m := range members {
-			if schemas[m.Name] == nil {
-				names, schemas[m.Name] = append(names, m.Name), emptySchema
-			}
-			if s := schemaOfJSON(m.Value); s != schemas[m.Name] {
-				schemas[m.Name] = widen(schemas[m.Name], s)
-			}
-			if isRoundedAsFloat(m.Value) {
-				hasLongInteger[m.Name] = true
-			}
-		}
-		if len(names) > maxColumns {
-			return nil, fmt.Errorf("the objects have more than %d different members", maxColumns)
-		}
-	}
-
-	b := connectapi.NewStruct("")
-	for _, name := range names {
-		if hasLongInteger[name] && schemas[name].Type() == connectapi.TypeFloat64 { // only a text holds both kinds of numbers
-			schemas[name] = connectapi.OptionalStringSchema
-		}
-		b.Field(name, schemas[name])
-	}
-	s, err := b.Build()
-	return &Profile{schema: s}, err
-}
-
-// isRoundedAsFloat reports whether a value is an integer that no float64 has.
-func isRoundedAsFloat(value []byte) bool {
-	const floatDigits = 15
-	if len(value) <= floatDigits || value[0] != '-' && value[0]-'0' > 9 {
-		return false
-	}
-	n, err := strconv.ParseInt(string(value), 10, 64)
-	return err == nil && strconv.FormatFloat(float64(n), 'f', 0, 64) != string(value)
-}
-
-// jsonNumberSchemas has the schemas of numbers with a fraction, by their scales.
-var jsonNumberSchemas = func() (schemas [maxDecimalDigits - maxInt64Digits + 1]*connectapi.Schema) {
-	for scale := range schemas {
-		schemas[scale] = (&numberProfile{scale: scale}).schema()
-	}
-	return schemas
-}()
-
-func schemaOfJSON(value []byte) *connectapi.Schema {
-	switch value[0] {
-	case 'n':
-		return emptySchema
-	case 't', 'f':
-		return connectapi.OptionalBooleanSchema
-	case '"':
-		return connectapi.OptionalStringSchema
-	case '{', '[':
-		return jsonSchema
-	}
-
-	n, isPlain := parseNumber(value, '.')
-	if !isPlain || len(n.exponent) > 0 {
-		if number, _ := strconv.ParseFloat(string(value), 64); !math.IsInf(number, 0) {
-			return connectapi.OptionalFloat64Schema
-		}
-		return connectapi.OptionalStringSchema
-	}
-	if _, fits := n.int64(64); fits && len(n.fraction) == 0 {
-		return connectapi.OptionalInt64Schema
-	}
-	if n.wholeDigits > maxInt64Digits || len(n.fraction) >= len(jsonNumberSchemas) {
-		return connectapi.OptionalStringSchema
-	}
-	return jsonNumberSchemas[len(n.fraction)]
+func isUnorderedDate(text []byte) bool {
+	m, ok := parseMoment(text)
+	return ok && m.isUnordered
 }

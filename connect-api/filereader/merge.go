@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
 )
 
 // Merge returns a struct for the records of two files, which has the fields of both. They are optional. Where the types differ,
@@ -32,6 +33,15 @@ func Merge(a, b *connectapi.Schema) (*connectapi.Schema, error) {
 		merged.Field(field.Name, field.Schema)
 	}
 	return merged.Build()
+}
+
+// withFields returns a struct whose fields have other schemas.
+func withFields(s *connectapi.Schema, schemaOf func(connectapi.Field) *connectapi.Schema) *connectapi.Schema {
+	b := connectapi.NewStruct("")
+	for _, field := range s.Fields() {
+		b.Field(field.Name, schemaOf(field))
+	}
+	return b.MustBuild()
 }
 
 // widen returns a schema for the values of two.
@@ -88,6 +98,9 @@ type projection struct {
 	target  *connectapi.Schema
 	sources []int // for each field of target, that of the file, or -1
 	record  Record
+
+	inner   vectorDecoder
+	vectors []*columns.Vector // for the fields of the file
 }
 
 // project returns a decoder whose records have Options.Schema, if that is set.
@@ -97,7 +110,8 @@ func (f *file) project(d decoder) (decoder, error) {
 		return d, nil
 	}
 
-	p := &projection{decoder: d, target: target}
+	p := &projection{decoder: d, target: target, inner: vectorDecoderOf(d)}
+	p.vectors = make([]*columns.Vector, len(d.schema().Fields()))
 	for _, field := range target.Fields() {
 		i := slices.IndexFunc(d.schema().Fields(), func(column connectapi.Field) bool { return f.fieldOf(column.Name) == field.Name })
 		if p.sources = append(p.sources, i); i < 0 && field.Schema.Optional() {
@@ -120,9 +134,29 @@ func isEncodedAlike(to, from *connectapi.Schema) bool {
 
 func (p *projection) schema() *connectapi.Schema { return p.target }
 
-func (p *projection) next(r *Record) error {
+func (p *projection) nextInto(vectors []*columns.Vector) (isComplete bool, err error) {
+	for i, source := range p.sources {
+		if source >= 0 {
+			p.vectors[source] = vectors[i]
+		}
+	}
+
+	isComplete, err = p.inner.nextInto(p.vectors)
+	for i, source := range p.sources {
+		if isComplete && source < 0 && vectors[i] != nil {
+			isComplete = vectors[i].AppendNull()
+		}
+	}
+	return isComplete, err
+}
+
+func (p *projection) next(r *Record) error   { return p.arrange(r, p.decoder.next) }
+func (p *projection) encode(r *Record) error { return p.arrange(r, p.inner.encode) }
+
+// arrange gives r the fields of the record that read makes.
+func (p *projection) arrange(r *Record, read func(*Record) error) error {
 	p.record.reset()
-	if err := p.decoder.next(&p.record); err != nil {
+	if err := read(&p.record); err != nil {
 		return err
 	}
 

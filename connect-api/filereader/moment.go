@@ -69,6 +69,10 @@ func (c *cursor) monthName() int {
 
 // parseMoment parses a date in one of the usual spellings. [moment.exists] tells whether the calendar has it.
 func parseMoment(text []byte) (m moment, ok bool) {
+	if m.parseISO(text) {
+		return m, true
+	}
+
 	c := cursor{text}
 	if !m.parseDate(&c) {
 		return m, false
@@ -81,6 +85,59 @@ func parseMoment(text []byte) (m moment, ok bool) {
 	m.hasTime = true
 	ok = c.oneOf(" T") != 0 && m.parseClock(&c) && m.parseZone(&c)
 	return m, ok && len(c.rest) == 0
+}
+
+// parseISO is a shortcut for 2024-01-31 and 2024-01-31 10:00:00.25. For any other text it reports false, and leaves m alone.
+func (m *moment) parseISO(text []byte) bool {
+	const dateSize, timeSize = len("2024-01-31"), len("2024-01-31 10:00:00")
+	if len(text) < dateSize || text[4] != '-' || text[7] != '-' {
+		return false
+	}
+
+	century, year := twoDigits(text[0], text[1]), twoDigits(text[2], text[3])
+	month, day := twoDigits(text[5], text[6]), twoDigits(text[8], text[9])
+	if century|year|month|day < 0 {
+		return false
+	}
+
+	if len(text) > dateSize {
+		if len(text) < timeSize || text[10] != ' ' && text[10] != 'T' || text[13] != ':' || text[16] != ':' {
+			return false
+		}
+
+		hour, minute, second := twoDigits(text[11], text[12]), twoDigits(text[14], text[15]), twoDigits(text[17], text[18])
+		c := cursor{text[timeSize:]}
+		nanos := c.nanos()
+		if uint(hour) >= 24 || uint(minute) >= 60 || uint(second) >= 60 || len(c.rest) > 0 && string(c.rest) != "Z" {
+			return false
+		}
+		m.clock = time.Duration(3600*hour+60*minute+second)*time.Second + time.Duration(nanos)
+		m.hasTime, m.hasZone = true, len(c.rest) > 0
+	}
+
+	m.year, m.month, m.day = 100*century+year, month, day
+	return true
+}
+
+// twoDigits returns -1 unless both characters are digits.
+func twoDigits(tens, ones byte) int {
+	if tens-'0' > 9 || ones-'0' > 9 {
+		return -1
+	}
+	return int(tens-'0')*10 + int(ones-'0')
+}
+
+// nanos consumes the fraction of a second, if one follows.
+func (c *cursor) nanos() int {
+	if c.oneOf(".,") == 0 {
+		return 0
+	}
+
+	nanos, length := c.digits()
+	for ; length < 9; length++ {
+		nanos *= 10
+	}
+	return nanos
 }
 
 func isMoment(text []byte) bool {
@@ -138,12 +195,7 @@ func (m *moment) parseClock(c *cursor) bool {
 		second, secondLength = c.digits()
 	}
 
-	var nanos, length int
-	if c.oneOf(".,") != 0 {
-		for nanos, length = c.digits(); length < 9; length++ {
-			nanos *= 10
-		}
-	}
+	nanos := c.nanos()
 
 	if len(c.rest) > 1 {
 		if isAfternoon := c.word("PM"); isAfternoon || c.word("AM") {

@@ -2,7 +2,9 @@ package filereader
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math/big"
+	"math/bits"
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -62,6 +64,30 @@ func parseNumber(text []byte, decimalMark byte) (n number, ok bool) {
 		return n, false
 	}
 	return n, n.wholeDigits+len(n.fraction) > 0
+}
+
+// parsePlain is a shortcut for short numbers such as -12.50, without leading zeros. It returns their value without the point,
+// and how many digits stand before and after that. whole is 0 for any other text.
+func parsePlain(text []byte) (unscaled int64, whole, fraction int) {
+	sign := int64(1)
+	if len(text) > 0 && text[0] == '-' {
+		sign, text = -1, text[1:]
+	}
+	if len(text) > maxInt64Digits || len(text) > 1 && text[0] == '0' && text[1] != '.' {
+		return 0, 0, 0
+	}
+
+	whole = len(text)
+	for i, c := range text {
+		if digit := c - '0'; digit <= 9 {
+			unscaled = 10*unscaled + int64(digit)
+		} else if c == '.' && fraction == 0 && i < len(text)-1 {
+			whole, fraction = i, len(text)-i-1
+		} else {
+			return 0, 0, 0
+		}
+	}
+	return sign * unscaled, whole, fraction
 }
 
 // isNumber reports whether a text is a number with either decimal mark.
@@ -160,14 +186,11 @@ func (n *number) appendDecimal(dst []byte, scale int) (_ []byte, isExact bool) {
 
 // appendUnscaled appends a decimal field without allocating.
 func appendUnscaled(dst []byte, unscaled int64) []byte {
-	size := 1
-	for rest := unscaled >> 7; rest != 0 && rest != -1; rest >>= 8 {
-		size++
-	}
+	return connectapi.AppendBytes(dst, twosComplement(new([8]byte), unscaled))
+}
 
-	dst = connectapi.AppendInt(dst, int64(size))
-	for i := size - 1; i >= 0; i-- {
-		dst = append(dst, byte(unscaled>>(8*i)))
-	}
-	return dst
+// twosComplement returns the shortest big-endian form of a number, in the memory of buffer.
+func twosComplement(buffer *[8]byte, n int64) []byte {
+	binary.BigEndian.PutUint64(buffer[:], uint64(n))
+	return buffer[7-bits.Len64(uint64(n^n>>63))/8:]
 }

@@ -25,6 +25,10 @@ type parquetDecoder struct {
 	buffer  [128]parquet.Row
 	pending []parquet.Row
 	columns parquetColumns
+
+	last      parquet.Row
+	shortcuts []leafShortcut // for each field; nil before the first call of nextInto
+	scratch   []byte
 }
 
 // recoverDamage turns a panic of the library, which trusts some numbers in a file, into an error.
@@ -44,8 +48,21 @@ func openParquet(f *file) (_ decoder, err error) {
 	}
 
 	f.correction, d.columns = correctionOf(d.parquet), make(parquetColumns, len(d.parquet.Leaves))
+	f.pieces = d.findPieces()
 	d.root, err = parquetLeaves(d.parquet.Leaves).structOf(d.parquet.Root())
 	return d, err
+}
+
+// findPieces joins small row groups. A file in an archive is one piece, since each reader would have to unpack it.
+func (d *parquetDecoder) findPieces() []Piece {
+	pieces := []Piece{{}}
+	for i, group := range d.parquet.RowGroups() {
+		if pieces[len(pieces)-1].Records >= d.file.sizes.pieceRows && len(d.file.spools) == 0 {
+			pieces = append(pieces, Piece{From: Position{Offset: int64(i)}})
+		}
+		pieces[len(pieces)-1].Records += max(group.NumRows(), 0)
+	}
+	return pieces
 }
 
 // correctionOf returns the text for [Reader.Correction].
@@ -97,24 +114,41 @@ func (d *parquetDecoder) readAtMost(rows int64) error {
 	return nil
 }
 
-func (d *parquetDecoder) next(r *Record) (err error) {
+func (d *parquetDecoder) next(r *Record) error {
+	if err := d.advance(); err != nil {
+		return err
+	}
+	return d.encode(r)
+}
+
+// advance reads the next row into d.last.
+func (d *parquetDecoder) advance() error {
 	if len(d.pending) == 0 {
 		if err := d.readRows(); err != nil {
 			return err
 		}
 	}
 
-	defer recoverDamage(&err)
-	d.pending[0].Range(func(column int, values []parquet.Value) bool {
+	d.last, d.pending = d.pending[0], d.pending[1:]
+	d.at.Row++
+	return nil
+}
+
+// splitLast divides the values of the last row among d.columns.
+func (d *parquetDecoder) splitLast() {
+	d.last.Range(func(column int, values []parquet.Value) bool {
 		d.columns[column] = values
 		return true
 	})
+}
+
+func (d *parquetDecoder) encode(r *Record) (err error) {
+	defer recoverDamage(&err)
+	d.splitLast()
 	for _, field := range d.root.children {
 		r.endField(field.append(r.Value, d.columns, d.file.maxRecordBytes()))
 	}
 
-	d.pending = d.pending[1:]
-	d.at.Row++
 	if len(r.Value) > d.file.maxRecordBytes() {
 		return brokenRow(0, nil, fmt.Errorf("row %d of row group %d: %w", d.at.Row, d.at.Offset+1, d.file.errTooLong()))
 	}

@@ -162,6 +162,10 @@ func unpack(z *zip.File) func(io.Writer) error {
 
 // enterPart makes the file stand for Options.Part.
 func (f *file) enterPart() error {
+	if f.Part.Sheet != "" && f.Profile != nil && f.enterKeptSheet() { // only the profile has the notes about the workbook
+		return nil
+	}
+
 	if member := f.Part.Member; member != "" {
 		archive, err := f.openArchive()
 		if err != nil {
@@ -221,6 +225,10 @@ func (f *file) removeSpools() {
 		_ = os.Remove(spool.Name())
 	}
 	f.spools = nil
+
+	if f.keptSheet != nil {
+		f.keptSheet.Close()
+	}
 }
 
 type spoolWriter struct {

@@ -2,7 +2,7 @@ package filereader
 
 import (
 	"fmt"
-	"io"
+	"path"
 	"regexp"
 	"slices"
 	"time"
@@ -19,6 +19,9 @@ type Profile struct {
 	separator byte
 
 	schema *connectapi.Schema // of JSON Lines
+
+	pieces []Piece
+	notes  []Note // up to the end of the pass
 }
 
 // columnProfile records which types and spellings fit all cells of a column.
@@ -55,35 +58,66 @@ type momentProfile struct {
 var totalLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt|合计|总计|合計):?\s*$`)
 
 func profileCSV(rows *csvRows) (*Profile, error) {
-	l := rows.layout
-	p := &Profile{names: l.names, columns: make([]columnProfile, len(l.names)), separator: l.separator}
-	var lastLabel []byte
-	var lastLine int64
-	var end tableEnd
-	for {
-		cells, err := rows.nextCells()
-		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
-			isTotal := totalLabel.Match(lastLabel)
-			if isTotal {
-				rows.file.noteGuess("the last row looks like a total, and is read like the others; if it is one, remove it")
-			}
-			if !isTotal || end.line != lastLine {
-				end.note(rows.file)
-			}
-			return p, nil
-		}
-		if err != nil && !isBrokenRow(err) {
-			return nil, err
-		}
-
-		if len(cells) > 0 {
-			lastLabel, lastLine = append(lastLabel[:0], cells[0].text...), rows.line
-			p.addRow(rows, cells, &end)
-		}
+	f, l := rows.file, rows.layout
+	p := &csvProfiler{rows: rows, columns: make([]columnProfile, len(l.names))}
+	pieces, err := (&pass[*csvProfiler]{text: rows.text, profiler: p, hasLines: true, quote: l.quote}).run()
+	if err != nil {
+		return nil, err
 	}
+
+	isTotal := totalLabel.Match(p.lastLabel)
+	if isTotal {
+		f.noteGuess("the last row looks like a total, and is read like the others; if it is one, remove it")
+	}
+	if !isTotal || p.end.line != p.lastLine {
+		p.end.note(f)
+	}
+	if rows.skippedRows > 0 && f.NeedsColumns {
+		f.noteGuess(fmt.Sprintf("rows that have only empty cells or repeat the header are skipped (%d in %s); "+
+			"if they are data, use JSON lines or Parquet", rows.skippedRows, path.Base(f.Name)))
+	}
+
+	return &Profile{names: l.names, columns: p.columns, separator: l.separator, pieces: pieces, notes: slices.Clone(f.notes)}, nil
 }
 
-func (p *Profile) addRow(rows *csvRows, cells []cell, end *tableEnd) {
+// csvProfiler is the [profiler] of CSV.
+type csvProfiler struct {
+	rows    *csvRows
+	columns []columnProfile
+	end     tableEnd
+
+	lastLabel []byte // the first cell of the last row
+	lastLine  int64
+}
+
+func (p *csvProfiler) step() error {
+	cells, err := p.rows.nextCells()
+	if len(cells) > 0 {
+		p.lastLabel, p.lastLine = append(p.lastLabel[:0], cells[0].text...), p.rows.line
+		p.addRow(cells)
+	}
+	return err
+}
+
+func (p *csvProfiler) fork(t *text) *csvProfiler {
+	l := p.rows.layout
+	rows := &csvRows{text: t, layout: l, splitter: splitter{dialect: l.dialect}, hasSwallowedRows: p.rows.hasSwallowedRows}
+	return &csvProfiler{rows: rows, columns: slices.Clone(p.columns), end: p.end}
+}
+
+func (p *csvProfiler) join(fork *csvProfiler) (isChanged bool) {
+	isChanged = !slices.Equal(p.columns, fork.columns) || p.end != fork.end || p.rows.hasSwallowedRows != fork.rows.hasSwallowedRows
+	p.columns, p.end, p.rows.hasSwallowedRows = fork.columns, fork.end, fork.rows.hasSwallowedRows
+
+	p.rows.skippedRows += fork.rows.skippedRows
+	if fork.lastLine > 0 {
+		p.lastLabel, p.lastLine = fork.lastLabel, fork.lastLine
+	}
+	return isChanged
+}
+
+func (p *csvProfiler) addRow(cells []cell) {
+	rows, end := p.rows, &p.end
 	for i := range cells {
 		column, text := &p.columns[i], trim(cells[i].text)
 		wasTyped, hadValues := column.isTyped(), column.hasValues
@@ -110,6 +144,10 @@ func (c *columnProfile) add(text []byte, line int64, isTypeGiven bool) {
 		c.hasNullWords = c.hasNullWords || len(text) > 0
 		return
 	}
+	if c.sampled == sampleRows && !isTypeGiven && c.learnsNothingFrom(text) {
+		return
+	}
+
 	c.hasValues = true
 
 	if !c.isNoBoolean {
@@ -134,6 +172,18 @@ func (c *columnProfile) add(text []byte, line int64, isTypeGiven bool) {
 	if c.exampleLine == 0 && (c.hasTwoNumbers() || c.moments.dependsOnOrder) {
 		c.example, c.exampleLine = fmt.Sprintf("%.40s", text), line
 	}
+}
+
+// learnsNothingFrom is a quick test for the usual cells: any in a column of text, and a plain number that is no longer than
+// those before it.
+func (c *columnProfile) learnsNothingFrom(text []byte) bool {
+	if c.firstTextLine != 0 || c.point.isRefuted {
+		return c.firstTextLine != 0
+	}
+
+	_, whole, fraction := parsePlain(text)
+	isKnown := whole > 0 && whole <= c.point.wholeDigits && fraction <= c.point.scale
+	return isKnown && (c.comma.isRefuted || fraction == 0 && whole <= c.comma.wholeDigits) && c.moments.isRefuted
 }
 
 func (c *columnProfile) addNumber(text []byte) {
@@ -189,7 +239,11 @@ func (p *numberProfile) schema() *connectapi.Schema {
 
 func (p *momentProfile) add(text []byte) {
 	m, ok := parseMoment(text)
-	mayBeDayFirst, mayBeMonthFirst := ok && m.exists(false), ok && m.exists(true)
+	mayBeDayFirst := ok && m.exists(false)
+	mayBeMonthFirst := mayBeDayFirst
+	if m.isUnordered {
+		mayBeMonthFirst = ok && m.exists(true)
+	}
 	if !mayBeDayFirst && !mayBeMonthFirst {
 		p.isRefuted = true
 		return
@@ -208,7 +262,8 @@ func (p *momentProfile) add(text []byte) {
 func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 	c := &p.columns[column]
 	staysText := func(why string) *connectapi.Schema {
-		f.note(fmt.Sprintf("column %.100q stays text, since %s", p.names[column], why))
+		isUnwanted := f.declaredKind(p.names[column]) != "" && c.firstTextLine > 0
+		f.addNote(Note{Text: fmt.Sprintf("column %.100q stays text, since %s", p.names[column], why), IsGuess: isUnwanted})
 		return connectapi.OptionalStringSchema
 	}
 
@@ -307,6 +362,10 @@ func (p *Profile) decimalMarkOf(f *file, c *columnProfile) (mark byte, isKnown b
 func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 	c := &p.columns[column]
 	isOpen := func(question, setting string) error {
+		if f.Declared != nil && f.Declared.IsPending {
+			return nil
+		}
+
 		const message = "%s in column %.100q may have %s, and no other value tells; set %s"
 		return &Error{Line: c.exampleLine, Err: fmt.Errorf(message, c.example, p.names[column], question, setting)}
 	}
@@ -326,7 +385,12 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 			return isOpen("a fraction or thousands", settingname.Of("csv.decimal.separator")+" to point or comma")
 		}
 		isPlainCSV := p.separator == ',' && to.decimalMark == '.' && c.point.scale > 0
-		if isSet := f.DecimalMark == "point" || f.DecimalMark == "comma"; c.hasTwoNumbers() && !isSet && !isPlainCSV {
+		isSet := f.DecimalMark == "point" || f.DecimalMark == "comma"
+		if p.separator == ',' && c.shownMark() == ',' && !c.comma.isGrouped && !isSet {
+			f.noteGuess(fmt.Sprintf("column %.100q is read as numbers with a decimal comma, but may have lists such as 1,2; "+
+				"set %s to comma to confirm that, or to point to keep the text", p.names[column], settingname.Of("csv.decimal.separator")))
+		}
+		if c.hasTwoNumbers() && !isSet && !isPlainCSV {
 			f.noteGuess(fmt.Sprintf("column %.100q may have fractions or thousands, and is read with %q as its decimal separator, "+
 				"as other columns show; set %s to confirm or correct that",
 				p.names[column], to.decimalMark, settingname.Of("csv.decimal.separator")))

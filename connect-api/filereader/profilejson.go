@@ -3,7 +3,9 @@ package filereader
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -13,6 +15,9 @@ type encodedProfile struct {
 	Columns   [][]json.RawMessage `json:"columns,omitempty"`
 	Separator byte                `json:"separator,omitempty"`
 	Schema    tablestream.Schema  `json:"schema,omitzero"`
+	Empty     []string            `json:"empty,omitempty"` // the fields that have emptySchema
+	Pieces    []Piece             `json:"pieces,omitempty"`
+	Notes     []Note              `json:"notes,omitempty"`
 }
 
 func (c *columnProfile) members() []any {
@@ -29,6 +34,15 @@ func (c *columnProfile) members() []any {
 // MarshalJSON returns the profile for another process of the same release. The format is not meant to be stored.
 func (p *Profile) MarshalJSON() ([]byte, error) {
 	encoded := encodedProfile{Separator: p.separator, Schema: tablestream.Schema{Schema: p.schema}}
+	encoded.Pieces, encoded.Notes = p.pieces, p.notes
+	if p.schema != nil {
+		for _, field := range p.schema.Fields() {
+			if field.Schema == emptySchema {
+				encoded.Empty = append(encoded.Empty, field.Name)
+			}
+		}
+	}
+
 	for _, name := range p.names {
 		encoded.Names = append(encoded.Names, []byte(name))
 	}
@@ -51,7 +65,16 @@ func (p *Profile) UnmarshalJSON(text []byte) error {
 		return err
 	}
 
-	*p = Profile{separator: encoded.Separator, schema: encoded.Schema.Schema}
+	*p = Profile{separator: encoded.Separator, schema: encoded.Schema.Schema, pieces: encoded.Pieces, notes: encoded.Notes}
+	if p.schema != nil {
+		p.schema = withFields(p.schema, func(field connectapi.Field) *connectapi.Schema {
+			if slices.Contains(encoded.Empty, field.Name) {
+				return emptySchema
+			}
+			return field.Schema
+		})
+	}
+
 	for _, name := range encoded.Names {
 		p.names = append(p.names, string(name))
 	}

@@ -28,6 +28,12 @@ type Options struct {
 	// Aliases has the fields of Schema for the columns that the file spells in another case.
 	Aliases *Aliases
 
+	// Declared has the kinds of the columns that the cells of a text will go into. It may be nil.
+	Declared *Declared
+
+	// SheetPath is where the text of Part.Sheet is kept for later readers of the same bytes. The caller removes that file.
+	SheetPath string
+
 	// NeedsJSONLines refuses JSON arrays and indented JSON with [ErrJSONDocument].
 	NeedsJSONLines bool
 
@@ -121,21 +127,28 @@ type Reader struct {
 	file    *file
 	decoder decoder
 	record  Record
+	vectors vectorDecoder
 }
 
 // Open returns a reader of a file, which the caller closes after the reader.
-func Open(in io.ReaderAt, o Options) (*Reader, error) {
+func Open(in io.ReaderAt, o Options) (*Reader, error) { return openWith(in, o, usualPassSizes()) }
+
+func openWith(in io.ReaderAt, o Options, sizes passSizes) (*Reader, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
 
-	f := &file{in: in, Options: o, storedSize: o.Size}
+	f := &file{in: in, Options: o, storedSize: o.Size, sizes: sizes}
+	if o.Profile != nil {
+		f.notes = slices.Clone(o.Profile.notes)
+	}
+
 	d, err := f.openDecoder()
 	if err != nil {
 		f.removeSpools()
 		return nil, f.classify(err)
 	}
-	return &Reader{file: f, decoder: d}, nil
+	return &Reader{file: f, decoder: d, vectors: vectorDecoderOf(d)}, nil
 }
 
 // Schema returns that of the records, which is nil for JSON.
@@ -144,14 +157,25 @@ func (r *Reader) Schema() *connectapi.Schema { return r.decoder.schema() }
 // Next returns the next record, or io.EOF.
 func (r *Reader) Next() (*Record, error) {
 	r.record.reset()
-	err := r.decoder.next(&r.record)
-	if err == nil {
-		return &r.record, nil
+	if err := r.decoder.next(&r.record); err != nil {
+		return nil, r.explain(err)
 	}
+	return &r.record, nil
+}
+
+func (r *Reader) explain(err error) error {
 	if err == io.EOF && r.file.err == nil { //nolint:errorlint // a wrapped one is not the regular end
-		return nil, io.EOF
+		return io.EOF
 	}
-	return nil, r.file.classify(err)
+	return r.file.classify(err)
+}
+
+// Pieces returns the pieces of the whole file. It returns none if the records have not been counted, as in Avro.
+func (r *Reader) Pieces() []Piece {
+	if r.file.Profile != nil {
+		return r.file.Profile.pieces
+	}
+	return r.file.pieces
 }
 
 // Position returns the place after the last record or broken row.
@@ -184,6 +208,10 @@ type file struct {
 	in    io.ReaderAt
 	err   error // the first of in
 	notes []Note
+
+	sizes     passSizes
+	pieces    []Piece  // of Parquet
+	keptSheet *os.File // at SheetPath, or nil
 
 	storedSize int64      // of the file that was opened; Size becomes that of its part
 	spools     []*os.File // the temporary files of parts

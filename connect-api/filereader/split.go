@@ -33,7 +33,8 @@ func (s *splitter) split(text []byte, isWhole bool) (size, lines int, err error)
 	}
 	s.cells, size = s.cells[:0], min(len(line)+1, len(text))
 
-	if s.quote != 0 && bytes.IndexByte(line, s.quote) >= 0 {
+	if !s.splitLine(bytes.TrimRight(line, "\r")) {
+		s.cells = s.cells[:0]
 		rowSize, err := s.splitQuoted(text, isWhole)
 		if err != nil {
 			return size, 1, err
@@ -41,15 +42,42 @@ func (s *splitter) split(text []byte, isWhole bool) (size, lines int, err error)
 		return rowSize, 1 + bytes.Count(text[:max(rowSize-1, 0)], []byte{s.lineEnd}), nil
 	}
 
-	line = bytes.TrimRight(line, "\r")
-	start := 0
-	for i, c := range line {
-		if c == s.separator && len(s.cells) <= maxColumns {
-			s.cells, start = append(s.cells, cell{text: line[start:i]}), i+1
+	return size, 1, nil
+}
+
+// splitLine divides a line without copying its cells. It reports false unless all quotes simply enclose whole cells.
+func (s *splitter) splitLine(line []byte) bool {
+	plain := len(line) // the bytes before the first quote
+	if at := bytes.IndexByte(line, s.quote); at >= 0 && s.quote != 0 {
+		if bytes.IndexByte(line, '\r') >= 0 || s.escape != 0 && bytes.IndexByte(line, s.escape) >= 0 {
+			return false
+		}
+		plain = at
+	}
+
+	for start := 0; ; {
+		rest := line[start:]
+		if start >= plain && len(rest) > 0 && rest[0] == s.quote {
+			end := bytes.IndexByte(rest[1:], s.quote) + 2
+			if end < 2 || end < len(rest) && rest[end] != s.separator || len(s.cells) > maxColumns {
+				return false
+			}
+			s.cells, start = append(s.cells, cell{text: rest[1 : end-1], isQuoted: true}), start+end+1
+		} else {
+			end := bytes.IndexByte(rest, s.separator)
+			if end < 0 || len(s.cells) > maxColumns {
+				end = len(rest)
+			}
+			if start+end > plain && (end > 0 && rest[0] == ' ' || len(s.cells) > maxColumns) {
+				return false
+			}
+			s.cells, start = append(s.cells, cell{text: rest[:end]}), start+end+1
+		}
+
+		if start > len(line) {
+			return true
 		}
 	}
-	s.cells = append(s.cells, cell{text: line[start:]})
-	return size, 1, nil
 }
 
 func (s *splitter) splitQuoted(text []byte, isWhole bool) (size int, err error) {

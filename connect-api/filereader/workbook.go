@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -311,8 +312,43 @@ func (f *file) enterSheet() (err error) {
 	defer func() { _ = book.Close() }() // it only removes temporary files
 
 	err = f.become(f.Name, func(out io.Writer) error { return w.writeCSV(out, book, w.sheets[i], first, last) })
-	f.Format, f.Charset, f.Separator, f.Quote, f.Escape, f.DecimalMark = CSV, "", ",", `"`, "", "point"
+	f.useSheetDialect()
+	if err == nil && f.SheetPath != "" {
+		f.keepSheet()
+	}
 	return err
+}
+
+func (f *file) useSheetDialect() {
+	f.Format, f.Charset, f.Separator, f.Quote, f.Escape, f.DecimalMark = CSV, "", ",", `"`, "", "point"
+}
+
+// keepSheet copies the text of a sheet to Options.SheetPath. If that fails, later readers convert the sheet again.
+func (f *file) keepSheet() {
+	draft, err := os.CreateTemp(filepath.Dir(f.SheetPath), "draft-")
+	if err != nil {
+		return
+	}
+	defer os.Remove(draft.Name())
+
+	if _, err = io.Copy(draft, f.from(0)); errors.Join(err, draft.Close()) == nil {
+		_ = os.Rename(draft.Name(), f.SheetPath)
+	}
+}
+
+// enterKeptSheet makes the file stand for the text at Options.SheetPath, and reports whether that exists.
+func (f *file) enterKeptSheet() bool {
+	info, err := os.Stat(f.SheetPath)
+	if err == nil {
+		f.keptSheet, err = os.Open(f.SheetPath)
+	}
+	if err != nil {
+		return false
+	}
+
+	f.in, f.Size = f.keptSheet, info.Size()
+	f.useSheetDialect()
+	return true
 }
 
 // measure returns the first and the last column that a sheet uses, and checks its shared strings.

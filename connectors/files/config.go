@@ -23,6 +23,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/sftpclient"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -78,16 +79,21 @@ type Config struct {
 	Namespace string `connect:"input.namespace,default=,group=Replica,importance=low,affects=topics" doc:"Namespace of a pipeline's tables. Empty: the name of the folder."`
 	Copy      string `connect:"replica.copy,default=,group=Replica,importance=low" doc:"Makes the source read its tables once. Only penstock copy sets it."`
 
+	Table       string `connect:"input.table,default=,group=Replica,importance=low,affects=topics" doc:"Name of one table for all files. Empty: each file or folder is a table."`
+	Sheet       string `connect:"input.sheet,default=,group=Replica,importance=low,affects=rows" doc:"The only sheet that is read of each workbook. Empty: all."`
+	CopyColumns string `connect:"replica.copy.columns,default=,group=Replica,importance=low" doc:"JSON object with the columns of existing tables. Only penstock copy sets it."`
+
 	// Package cdc reads these.
-	IncludedTables string              `connect:"table.include.list,default=,selects,group=Replica,importance=low" doc:"Regular expressions of the only tables that a pipeline takes, as namespace.table."`
-	ExcludedTables string              `connect:"table.exclude.list,default=,selects,group=Replica,importance=low" doc:"Regular expressions of the tables that a pipeline leaves out, as namespace.table."`
-	IsReplica      bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
-	TopicPrefix    string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
-	Rules          string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
-	Secret         connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
-	ChecksSecret   bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
-	HidingID       string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Marks the records that were made with the present masks, so that sinks can tell them from older ones. Pipelines set it."`
-	Loads          string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes go on. Pipelines set it."`
+	ReplicaNamespace string              `connect:"replica.namespace,default=,group=Replica,importance=low" doc:"Namespace of all tables in targets; default: their own. Pipelines set it."`
+	IncludedTables   string              `connect:"table.include.list,default=,selects,group=Replica,importance=low" doc:"Regular expressions of the only tables that a pipeline takes, as namespace.table."`
+	ExcludedTables   string              `connect:"table.exclude.list,default=,selects,group=Replica,importance=low" doc:"Regular expressions of the tables that a pipeline leaves out, as namespace.table."`
+	IsReplica        bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
+	TopicPrefix      string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
+	Rules            string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
+	Secret           connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
+	ChecksSecret     bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
+	HidingID         string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Marks the records that were made with the present masks, so that sinks can tell them from older ones. Pipelines set it."`
+	Loads            string              `connect:"replica.loads,default=blocks,suggest=blocks|ranges,group=Replica,importance=low" doc:"How tables are loaded. With ranges, workers copy the rows to the targets while the changes go on. Pipelines set it."`
 
 	Models        string        `connect:"replica.models,default=,group=Replica,importance=low" doc:"JSON object with the embedding models that vectors use. Only pipelines can set it."`
 	VectorCleanup time.Duration `connect:"replica.vectors.cleanup.ms,default=86400000,min=0,group=Replica,importance=low" doc:"Time between two removals of the stored vectors that no row uses; 0: never. Each removal reads the tables that have vectors."`
@@ -126,6 +132,8 @@ var Source = connectapi.Source[Config]{
 var urlParameters = map[string]string{
 	"input.file.pattern":      "pattern",
 	"input.entry":             "entry",
+	"input.table":             "table",
+	"input.sheet":             "sheet",
 	"input.namespace":         "namespace",
 	"input.format":            "format",
 	"input.new.formats":       "new_formats",
@@ -211,6 +219,7 @@ type settings struct {
 
 	valueSchema *connectapi.Schema // may be nil
 	keyName     string
+	declared    pollspec.Declared
 }
 
 // newSettings connects to nothing.
@@ -236,7 +245,7 @@ func newSettings(raw map[string]string) (*settings, error) {
 		s.MinimumAge = 0
 	}
 	s.HaltsOnError = s.HaltsOnError && s.OnError == "FAIL"
-	return s, errors.Join(patternErr, s.openStore(), s.checkOutput(), s.formatConfig.Check(), s.readSchemas())
+	return s, errors.Join(patternErr, s.openStore(), s.checkOutput(), s.formatConfig.Check(), s.readSchemas(), s.readDeclared())
 }
 
 func (s *settings) openStore() (err error) {
@@ -361,7 +370,7 @@ func (s *settings) idleKeys() []idlekeys.Condition {
 		idlekeys.When(s.IsReplica, "in a pipeline", "topic", "error.topic", "error.path", "halt.on.error", "behavior.on.error",
 			"key.schema", "schema.generation.key.fields", "metadata.location"),
 		idlekeys.When(!s.IsReplica, "outside a pipeline", "input.new.formats", "input.namespace", "table.include.list",
-			"table.exclude.list"),
+			"table.exclude.list", "input.table", "input.sheet"),
 		idlekeys.When(!s.moves(), "with cleanup.policy="+s.Cleanup, "finished.path"),
 		idlekeys.When(s.Host == "", "without "+settingname.Of("sftp.host"), withPrefix("sftp.", "tls.")...),
 		idlekeys.When(s.Bucket == "", "without "+settingname.Of("aws.s3.bucket.name"), withPrefix("aws.")...),

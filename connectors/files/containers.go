@@ -110,7 +110,7 @@ func (in *inbox) listTables(ctx context.Context) (*listing, error) {
 		if isContainer {
 			containers = append(containers, f)
 		} else {
-			id := in.tableID(in.plainTableOf(f))
+			id := in.tableID(cmp.Or(in.Table, in.plainTableOf(f)))
 			l.tables[id] = append(l.tables[id], f)
 		}
 	}
@@ -151,7 +151,29 @@ func (in *inbox) listParts(ctx context.Context, f inboxFile) ([]filereader.Liste
 	if err != nil {
 		return nil, in.explain(ctx, f, err)
 	}
-	return parts, nil
+	return in.chooseSheet(f, parts)
+}
+
+// chooseSheet leaves out the sheets other than input.sheet. That one is read even if it is hidden.
+func (in *inbox) chooseSheet(f inboxFile, parts []filereader.ListedPart) (chosen []filereader.ListedPart, _ error) {
+	if in.Sheet == "" {
+		return parts, nil
+	}
+
+	var others []string
+	for _, p := range parts {
+		if p.Sheet != "" && !strings.EqualFold(p.Sheet, in.Sheet) {
+			others = append(others, p.Sheet)
+			continue
+		}
+		p.IsHidden = false
+		chosen = append(chosen, p)
+	}
+
+	if len(chosen) == 0 && len(others) > 0 {
+		return nil, &filereader.Error{Err: fmt.Errorf("file %s has no sheet %q. Choose one of %q", f.Path, in.Sheet, others)}
+	}
+	return chosen, nil
 }
 
 // addContainers adds the parts of containers to a listing that has all other files.
@@ -177,7 +199,7 @@ func (in *inbox) addContainers(l *listing, containers []inboxFile) {
 			f.base += "_" + strings.ToLower(path.Ext(f.name)[1:])
 		}
 
-		if f.problem != nil {
+		if f.base = cmp.Or(in.Table, f.base); f.problem != nil {
 			l.unopened = append(l.unopened, f)
 		} else {
 			in.addParts(l, f, in.contents[f.version()].parts)
@@ -216,7 +238,7 @@ func (in *inbox) addParts(l *listing, container inboxFile, listed []filereader.L
 
 	for _, p := range parts {
 		f, name := container, container.base
-		if f.part = p; len(tops) > 1 && topOf(p) != "" {
+		if f.part = p; len(tops) > 1 && topOf(p) != "" && in.Table == "" {
 			name += "_" + topOf(p)
 		}
 		if sheets[p.Member] > 1 {

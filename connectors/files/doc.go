@@ -8,6 +8,8 @@
 //	cleanup.go             moving or deleting a file that was read
 //	tables.go, load.go     the files as the tables of a pipeline
 //	ranges.go, passes.go   loading a table while the others go on
+//	pages.go               dividing it among several readers
+//	copies.go              what differs in penstock copy
 //	additions.go           the rows of new files, without a load
 //	containers.go          which tables there are, also in zip archives and workbooks
 //	partitions.go          their columns that are in the names of folders

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -38,7 +39,7 @@ type inboxFile struct {
 	// These are set for containers; see containers.go.
 	part    filereader.Part
 	base    string // what the names of its tables begin with
-	problem error  // why its parts are not known
+	problem error  // why it can't be read, or why its parts are not known
 }
 
 // inbox lists the folder. It goes by its own clock for the age of a file, since that of a server may differ, and a copy may
@@ -54,7 +55,8 @@ type inbox struct {
 	readsNewFormats bool
 	unread          []unreadFile // of the last listing
 	contents        map[fileVersion]contents
-	firstListed     map[string]bool // the paths to which a copy keeps; nil before its first listing
+	firstListed     map[string]bool   // the paths to which a copy keeps; nil before its first listing
+	lakes           map[string]string // the advice for the folders of lake tables, by their paths
 }
 
 // sighting is when a version of a file was first listed.
@@ -73,6 +75,7 @@ func (in *inbox) nameOf(filePath string) string {
 
 // enters reports whether the files in a folder below the top one count.
 func (in *inbox) enters(folder string) bool {
+	in.noteLake(folder)
 	return in.IsRecursive && in.isInEntry(folder) && folder != in.FinishedPath && folder != in.ErrorPath && !workName.MatchString(path.Base(folder))
 }
 
@@ -110,6 +113,7 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 		}
 		if in.Copy != "" {
 			listed[e.Path] = true
+			in.noteLake(e.Path)
 		}
 
 		name := in.nameOf(e.Path)
@@ -117,6 +121,7 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 			name = (&url.URL{Path: name}).EscapedPath()
 		}
 		table, _ := in.topOf(name)
+		table = cmp.Or(in.Table, table)
 		format, _ := in.FormatOf(e.Path)
 		switch {
 		case isSetAside(path.Base(e.Path)) && name != in.Entry:
@@ -136,6 +141,7 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 	}
 
 	slices.SortFunc(files, func(a, b inboxFile) int { return strings.Compare(a.name, b.name) })
+	in.refuseLakes(files)
 	in.noteSightings(files, began)
 	in.reportIgnored(ignored)
 
@@ -212,6 +218,7 @@ func (s *settings) open(ctx context.Context, f inboxFile, o filereader.Options) 
 	}
 
 	o.Config, o.Name, o.Size, o.Part = s.formatConfig, f.name, f.Size, f.part
+	o.SheetPath = s.keptPath(f, ".csv")
 	reader, err := filereader.Open(content, o)
 	if err != nil {
 		_ = content.Close() // nothing was written

@@ -53,8 +53,10 @@ type fileProfile struct {
 	schema  *connectapi.Schema
 	profile *filereader.Profile
 	notes   []filereader.Note
+	pieces  []filereader.Piece
 
 	correction string
+	isLeftOut  bool // a reader has not got the profile, and has to make it again
 }
 
 func isOfContent(err error) bool {
@@ -68,7 +70,7 @@ func (t *tables) describe(next *table) error {
 		return nil
 	}
 
-	profiles, err := t.readProfiles(t.ctx, next.files, t.knownProfiles(next.id))
+	profiles, err := t.readProfiles(t.ctx, next, t.knownProfiles(next.id))
 	if err != nil {
 		return err
 	}
@@ -83,7 +85,7 @@ func (t *tables) describeInBackground(next *table) error {
 
 	known := t.knownProfiles(next.id)
 	err := t.passes.run(next, &next.profilePass, func(ctx context.Context) (err error) {
-		next.found, err = t.readProfiles(ctx, next.files, known)
+		next.found, err = t.readProfiles(ctx, next, known)
 		return err
 	})
 	if err != nil {
@@ -134,7 +136,7 @@ func (t *table) merge(schemas []*connectapi.Schema) (err error) {
 		return nil
 	}
 	t.notes = slices.Concat(t.notes, noteSimilarColumns(merged, schemas), noteFloats(merged, schemas))
-	t.schema, t.inPaths, err = withPartitions(merged, t.files)
+	t.schema, t.inPaths, err = t.withPartitions(merged)
 	return err
 }
 
@@ -153,17 +155,17 @@ func noteFloats(merged *connectapi.Schema, files []*connectapi.Schema) (notes []
 	return notes
 }
 
-// readProfiles returns the profiles of some files. It reads only the files that are not known.
+// readProfiles returns the profiles of a table's files. It reads only the files that are not known.
 func (t *tables) readProfiles(
-	ctx context.Context, files []inboxFile, known map[fileVersion]fileProfile,
+	ctx context.Context, of *table, known map[fileVersion]fileProfile,
 ) (_ map[fileVersion]fileProfile, err error) {
 	profiles := map[fileVersion]fileProfile{}
-	for _, f := range files {
+	for _, f := range of.files {
 		p, isKnown := known[f.version()]
 		if f.problem != nil {
 			return nil, f.problem
 		} else if !isKnown {
-			p, err = t.readProfile(ctx, f, t.readsNewFormats)
+			p, err = t.readProfile(ctx, of.id, f, t.readsNewFormats)
 		}
 
 		if errors.Is(err, filereader.ErrJSONDocument) {
@@ -177,8 +179,15 @@ func (t *tables) readProfiles(
 	return profiles, nil
 }
 
-func (s *settings) readProfile(ctx context.Context, f inboxFile, readsNewFormats bool) (fileProfile, error) {
-	file, err := s.open(ctx, f, filereader.Options{Schema: s.valueSchema, NeedsColumns: true, NeedsJSONLines: !readsNewFormats})
+func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile, readsNewFormats bool) (fileProfile, error) {
+	kept := s.keptProfile(f)
+	file, err := s.open(ctx, f, filereader.Options{
+		Schema:         s.valueSchema,
+		NeedsColumns:   true,
+		NeedsJSONLines: !readsNewFormats,
+		Declared:       s.declaredFor(id),
+		Profile:        kept,
+	})
 	if err != nil {
 		return fileProfile{}, err
 	}
@@ -193,7 +202,17 @@ func (s *settings) readProfile(ctx context.Context, f inboxFile, readsNewFormats
 			return fileProfile{}, err
 		}
 	}
-	return fileProfile{file.Schema(), file.Profile(), file.Notes(), file.Correction()}, nil
+
+	if kept == nil {
+		s.keepProfile(f, file.Profile())
+	}
+	return fileProfile{
+		schema:     file.Schema(),
+		profile:    file.Profile(),
+		notes:      file.Notes(),
+		pieces:     file.Pieces(),
+		correction: file.Correction(),
+	}, nil
 }
 
 // note returns what is stored of a table that is described.
@@ -327,28 +346,37 @@ func (s scan) Read(ctx context.Context, _ cdc.Chunk, emit func(*cdc.Table, *cdc.
 }
 
 func (s scan) readFiles(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
-	for _, f := range s.table.files {
-		err := s.readFile(ctx, f, emit)
+	return s.readSegments(ctx, wholeFiles(s.table.files), output{emit: emit})
+}
+
+func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *cdc.Row) error) error {
+	return s.readSegment(ctx, segment{file: f, records: allRecords}, output{emit: emit})
+}
+
+func (s scan) readSegments(ctx context.Context, segments []segment, out output) error {
+	for _, part := range segments {
+		err := s.readSegment(ctx, part, out)
 		if err == nil {
-			err = storage.CheckUnchanged(ctx, s.settings.store, f.Entry)
+			err = storage.CheckUnchanged(ctx, s.settings.store, part.file.Entry)
 		}
 		if err != nil {
-			return s.settings.explain(ctx, f, err)
+			return s.settings.explain(ctx, part.file, err)
 		}
 	}
 	return nil
 }
 
-func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) readSegment(ctx context.Context, part segment, out output) error {
+	f := part.file
 	if len(s.table.inFiles.Fields()) == 0 {
 		return nil
 	}
 
 	// The profile decides how numbers and dates are read. Open would make another one, since it is given the table's columns.
 	p, isKnown := s.table.profiles[f.version()]
-	if !isKnown {
+	if !isKnown || p.isLeftOut {
 		var err error
-		if p, err = s.settings.readProfile(ctx, f, true); err != nil {
+		if p, err = s.settings.readProfile(ctx, s.table.id, f, true); err != nil {
 			return err
 		}
 	}
@@ -358,33 +386,23 @@ func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *
 		Aliases:      &s.table.aliases,
 		NeedsColumns: true,
 		Profile:      p.profile,
+		Declared:     s.settings.declaredFor(s.table.id),
+		From:         part.from,
 	})
 	if err != nil {
 		return err
 	}
 	defer file.close()
 
-	var row cdc.Row
-	ofPath := encodePartitions(f.path(), s.table.inPaths)
-	for {
-		record, err := file.Next()
-		if err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-
-		for _, value := range ofPath {
-			record.Value = append(record.Value, value...)
-			record.Ends = append(record.Ends, len(record.Value))
-		}
-
-		row.Data, row.Ends = record.Value, record.Ends
-		if err := emit(s.table.rows, &row); err != nil {
+	rows := rowCopier{output: out, file: file, table: s.table.rows, ofPath: s.table.encodePartitions(f.path())}
+	for range part.records {
+		if err := rows.copyNext(); err == io.EOF { //nolint:errorlint // a wrapped one is not the regular end
+			break
+		} else if err != nil {
 			return err
 		}
 	}
+	return nil
 }
 
 // PrepareRead implements [cdc.TableReader].

@@ -19,7 +19,7 @@ import (
 )
 
 // The readers of a load get the versions of a table's files from the task, and so need not list the folder. A range of a table with
-// a key is a run of files in the order of their names. A table without a key is one range. A reader fails if a file is no longer
+// a key is a run of files in the order of their names. Other tables have pages (pages.go). A reader fails if a file is no longer
 // the version that it was given (I3), and the task then defines the table again.
 //
 // Files that are added meanwhile are sent as inserts, which the targets apply after the ranges. If the table has a key, it does not
@@ -31,8 +31,8 @@ const (
 	minProfiledBytes   = 64 << 10
 	maxProfiledColumns = 20_000
 
-	// A history numbers the rows of each range in a block of maxRangeRows, and a file can't be split. So a table is one range if a file
-	// of it has hugeFileBytes.
+	// A history numbers the rows of each range in a block of maxRangeRows, and a range of names can't split a file. So a
+	// table with a key is one range if a file of it has hugeFileBytes.
 	maxRangeRows  = 1 << 26
 	hugeFileBytes = 512 << 20
 )
@@ -59,6 +59,7 @@ type sharedFile struct {
 
 	Profile      *filereader.Profile `json:"profile,omitempty"`
 	NeedsProfile bool                `json:"needs_profile,omitempty"` // its format has one, which is left out
+	Pieces       []filereader.Piece  `json:"pieces,omitempty"`
 }
 
 func (t *table) share() sharedTable {
@@ -69,11 +70,13 @@ func (t *table) share() sharedTable {
 	for _, f := range t.files {
 		file := sharedFile{Name: f.name, Path: []byte(f.Path), Size: f.Size, Version: f.Version, IsWhole: f.IsWhole}
 		file.Member, file.Sheet = []byte(f.part.Member), []byte(f.part.Sheet)
-		if profile := t.profiles[f.version()].profile; f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
+		isDivided := len(t.profiles[f.version()].pieces) > 1
+		if profile := t.profiles[f.version()].profile; isDivided || f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
 			file.Profile, profiledColumns = profile, profiledColumns+len(t.schema.Fields())
 		} else {
 			file.NeedsProfile = profile != nil
 		}
+		file.Pieces = t.profiles[f.version()].pieces
 		shared.Files = append(shared.Files, file)
 	}
 	return shared
@@ -110,9 +113,8 @@ func (s sharedTable) table(id cdc.TableID) *table {
 	for _, file := range s.Files {
 		f := inboxFile{name: file.Name, part: filereader.Part{Member: string(file.Member), Sheet: string(file.Sheet)}}
 		f.Entry = storage.Entry{Path: string(file.Path), Size: file.Size, Version: file.Version, IsWhole: file.IsWhole}
-		if t.files = append(t.files, f); !file.NeedsProfile {
-			t.profiles[f.version()] = fileProfile{profile: file.Profile}
-		}
+		t.files = append(t.files, f)
+		t.profiles[f.version()] = fileProfile{profile: file.Profile, pieces: file.Pieces, isLeftOut: file.NeedsProfile}
 	}
 	return t
 }
@@ -190,7 +192,7 @@ func (s *rangeSession) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan,
 	table := shared.table(t.ID)
 	rows, err := newRows(s.cdc, t.ID, table.schema)
 	table.rows, s.place = rows, t.Place
-	return cdc.RangeScan{Scan: rangeScan{scan{s.settings, table}}, Order: "name", Rows: 1}, err
+	return cdc.RangeScan{Scan: rangeScan{scan{s.settings, table}, table.pages()}, Order: "name", Rows: 1}, err
 }
 
 func (s *rangeSession) Begin(context.Context, cdc.RangeScan) (cdc.Place, error) { return s.place, nil }
@@ -204,7 +206,10 @@ func (*rangeSession) Classify(err error) cdc.Failure { return classify(err) }
 func (s *rangeSession) Close()                       { _ = s.settings.store.Close() } // it connects again when it is used
 
 // rangeScan reads the files of a table by their names. A bound is the name of a file, and includes all its parts.
-type rangeScan struct{ scan }
+type rangeScan struct {
+	scan
+	pages [][]segment
+}
 
 func (s rangeScan) filesIn(c cdc.Chunk) []inboxFile {
 	return slices.DeleteFunc(slices.Clone(s.table.files), func(f inboxFile) bool {
@@ -230,18 +235,26 @@ func (s rangeScan) NextBound(c cdc.Chunk, _ int) (cdc.Bound, error) {
 }
 
 func (s rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
-	part := *s.table
-	part.files = s.filesIn(c)
+	return s.ReadColumns(ctx, c, nil, emit)
+}
+
+// Table implements [cdc.ColumnScan].
+func (s rangeScan) Table() *cdc.Table { return s.table.rows }
+
+// ReadColumns implements [cdc.ColumnScan]. Without out, it encodes all rows.
+func (s rangeScan) ReadColumns(ctx context.Context, c cdc.Chunk, out *cdc.ColumnOutput, emit func(*cdc.Table, *cdc.Row) error) error {
 
 	rows, isWholeTable := 0, c.After == nil && c.Last == nil
-	err := scan{s.settings, &part}.readFiles(ctx, func(t *cdc.Table, row *cdc.Row) error {
+	emitCounted := func(t *cdc.Table, row *cdc.Row) error {
 		if rows++; rows > maxRangeRows && !isWholeTable {
 			return fmt.Errorf("it has more than %d rows. Split it, or give the source the setting replica.loads: blocks", maxRangeRows)
 		}
 		return emit(t, row)
-	})
+	}
+
+	err := s.readSegments(ctx, s.segmentsIn(c), output{emitCounted, out})
 	if isOfContent(err) {
-		detail, _ := json.Marshal(brokenTable{ID: part.id, Digest: part.digest, Problem: err.Error()}) // texts always can be
+		detail, _ := json.Marshal(brokenTable{ID: s.table.id, Digest: s.table.digest, Problem: err.Error()}) // texts always can be
 		return &cdc.RangeError{Err: err, Detail: detail}
 	}
 	return err

@@ -35,7 +35,7 @@ func TestRangesEndWithWholeFiles(t *testing.T) {
 	for _, name := range []string{"a", "b", "b", "c", "d"} { // b is an archive with two members
 		table.files = append(table.files, inboxFile{Entry: storage.Entry{Size: cdc.ChunkBytes / 2}, name: name})
 	}
-	s := rangeScan{scan{table: table}}
+	s := rangeScan{scan: scan{table: table}}
 
 	first, _ := s.NextBound(cdc.Chunk{}, 1)
 	second, _ := s.NextBound(cdc.Chunk{After: first}, 1)

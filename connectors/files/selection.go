@@ -14,7 +14,11 @@ const selectionField = "selection"
 
 // selectionDigest returns a digest of the settings that choose among the files of the folder.
 func (s *settings) selectionDigest() string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t", s.Pattern, s.Entry, s.Prefix, s.IsRecursive)))
+	chosen := fmt.Appendf(nil, "%q %q %q %t", s.Pattern, s.Entry, s.Prefix, s.IsRecursive)
+	if s.Table+s.Sheet != "" { // stored digests lack these
+		chosen = fmt.Appendf(chosen, " %q %q", s.Table, s.Sheet)
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(chosen))
 }
 
 // dropUnlisted drops those tables without files that must not be emptied, as the others are. After an edit of the pattern

@@ -383,9 +383,6 @@ func classify(err error) cdc.Failure {
 // Tables implements [cdc.Catalog].
 func (t *tables) Tables() ([]cdc.TableID, error) { return slices.Collect(maps.Keys(t.byID)), nil }
 
-// EstimateRows implements [cdc.Catalog].
-func (t *tables) EstimateRows(cdc.TableID) (int64, error) { return 0, nil }
-
 // Checkpoint implements [cdc.Log].
 func (t *tables) Checkpoint() cdc.Checkpoint {
 	if t.position == 0 {

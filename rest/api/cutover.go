@@ -25,6 +25,17 @@ type CutoverRequest struct {
 	Reverses  bool   `json:"reverse,omitempty"`
 	SourceURL string `json:"source_url,omitempty"`
 	TargetURL string `json:"target_url,omitempty"`
+
+	// StagedTables commits the rows that penstock copy has staged for --append or --upsert, if so many tables have them.
+	// With 0 they are discarded.
+	StagedTables int `json:"staged_tables,omitempty"`
+}
+
+// AddedRows counts what a copy has committed to a table that existed.
+type AddedRows struct {
+	Table    string `json:"table"` // in the target
+	Inserted int64  `json:"inserted"`
+	Updated  int64  `json:"updated"`
 }
 
 // Cutover is the answer to POST and GET /pipelines/{name}/cutover.
@@ -45,6 +56,8 @@ type Cutover struct {
 
 	// Missing has a sentence for each part of the source's schema that a table lacks.
 	Missing []string `json:"missing,omitempty"`
+
+	Added []AddedRows `json:"added,omitempty"` // see CutoverRequest.StagedTables
 
 	Steps    []CutoverStep   `json:"steps"` // those that are done
 	Verified CutoverVerified `json:"verified"`

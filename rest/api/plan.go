@@ -86,6 +86,10 @@ type PlannedReplica struct {
 	PartitionBy    []string `json:"partition_by,omitempty"`
 	SortBy         []string `json:"sort_by,omitempty"`
 	LayoutProblems []string `json:"layout_problems,omitempty"` // why fields of the table's rule are left out
+
+	// These are for a copy into a table that exists.
+	ColumnKinds map[string]string `json:"column_kinds,omitempty"` // what it holds, such as text, by the source's columns
+	IsInSource  bool              `json:"in_source,omitempty"`    // it is in a database that the copy reads
 }
 
 // ReplicaColumn is a column of a table in a target.

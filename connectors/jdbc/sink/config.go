@@ -21,6 +21,9 @@ type Config struct {
 	ReplicaTypes  string `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
 	Attaches      bool   `connect:"replica.attach,default=false,group=Replica,importance=low" doc:"Whether existing tables are taken to be equal to those of the source, and follow its changes without a load. Only a cutover sets it."`
 
+	Existing  string   `connect:"replica.copy.existing,default=,group=Replica,importance=low" doc:"What happens to existing tables: append, upsert or keep_types. Only penstock copy sets it."`
+	UpsertKey []string `connect:"replica.copy.key,default=,group=Replica,importance=low" doc:"Columns by which that upsert finds rows."`
+
 	// What a record does.
 	InsertMode  string   `connect:"insert.mode,default=insert,one_of=insert|upsert|update|multi,importance=high" doc:"Whether a row is inserted, replaces the one with its key, or only changes a row that exists. Aiven's multi is the same as insert."`
 	KeyMode     string   `connect:"pk.mode,old_name=primary.key.mode,default=none,one_of=none|kafka|record_key|record_value|record_header,importance=high,affects=keys" doc:"Where the key of a row comes from. With kafka it is the record's topic, partition and offset."`
@@ -71,6 +74,8 @@ func (c Config) forReplicas() replicas.Config {
 		Schema:      c.ReplicaSchema,
 		Types:       c.ReplicaTypes,
 		Attaches:    c.Attaches,
+		Existing:    c.Existing,
+		UpsertKey:   c.UpsertKey,
 		HidesValues: c.HidesValues,
 	}
 }

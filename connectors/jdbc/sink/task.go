@@ -73,7 +73,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		if err != nil {
 			return nil, err
 		}
-		return replica.Open(ctx, host, cfg.replicaConfig, target)
+		return replica.Open(ctx, host, cfg.replicaConfig, target.ForTask())
 	}
 
 	_, sinkTask, err := openTask(ctx, cfg, host)

@@ -37,7 +37,7 @@ func (c *catalog) copyObstacle(s *tablestate.State, source contract.Name) error 
 	case c.cfg.Mode != contract.Mirror || s.KeepsPastRows():
 		return errors.New("can't be replaced, since this target only appends rows. Remove the table, or choose another target")
 	case !matchesAny(c.cfg.Adopted, source):
-		return errors.New("exists already. To replace it, add --replace")
+		return errors.New("exists already. To replace it, add --replace. A SQL target also takes --append or --upsert")
 	}
 	return nil
 }

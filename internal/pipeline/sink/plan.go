@@ -49,6 +49,9 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 
 		pl.designer.NoteLineages(stream.Definition.Name, stream.Structure)
 		planned, err := pl.planTable(ctx, stream, r.Databases)
+		if err == nil && pl.catalog.isCopy() {
+			err = pl.planExisting(ctx, &planned, stream.Definition, r.Databases)
+		}
 		if errclass.Is(err, errclass.Blocked) {
 			planned.Action, planned.Cause = tablescan.ActionPause, err.Error()
 		} else if err != nil {

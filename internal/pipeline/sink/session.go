@@ -42,6 +42,7 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 	})
 	cutovers.Validate.Handle(s.router, s.validate)
 	cutovers.SetSequences.Handle(s.router, s.setSequences)
+	cutovers.AddRows.Handle(s.router, s.addRows)
 	cutovers.AddDeferred.Handle(s.router, s.addDeferred)
 	cutovers.HandOver.Handle(s.router, s.handOver)
 	s.handleTags()

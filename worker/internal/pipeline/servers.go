@@ -58,7 +58,10 @@ func NamespaceOf(file api.Pipeline, stored map[string]map[string]string) string 
 func (in Input) addServer(config map[string]string, server string) {
 	config[tablestream.ServerKey] = server
 	if config[databaseKey] != "" {
-		config[tablestream.NamespaceKey] = in.Namespace
+		chosen := in.File.Sources[server].Config[tablestream.NamespaceKey] // by --target-schema
+		if config[tablestream.NamespaceKey] = in.Namespace; chosen != "" && in.IsCopy() {
+			config[tablestream.NamespaceKey] = chosen
+		}
 	}
 }
 

@@ -170,10 +170,37 @@ func formatOfContent(path string) (string, error) {
 
 var jsonStart = regexp.MustCompile(`^\x{FEFF}?\s*(\[\s*)?\{\s*"`)
 
+// IsOfFiles reports whether the URL of a source names files.
+func IsOfFiles(text string) bool {
+	u, err := pipelinefile.ParseURL(text)
+	return err == nil && (u.Scheme == "file" || u.Scheme == "sftp" || slices.Contains(bucketSchemes, u.Scheme))
+}
+
+// GlobTable is the name of the table that all files of a pattern make together.
+const GlobTable = "files"
+
+// IsGlob reports whether the URL of a source has a pattern for files, each of which is a table.
+func IsGlob(text string) bool {
+	u, err := pipelinefile.ParseURL(text)
+	return err == nil && strings.ContainsAny(u.Query["entry"], "*?") && u.Query["table"] == ""
+}
+
+// CheckSourceOfCopy returns the way to read a source that a copy has no plugin for.
+func CheckSourceOfCopy(text string) error {
+	scheme, _, _ := strings.Cut(text, "://")
+	switch scheme, _, _ = strings.Cut(scheme, "+"); scheme {
+	case "http", "https":
+		return errors.New("read a file on the web from standard input, as in: curl -fsSL URL | penstock copy - TARGET")
+	case "iceberg", "delta", "hudi":
+		return errors.New("a lake can only be a target. Export its table with a reader such as DuckDB or Spark")
+	}
+	return nil
+}
+
 // SourceOfCopy adjusts the URL of some files for a copy. In a bucket or on an SFTP server, it may name a single file.
 func SourceOfCopy(text string) string {
 	u, err := pipelinefile.ParseURL(text)
-	if err != nil || u.Scheme != "file" && u.Scheme != "sftp" && !slices.Contains(bucketSchemes, u.Scheme) {
+	if err != nil || !IsOfFiles(text) {
 		return text
 	}
 	if u.Query["entry"] == "" && readableName.MatchString(u.Path) {

@@ -34,6 +34,10 @@ type copyOptions struct {
 
 	format          string // of exported files
 	escapesFormulas bool
+
+	adding       addFlags
+	reading      readFlags
+	targetSchema string
 }
 
 func (s *session) copyCommand() *cobra.Command {
@@ -47,12 +51,14 @@ SOURCE and TARGET are URLs or paths, or - for standard input and output. A folde
 table. A file such as orders.parquet, orders.csv.gz or orders.jsonl takes one table, and shop.db is SQLite. A missing
 password comes from PGPASSWORD, ~/.pgpass, MYSQL_PWD, ~/.my.cnf or a prompt.
 
-It refuses tables and files that a target already has. With --replace, those keep their rows until all tables are loaded.`,
+It refuses tables and files that a target already has. With --replace, those keep their rows until all tables are loaded.
+With --append or --upsert, the rows go into existing tables of a SQL database, in one transaction.`,
 		Example: `  penstock copy postgres://app@db/shop ./export --tables 'orders,customer*'
   penstock copy mysql://app@db/shop orders.parquet --query 'SELECT * FROM orders WHERE total > 100'
   penstock copy postgres://app@db/shop s3://bucket/nightly --replace
   penstock copy postgres://app@db/shop - --tables orders --format csv
   penstock copy people.csv postgres://app@db/shop
+  penstock copy today.csv postgres://app@db/shop --as orders --upsert
   penstock copy mongodb://db/shop shop.db`,
 	}
 
@@ -66,6 +72,9 @@ It refuses tables and files that a target already has. With --replace, those kee
 		"(default: as a file's name says, parquet in a folder, csv for -)")
 	flags.BoolVar(&o.escapesFormulas, "escape-formulas", false, "put ' before cells of CSV that a spreadsheet would run as formulas")
 	flags.String("data-dir", "", "`folder` in which the copy keeps its temporary files (default: $TMPDIR)")
+	flags.StringVar(&o.targetSchema, "target-schema", "", "`schema` for the tables in the targets (default: their own, or public for files)")
+	o.adding.addTo(flags)
+	o.reading.addTo(flags)
 	o.targets.Selection.AddTo(command)
 	s.Server.AddFlags(command, false)
 	command.SetFlagErrorFunc(adviseOnCopyFlag)
@@ -77,12 +86,12 @@ It refuses tables and files that a target already has. With --replace, those kee
 			s.Stdout = s.Stderr
 		}
 
-		err := run.prepareAndCopy(ctx, command, args)
+		err := run.nameStdin(run.prepareAndCopy(ctx, command, args))
 		switch {
 		case err == nil:
 		case exit.CodeOf(err) == exit.Usage:
 			run.failure = failedUsage
-		case ctx.Err() != nil:
+		case ctx.Err() != nil && run.failure != failedCommit:
 			run.failure = failedInterrupted
 			err = exit.Errorf(exit.Finding, "the copy was interrupted: run it again, which also removes its remains")
 		default:
@@ -99,10 +108,11 @@ type copyRun struct {
 	report  *copyReport
 	failure failureKind // that an error would be of now
 
-	folder   string // for temporary files
-	removals []func()
-	exports  map[string]export // by target
-	out      io.Writer         // standard output; if that gets rows, the session prints to standard error
+	folder    string // for temporary files
+	stdinFile string // in it; empty unless the source is standard input
+	removals  []func()
+	exports   map[string]export // by target
+	out       io.Writer         // standard output; if that gets rows, the session prints to standard error
 }
 
 func (r *copyRun) removeFolders() {
@@ -124,7 +134,13 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	}
 	file, err := r.PipelineToSync(ctx, r.options.file, args, r.options.targets)
 	if err == nil {
+		err = r.options.checkAdding(file)
+	}
+	if err == nil {
 		err = r.prepareExports(file)
+	}
+	if err == nil {
+		file, err = r.applyFlags(file)
 	}
 	if err != nil {
 		return err
@@ -210,7 +226,7 @@ func (o copyOptions) asCopy(p api.Pipeline) (_ api.Pipeline, warnings []string, 
 
 // check makes the plan of a copy, and returns an error unless all its tables can be copied.
 func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
-	plan, err := r.PlanWithLogins(ctx, file)
+	plan, err := r.plan(ctx, file)
 	if err != nil {
 		return err
 	}
@@ -218,7 +234,7 @@ func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 		r.failure = failedSelection
 		return err
 	}
-	if problems := obstaclesOfCopy(plan); len(problems) > 0 {
+	if problems := append(obstaclesOfCopy(plan), ownTables(*file, plan)...); len(problems) > 0 {
 		r.failure = failureOfPlan(plan)
 		return fmt.Errorf("nothing was copied:\n%s", listProblems(problems))
 	}
@@ -238,6 +254,9 @@ func (r *copyRun) copy(ctx context.Context, file api.Pipeline) error {
 	}
 
 	r.failure = failedLoad
+	if r.options.adding.mode() != "" {
+		return r.addRows(ctx, file)
+	}
 	if err := r.runCopyStep(ctx, file, r.Stderr, r.report); err != nil {
 		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)
 	}
@@ -246,7 +265,7 @@ func (r *copyRun) copy(ctx context.Context, file api.Pipeline) error {
 	if err := r.runCopyStep(ctx, file, io.Discard, r.report); err != nil {
 		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
 	}
-	if err := r.handCopyOver(ctx, file.Name); err != nil {
+	if _, err := r.handCopyOver(ctx, file.Name, 0); err != nil {
 		return fmt.Errorf("the tables are copied, but the last step has failed, and they may still have Penstock's state: %w", err)
 	}
 	return nil
@@ -277,6 +296,7 @@ func obstaclesOfCopy(plan api.PipelinePlan) (problems []string) {
 
 func listProblems(problems []string) string {
 	const maxListed = 20
+	problems = slices.Compact(problems)
 	if more := len(problems) - maxListed; more > 0 {
 		problems = append(problems[:maxListed], fmt.Sprintf("and %d more", more))
 	}
@@ -320,13 +340,14 @@ func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress i
 	return err
 }
 
-func (s *session) handCopyOver(ctx context.Context, name string) error {
-	report, err := s.Worker.StartCutover(ctx, name, api.CutoverRequest{AllowsMissing: true})
+// handCopyOver ends a copy. See [api.CutoverRequest] for stagedTables.
+func (s *session) handCopyOver(ctx context.Context, name string, stagedTables int) ([]api.AddedRows, error) {
+	report, err := s.Worker.StartCutover(ctx, name, api.CutoverRequest{AllowsMissing: true, StagedTables: stagedTables})
 	if err == nil {
 		report, err = s.AwaitCutover(ctx, report)
 	}
 	if s.NoteOnce(report.Missing); err == nil && report.State != api.CutoverDone {
-		return errors.New(report.Problem)
+		err = errors.New(report.Problem)
 	}
-	return err
+	return report.Added, err
 }

@@ -13,6 +13,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
+const exportedCSVAdvice = "Exported CSV always has commas and a header. For another form, export Parquet and convert it with DuckDB's COPY"
+
 // copyAdvice says how penstock copy does what the flags of similar programs do.
 var copyAdvice = []struct{ flags, advice string }{
 	{"src-conn tgt-conn from to source target", "Give the source and then the target as arguments: penstock copy SOURCE TARGET"},
@@ -21,11 +23,11 @@ var copyAdvice = []struct{ flags, advice string }{
 	{"tgt-object target-table table-name into name rename", "Name the table in the target with --as"},
 	{"where limit select columns sql command c e q", "Use --query, as in --query 'SELECT id, total FROM orders WHERE total > 100 LIMIT 10'"},
 	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
-	{
-		"mode append incremental upsert primary-key update-key",
-		"A copy creates tables, or replaces them with --replace, and never appends. To keep them equal to their source, use penstock sync. " +
-			"To add rows to a table, copy with --as staged, and then run INSERT INTO … SELECT … FROM staged in the target",
-	},
+	{"mode insert merge on-conflict update", "Choose --append, --upsert or --replace for tables that exist"},
+	{"primary-key pk unique-key", "With --upsert, name the columns with --key. To give a new table a key, use -f with a rule that has key"},
+	{"incremental update-key", "To keep tables equal to their source, use penstock sync. Or choose the new rows with --query, and add --upsert"},
+	{"tgt-schema dest-schema db-schema namespace", "Name the schema in the target with --target-schema"},
+	{"sheet-name worksheet", "Choose a sheet with --sheet"},
 	{"stdout", "Give - as the target"},
 	{"csv json jsonl parquet", "Name a file such as orders.csv, or use --format, as in --format csv"},
 	{
@@ -41,10 +43,11 @@ var copyAdvice = []struct{ flags, advice string }{
 	{"jobs j threads parallel workers batch-size chunk-size", "Leave it out, since a copy is parallel. A file for -f can set loads.readers"},
 	{"types column-types cast mask transforms", "Use -f with a pipeline file, whose rules have types, mask and add"},
 	{"dry-run list l", client.ListAdvice},
+	{"delim separator sep tabs F", "Set that of a source with --delimiter. " + exportedCSVAdvice},
 	{
-		"delimiter delim separator sep header no-header encoding null null-string nullstr quote F",
-		"Leave it out: exported CSV always has commas and a header. For another form, export Parquet and convert it with DuckDB's COPY. " +
-			"A source's form is detected, or set as in 'people.csv?separator=;&header=false'",
+		"header encoding charset null null-string nullstr quote skip skip-rows skip-lines date-format date-order decimal all-varchar",
+		"A source's form is detected, or set as in 'people.csv?charset=latin1&skip_lines=2&date_order=day-first&infer_types=false'. " +
+			exportedCSVAdvice,
 	},
 	{
 		"host port user username password dbname database U u p P d W",

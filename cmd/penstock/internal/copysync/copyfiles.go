@@ -1,6 +1,8 @@
 package copysync
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -11,6 +13,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -42,19 +45,64 @@ func (r *copyRun) prepareSource(ctx context.Context, args []string) ([]string, e
 				"or put the pattern in quotes, as in '*%s'", args[1], filepath.Ext(args[1]))
 		}
 	}
-	if len(args) < 2 || args[0] != "-" && args[0] != "/dev/stdin" {
+	if len(args) < 2 {
+		return args, nil
+	}
+	source, _, _ := strings.Cut(args[0], "?")
+	if source != "-" && source != stdinPath {
 		return args, nil
 	}
 
-	file, err := os.Create(filepath.Join(r.folder, "stdin"))
+	in := bufio.NewReader(client.Interruptible(ctx, r.Stdin))
+	head, _ := in.Peek(in.Size()) // the next read fails too
+	r.stdinFile = filepath.Join(r.folder, "stdin"+extensionOfZip(head))
+	file, err := os.Create(r.stdinFile)
 	if err == nil {
-		_, err = io.Copy(file, client.Interruptible(ctx, r.Stdin))
+		_, err = io.Copy(file, in)
 		err = cmp.Or(err, file.Close())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("saving standard input: %w", err)
 	}
-	return append([]string{file.Name()}, args[1:]...), nil
+	return append([]string{file.Name() + args[0][len(source):]}, args[1:]...), nil
+}
+
+const stdinPath = "/dev/stdin"
+
+// SpellStdin returns the arguments of the program with a path in the place of a source such as -?header=false, which would be
+// taken for a flag.
+func SpellStdin(args []string) []string {
+	at := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-?") && strings.Contains(arg, "=") })
+	if at < 0 || !slices.Contains(args[:at], "copy") {
+		return args
+	}
+	return slices.Concat(args[:at], []string{stdinPath + args[at][1:]}, args[at+1:])
+}
+
+// extensionOfZip returns the extension of a workbook or of another zip archive that begins with some bytes, or "".
+func extensionOfZip(head []byte) string {
+	switch {
+	case !bytes.HasPrefix(head, []byte("PK\x03\x04")):
+		return ""
+	case bytes.Contains(head, []byte("[Content_Types].xml")), bytes.Contains(head, []byte("xl/")):
+		return ".xlsx"
+	}
+	return ".zip"
+}
+
+var namedParameter = regexp.MustCompile(`parameter (\w+)(?: to ([\w-]+))?`)
+
+// nameStdin rewrites an error that names the temporary file of standard input.
+func (r *copyRun) nameStdin(err error) error {
+	if err == nil || r.stdinFile == "" || !strings.Contains(err.Error(), "file "+r.stdinFile) {
+		return err
+	}
+
+	text := strings.ReplaceAll(err.Error(), "file "+r.stdinFile, "standard input")
+	if found := namedParameter.FindStringSubmatch(text); found != nil {
+		text += fmt.Sprintf("\nParameters follow the source, as in: penstock copy '-?%s=%s' TARGET", found[1], cmp.Or(found[2], "VALUE"))
+	}
+	return errors.New(text)
 }
 
 // prepareExports turns the targets of a pipeline that get plain files into those of the lake sink.
@@ -73,6 +121,7 @@ func (r *copyRun) prepareExports(p api.Pipeline) error {
 		e := export{Export: found, isStdout: target.URL == addresses.Stdout}
 		e.shown, _, _ = strings.Cut(strings.TrimPrefix(pipelinefile.MaskedURL(target.URL), "file://"), "?")
 		e.Namespace, e.EscapesFormulas = usualNamespaceOf(pipelinefile.FirstSource(p).URL), r.options.escapesFormulas
+		e.KeepsOrder = addresses.IsOfFiles(p.Source.URL)
 		if e.isStdout {
 			e.shown, e.Folder, e.URL, r.Stdout = "standard output", r.folder, addresses.LocalURL("parquet", r.folder), r.Stderr
 		}
@@ -111,7 +160,11 @@ func (r *copyRun) checkExport(e export, sourceURL string, target api.PipelineTar
 	if err != nil || !isSameDatabase(sourceURL, e.URL) || source.Scheme != "file" {
 		return err
 	}
-	if entry := source.Query["entry"]; entry == e.File || e.File == "" && strings.HasSuffix(entry, e.Extension()) {
+	entry := source.Query["entry"]
+	if isMatched, _ := filepath.Match(entry, e.File); isMatched && e.File != "" && entry != e.File && r.options.replaces {
+		return exit.UsageErrorf("the source's pattern also matches %s, which would be read again: choose another folder or name", e.shown)
+	}
+	if entry == e.File || e.File == "" && strings.HasSuffix(entry, e.Extension()) {
 		return exit.UsageErrorf("%s is the source itself: choose another target", e.shown)
 	}
 	return nil
@@ -160,7 +213,7 @@ func (r *copyRun) checkSingleFiles(file api.Pipeline, plan api.PipelinePlan) err
 		const maxNamed = 5
 		if e := r.exports[target]; e.File != "" && len(names) > 1 {
 			return fmt.Errorf("%s takes one table, but the copy has %d, such as %s. Choose one with --tables, or copy into a folder. "+
-				"To make one table of the files in a folder, give its parent as the source, and its name to --tables",
+				"To make one table of the files in a folder, name them in quotes, as in 'logs/*.csv'. Choose a sheet with --sheet",
 				e.shown, len(names), pipelineclient.ListSome(names[:min(len(names), maxNamed)]))
 		}
 	}

@@ -28,6 +28,7 @@ const (
 	failedConflict    failureKind = "conflict"
 	failedLoad        failureKind = "load"
 	failedSwap        failureKind = "swap"
+	failedCommit      failureKind = "commit"
 	failedInterrupted failureKind = "interrupted"
 	failedOther       failureKind = "other"
 )
@@ -53,9 +54,10 @@ func failureOfPlan(plan api.PipelinePlan) failureKind {
 // copyReport is what a copy prints for scripts: the last status of its pipeline, with times and the failure.
 type copyReport struct {
 	api.PipelineStatus
-	Tables  []copiedTable `json:"tables,omitempty"`
-	Seconds float64       `json:"seconds"`
-	Failure *copyFailure  `json:"failure,omitempty"`
+	Tables  []copiedTable   `json:"tables,omitempty"`
+	Seconds float64         `json:"seconds"`
+	Failure *copyFailure    `json:"failure,omitempty"`
+	Added   []api.AddedRows `json:"added,omitempty"`
 
 	began, notedAt time.Time
 	loadTimes      map[string]time.Duration // by table
@@ -109,7 +111,7 @@ func (r *copyRun) printReport(err error) error {
 	case r.Format != client.TableFormat:
 		return r.Print(report, pipelineclient.PipelinesTable(report.PipelineStatus))
 	}
-	return r.PrintText(summarizeCopy(report.PipelineStatus, took) + r.describeExports())
+	return r.PrintText(summarizeCopy(report.PipelineStatus, took) + r.describeExports() + describeAdded(report.Added))
 }
 
 func summarizeCopy(status api.PipelineStatus, took time.Duration) string {

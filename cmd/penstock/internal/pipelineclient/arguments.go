@@ -1,6 +1,7 @@
 package pipelineclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +55,10 @@ func (s *Session) PipelineToSync(ctx context.Context, path string, args []string
 
 	chosen := flags.Selection
 	if chosen.name != "" && chosen.Tables == "" && source.Query["entry"] != "" {
-		chosen.Tables = PatternList(databaseOf(source))
+		chosen.Tables = PatternList(cmp.Or(source.Query["table"], databaseOf(source)))
+		if addresses.IsGlob(p.Source.URL) {
+			p.Source.URL, chosen.Tables = pipelinefile.WithParameter(p.Source.URL, "table", addresses.GlobTable), addresses.GlobTable
+		}
 	}
 	return chosen.applyTo(flags.applyTo(p))
 }
@@ -80,6 +84,9 @@ func (s *Session) resolveSource(text string, flags TargetFlags) (string, error) 
 		return "", err
 	}
 	if flags.IsOfCopy {
+		if err := addresses.CheckSourceOfCopy(url); err != nil {
+			return "", err
+		}
 		url = addresses.SourceOfCopy(url)
 	}
 	return s.logins.Complete(url)

@@ -140,14 +140,21 @@ func (e *Encoder) checkKept(cell []byte) error {
 		return errShortYear
 	case c.Type == "name" && len(cell) > maxNameBytes:
 		return errPadding
+	case c.hasSeconds() && c.RefusesNanos && fractionDigits(cell) > microsecondDigits:
+		return errRounded
 	case c.hasSeconds() && c.Size < microsecondDigits && (c.Size >= 0 || e.dialect.IsMySQL()):
-		_, fraction, _ := bytes.Cut(cell, []byte("."))
-		fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
-		if len(bytes.TrimRight(fraction, "0")) > max(c.Size, 0) {
+		if fractionDigits(cell) > max(c.Size, 0) {
 			return errRounded
 		}
 	}
 	return nil
+}
+
+// fractionDigits returns how many digits a time needs for the fraction of its second.
+func fractionDigits(cell []byte) int {
+	_, fraction, _ := bytes.Cut(cell, []byte("."))
+	fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
+	return len(bytes.TrimRight(fraction, "0"))
 }
 
 // hasLabelsInOrder reports whether a SET stores a cell as it is.

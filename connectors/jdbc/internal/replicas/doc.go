@@ -1,6 +1,7 @@
 // Package replicas is the SQL target of pipelines. It carries out the steps of package replica in PostgreSQL, MySQL, MariaDB,
 // OceanBase and SQLite: it defines tables (steps.go), writes changes (rows.go), takes loads (ranges.go, spool.go), swaps staging
-// tables in (swap.go), and reads tables for verify (scan.go).
+// tables in (swap.go), and reads tables for verify (scan.go). For penstock copy --append and --upsert, an appender
+// stands before it (appender.go).
 //
 // A [Target] has these parts, each of which knows only those before it:
 //

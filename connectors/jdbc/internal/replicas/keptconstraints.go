@@ -63,6 +63,10 @@ func (r *Target) getsSourceSchema(ctx context.Context, name replica.Name) (bool,
 }
 
 func (k constraintKeeper) run(ctx context.Context) error {
+	if err := k.keepTypes(ctx); err != nil {
+		return err
+	}
+
 	key := k.missingKey()
 	required, err := k.missingNotNull(ctx, key)
 	if err != nil || len(key)+len(required) == 0 {
@@ -159,7 +163,10 @@ func (k constraintKeeper) alter(ctx context.Context, key, required []string) err
 	}
 
 	if len(key) > 0 {
-		clauses = append(clauses, "DROP COLUMN "+d.Quote(k.table.ColumnWith(replica.RoleID).Name), "ADD "+k.PrimaryKey(keyed))
+		if id := k.table.ColumnWith(replica.RoleID); k.staged.Description.Column(id.Name) != nil {
+			clauses = append(clauses, "DROP COLUMN "+d.Quote(id.Name))
+		}
+		clauses = append(clauses, "ADD "+k.PrimaryKey(keyed))
 	}
 	return k.tx.ExecAll(ctx, "ALTER TABLE "+k.Quoted(k.table)+" "+strings.Join(clauses, ", "))
 }
@@ -236,6 +243,9 @@ func (s *swap) takeKeptConstraints(ctx context.Context) error {
 	step := *s.Step
 	step.Table = s.withKey(s.Table, key)
 	s.Step = &step
+	if len(key) == 0 && s.OmitsRowNumbers(s.Table) {
+		s.Table.Columns, s.Table.Key = s.Table.Columns[:len(s.Table.Columns)-1], nil
+	}
 
 	for i := range step.Table.Columns {
 		c := &step.Table.Columns[i]

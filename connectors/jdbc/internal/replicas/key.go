@@ -57,6 +57,9 @@ func (r *Target) ensureKey(ctx context.Context, t *replica.Table) error {
 	if r.DB.Dialect != sqldb.PostgreSQL || r.Cache.HasKey.Get(name) || t.IsPrepared && !t.IsStaged {
 		return nil
 	}
+	if r.OmitsRowNumbers(t) || r.AddsRows() && !r.HasServers { // nothing looks its rows up
+		return nil
+	}
 
 	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		if keyless, err := sqldb.Texts(ctx, tx, query, r.Quoted(t)); err != nil || len(keyless) == 0 {

@@ -126,7 +126,8 @@ func (r *Target) layoutOf(ctx context.Context, tx *batches.Transaction, t *repli
 func (r *Target) newLayout(target *catalog.Table, b *replica.Batch) (*batches.Layout, error) {
 	var key, others []cells.Field
 	for i, c := range b.Columns {
-		if c.Role != "" && target.IsWayBack {
+		isOmitted := c.Role == replica.RoleID && r.IsCopy && target.Columns[c.Name] == nil
+		if isOmitted || c.Role != "" && target.IsWayBack {
 			continue
 		}
 		f := cells.NewField(c.Name, c.Type.Schema)
@@ -166,7 +167,7 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 	r.markChosenTypes(target, t)
 	target.IsWayBack = t.IsFallback && !t.IsStaged
 	for _, c := range target.Columns {
-		c.HasFullSchema = hasSourceTypes(t)
+		c.HasFullSchema, c.RefusesNanos = hasSourceTypes(t), r.AddsRows()
 		c.ReplacesNull = (t.IsPrepared || t.IsFull) && r.IsMySQLTimestamp(c) && !c.IsNullable
 	}
 	if hasSourceTypes(t) && r.DB.Dialect.IsMySQL() {

@@ -244,6 +244,10 @@ func (s swap) runAtomically(ctx context.Context, statements ...string) error {
 // added stay, and allow null.
 func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, found references) (statements []string, err error) {
 	quote, alter := s.DB.Dialect.Quote, "ALTER TABLE "+s.live+" "
+	if len(s.Table.Key) == 0 && found.inUse != nil {
+		return nil, errors.New("its new rows have no key")
+	}
+
 	hasOtherKey := !slices.Equal(present.Description.Key, staged.Description.Key)
 	if hasOtherKey {
 		constraints, err := sqldb.Texts(ctx, s.tx, "SELECT conname FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", s.live)
@@ -280,7 +284,7 @@ func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, 
 		}
 	}
 
-	if hasOtherKey {
+	if hasOtherKey && len(s.Table.Key) > 0 {
 		statements = append(statements, alter+"ADD "+s.PrimaryKey(s.Table))
 	}
 	return statements, nil

@@ -36,6 +36,7 @@ type Target struct {
 	batches sync.Pool // of *batches.Batch, which only encode and write rows
 
 	typeRules         []tablestream.TypeRule
+	upsertKey         []string
 	keepsTransactions bool
 	swapping          sync.Mutex // held by the swaps of a one-off copy
 	hasSpool          atomic.Bool
@@ -77,6 +78,7 @@ func New(cfg Config) (*Target, error) {
 		Furnisher:         full,
 		full:              full,
 		typeRules:         typeRules,
+		upsertKey:         cfg.UpsertKey,
 		keepsTransactions: cfg.Consistency == tablestream.Transactional,
 		minRenamedBytes:   minRenamedBytes,
 	}
@@ -95,11 +97,22 @@ func (r *Target) Close(ctx context.Context) error {
 // Close makes no checkpoint, since sessions come and go while a task writes.
 func (t sessionTarget) Close(ctx context.Context) error { return t.Store.Close(ctx) }
 
+// ForTask returns what a task writes to.
+func (r *Target) ForTask() replica.Target {
+	if r.AddsRows() {
+		return newAppender(r, r)
+	}
+	return r
+}
+
 // OpenSession returns a session for plans, loads, verification and the cutover.
 func OpenSession(cfg Config) (connectapi.Scanner, error) {
 	target, err := New(keepingJournalMode(cfg))
 	if err != nil {
 		return nil, err
+	}
+	if target.AddsRows() {
+		return replica.NewSession(cfg.Replica, newAppender(target, sessionTarget{target})), nil
 	}
 	return replica.NewSession(cfg.Replica, sessionTarget{target}), nil
 }

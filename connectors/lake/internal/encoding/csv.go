@@ -105,7 +105,7 @@ func (l *csvLine) appendCellText(dst []byte, c *column, v connectapi.Value) ([]b
 // appendText appends the text of a cell, in quotes if it needs them.
 func (l *csvLine) appendText(dst, text []byte) []byte {
 	isEscaped := l.escapesFormulas && isFormula(text)
-	if len(text) > 0 && !isEscaped && !bytes.ContainsAny(text, ",\"\r\n") {
+	if len(text) > 0 && !isEscaped && !needsQuotes(text) {
 		return append(dst, text...)
 	}
 
@@ -113,13 +113,15 @@ func (l *csvLine) appendText(dst, text []byte) []byte {
 	if isEscaped {
 		dst = append(dst, '\'')
 	}
-	for _, c := range text {
-		if c == '"' {
-			dst = append(dst, '"')
-		}
-		dst = append(dst, c)
+	for at := bytes.IndexByte(text, '"'); at >= 0; at = bytes.IndexByte(text, '"') {
+		dst, text = append(append(dst, text[:at+1]...), '"'), text[at+1:]
 	}
-	return append(dst, '"')
+	return append(append(dst, text...), '"')
+}
+
+func needsQuotes(text []byte) bool {
+	has := func(c byte) bool { return bytes.IndexByte(text, c) >= 0 } // much faster than bytes.ContainsAny
+	return has(',') || has('"') || has('\r') || has('\n')
 }
 
 var negativeNumber = regexp.MustCompile(`^-[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?$`)

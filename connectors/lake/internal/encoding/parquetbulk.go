@@ -9,6 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 	"github.com/penstockio/penstock/internal/format/varint"
@@ -22,6 +23,7 @@ type BulkParquet struct {
 	// This memory is used again for each column.
 	values  parquetwrite.Values
 	numbers []int64
+	wide    columns.Vector
 }
 
 // NewBulkParquet returns a writer for structs of a schema. The file has only their fields, and the connector's version. Times of day

@@ -1,6 +1,7 @@
 package encoding
 
 import (
+	"encoding/binary"
 	"math"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -14,6 +15,8 @@ func (p *BulkParquet) AddColumns(b *columns.Batch) error {
 		if v := &b.Vectors[i]; c.isStoredAsItIs(v) {
 			scaled := v.Times(max(c.factor, 1), &p.numbers)
 			p.file.Columns[c.firstLeaf].AddVector(&scaled)
+		} else if c.kind == decimal128Kind && v.Form == columns.Bytes && p.widenDecimals(v) {
+			p.file.Columns[c.firstLeaf].AddVector(&p.wide)
 		} else if err := p.stageVector(c, v); err != nil {
 			return table.Reject(err)
 		}
@@ -41,6 +44,24 @@ func (c *column) isStoredAsItIs(v *columns.Vector) bool {
 		return lowErr == nil && highErr == nil
 	}
 	return false
+}
+
+// widenDecimals sets p.wide to the values of a vector in 128 bits. It reports false unless all are small enough for any precision.
+func (p *BulkParquet) widenDecimals(v *columns.Vector) bool {
+	wide := &p.wide
+	*wide = columns.Vector{Form: columns.Bytes, Validity: v.Validity, Offsets: append(wide.Offsets[:0], 0), Data: wide.Data[:0]}
+	for row := range v.Len() {
+		n, isSmall := table.SmallUnscaled(v.BytesAt(row))
+		if !isSmall {
+			return false
+		}
+
+		if !v.IsNull(row) {
+			wide.Data = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(wide.Data, uint64(n>>63)), uint64(n))
+		}
+		wide.Offsets = append(wide.Offsets, int32(len(wide.Data)))
+	}
+	return true
 }
 
 // stageVector stages the values of a vector by way of their encoded fields.

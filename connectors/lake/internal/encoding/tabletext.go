@@ -7,6 +7,7 @@ import (
 	"math"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
@@ -16,11 +17,15 @@ type TableText struct {
 
 	// AppendRow appends an encoded struct with its line break. It is not safe for concurrent use.
 	AppendRow func(dst, row []byte) ([]byte, error)
+
+	// AppendColumns is the same for all rows of a batch. It is nil if the format has no faster way for those.
+	AppendColumns func(dst []byte, b *columns.Batch) ([]byte, error)
 }
+
+const lineBreak = "\r\n"
 
 // NewTableCSV returns the format of RFC 4180 for structs of a schema. A null is nothing, and an empty text is "".
 func NewTableCSV(s *connectapi.Schema, escapesFormulas bool) TableText {
-	const lineBreak = "\r\n"
 	line, fields := csvLine{escapesFormulas: escapesFormulas}, table.TypeOf(s).Fields
 
 	var names [][]byte
@@ -44,7 +49,11 @@ func NewTableCSV(s *connectapi.Schema, escapesFormulas bool) TableText {
 		}
 		return append(dst, lineBreak...), CheckEnd(&in)
 	}
-	return TableText{Header: append(bytes.Join(names, []byte(",")), lineBreak...), AppendRow: appendRow}
+	return TableText{
+		Header:        append(bytes.Join(names, []byte(",")), lineBreak...),
+		AppendRow:     appendRow,
+		AppendColumns: (&csvVectors{line: &line, fields: fields, texts: cells}).append,
+	}
 }
 
 func cellTextOf(t *table.Type) table.AppendFunc {

@@ -11,6 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
@@ -37,6 +38,7 @@ type textEncoder struct {
 	encoding.TableText
 	out        *bufio.Writer
 	compressor io.WriteCloser // may be nil
+	lines      []byte         // reused
 }
 
 func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEncoder, err error) {
@@ -73,6 +75,14 @@ func (e *textEncoder) Add(rows [][]byte) error {
 	return nil
 }
 
+func (e *textEncoder) addColumns(b *columns.Batch) (err error) {
+	if e.lines, err = e.AppendColumns(e.lines[:0], b); err != nil {
+		return table.Reject(err)
+	}
+	_, err = e.out.Write(e.lines)
+	return err
+}
+
 func (e *textEncoder) Close() error {
 	if err := e.out.Flush(); err != nil || e.compressor == nil {
 		return err
@@ -91,7 +101,8 @@ func (t *Target) join(ctx context.Context, out io.Writer, of *replica.Table, par
 		if err != nil {
 			return err
 		}
-		return cmp.Or(eachPart(ctx, parts, file.AppendFile), file.Close())
+		appendPart := func(part *os.File, size int64) error { return file.AppendFile(part, size) }
+		return cmp.Or(eachPart(ctx, parts, appendPart), file.Close())
 	}
 
 	text, err := t.newTextEncoder(out, schema)
@@ -102,13 +113,13 @@ func (t *Target) join(ctx context.Context, out io.Writer, of *replica.Table, par
 	if err != nil {
 		return err
 	}
-	return eachPart(ctx, parts, func(part io.ReaderAt, size int64) error {
-		_, err := io.Copy(out, io.NewSectionReader(part, 0, size))
+	return eachPart(ctx, parts, func(part *os.File, size int64) error {
+		_, err := io.Copy(out, io.LimitReader(part, size)) // between local files, the kernel does that
 		return err
 	})
 }
 
-func eachPart(ctx context.Context, paths []string, use func(part io.ReaderAt, size int64) error) error {
+func eachPart(ctx context.Context, paths []string, use func(part *os.File, size int64) error) error {
 	for _, path := range paths {
 		part, err := os.Open(path)
 		if err != nil {

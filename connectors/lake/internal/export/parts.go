@@ -3,9 +3,11 @@ package export
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
@@ -45,7 +47,8 @@ func sourceSchema(t *replica.Table) (*connectapi.Schema, error) {
 	return b.Build()
 }
 
-func (w *partWriter) open() error {
+// open begins the part with the first rows of a range, unless it has begun.
+func (w *partWriter) open(number int64) error {
 	if w.encoder != nil {
 		return nil
 	}
@@ -57,7 +60,7 @@ func (w *partWriter) open() error {
 		w.fields = append(w.fields, field.Schema)
 	}
 
-	if w.file, err = os.CreateTemp(w.target.WorkFolder, "part-"); err == nil {
+	if w.file, err = os.CreateTemp(w.target.WorkFolder, fmt.Sprintf("part-%012d-", number)); err == nil {
 		w.encoder, err = w.target.newEncoder(w.file, schema)
 	}
 	return err
@@ -72,11 +75,11 @@ func (w *partWriter) cutRow(data []byte) (row, rest []byte) {
 	return data[:len(data)-in.Len()], in.Rest() // the encoder reports a malformed row
 }
 
-func (w *partWriter) Add(_ context.Context, _ int64, b *replica.Batch) error {
+func (w *partWriter) Add(_ context.Context, number int64, b *replica.Batch) error {
 	if b.Op != replica.Append || !w.table.IsStaged {
 		return errChanged
 	}
-	if err := w.open(); err != nil {
+	if err := w.open(number); err != nil {
 		return err
 	}
 
@@ -90,13 +93,16 @@ func (w *partWriter) Add(_ context.Context, _ int64, b *replica.Batch) error {
 }
 
 // AddColumns implements [replica.ColumnWriter].
-func (w *partWriter) AddColumns(_ context.Context, _ int64, b *columns.Batch) (err error) {
-	if err := w.open(); err != nil {
+func (w *partWriter) AddColumns(_ context.Context, number int64, b *columns.Batch) (err error) {
+	if err := w.open(number); err != nil {
 		return err
 	}
 	w.rows, b = w.rows+b.Rows, &columns.Batch{Rows: b.Rows, Vectors: b.Vectors[:len(w.fields)]}
 	if parquet, isParquet := w.encoder.(*encoding.BulkParquet); isParquet {
 		return parquet.AddColumns(b)
+	}
+	if text, isText := w.encoder.(*textEncoder); isText && text.AppendColumns != nil {
+		return text.addColumns(b)
 	}
 
 	if w.encoded, err = b.AppendRows(w.encoded[:0], w.fields); err != nil {
@@ -111,7 +117,13 @@ func (w *partWriter) AddColumns(_ context.Context, _ int64, b *columns.Batch) (e
 }
 
 func (w *partWriter) EndRange(context.Context, int64) (wantsMore bool, _ error) {
-	return w.rows < partRows, nil
+	return w.rows < partRows && !w.target.KeepsOrder, nil
+}
+
+// sortParts sorts the paths of parts by the numbers of their first ranges.
+func sortParts(paths []string) {
+	untilNumber := func(path string) string { return path[:strings.LastIndexByte(path, '-')+1] }
+	slices.SortStableFunc(paths, func(a, b string) int { return strings.Compare(untilNumber(a), untilNumber(b)) })
 }
 
 func (w *partWriter) Commit(context.Context) (receipt []byte, _ error) {

@@ -196,6 +196,8 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 		if err := t.checkFile(ctx, file, true); err != nil {
 			return nil, err
 		}
+
+		sortParts(parts)
 		return nil, t.Place.publish(ctx, file, t.WorkFolder, func(out io.Writer) error { return t.join(ctx, out, s.Table, parts) })
 	})
 }

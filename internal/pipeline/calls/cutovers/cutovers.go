@@ -1,4 +1,4 @@
-// Package cutovers declares the requests of a cutover. Each can be repeated.
+// Package cutovers declares the requests of a cutover. Each but AddRows can be repeated.
 package cutovers
 
 import (
@@ -23,6 +23,9 @@ var (
 	// SetSequences gives the target's sequences the values of the source's.
 	SetSequences = calls.Method[Sequences, calls.None]{Name: "set-sequences"}
 
+	// AddRows commits the rows that a copy has staged for tables that exist.
+	AddRows = calls.Method[Staged, Added]{Name: "add-rows"}
+
 	// AddDeferred creates the constraints that would have been in the way of changes, and returns those that are refused.
 	AddDeferred = calls.Method[calls.None, Gaps]{Name: "add-deferred"}
 
@@ -43,4 +46,21 @@ type Sequences struct {
 // Gaps has what the tables of a target lack.
 type Gaps struct {
 	Gaps []tablescan.SchemaGap `json:"gaps,omitempty"`
+}
+
+// Staged is what a sink must have for AddRows.
+type Staged struct {
+	Tables int `json:"staged_tables"`
+}
+
+// Added is the result of AddRows.
+type Added struct {
+	Tables []AddedRows `json:"added,omitempty"`
+}
+
+// AddedRows counts the rows that one table has got.
+type AddedRows struct {
+	Table    string `json:"table"`
+	Inserted int64  `json:"inserted"`
+	Updated  int64  `json:"updated"`
 }

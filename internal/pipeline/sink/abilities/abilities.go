@@ -7,6 +7,7 @@ package abilities
 import (
 	"context"
 
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
@@ -24,7 +25,9 @@ type Target struct {
 
 	// Tables that exist already:
 	Adopter            contract.Adopter
+	Appender           Appender
 	Auditor            contract.Auditor
+	ColumnMatcher      ColumnMatcher
 	DatabaseIdentifier contract.DatabaseIdentifier
 	Identifier         contract.Identifier
 	Replacer           contract.Replacer
@@ -67,7 +70,9 @@ func Of(target contract.Target) *Target {
 	t.OriginalKeeper, _ = target.(contract.OriginalKeeper)
 
 	t.Adopter, _ = target.(contract.Adopter)
+	t.Appender, _ = target.(Appender)
 	t.Auditor, _ = target.(contract.Auditor)
+	t.ColumnMatcher, _ = target.(ColumnMatcher)
 	t.DatabaseIdentifier, _ = target.(contract.DatabaseIdentifier)
 	t.Identifier, _ = target.(contract.Identifier)
 	t.Replacer, _ = target.(contract.Replacer)
@@ -114,4 +119,17 @@ type SwapPreparer interface {
 // InPlaceStager is a [contract.Target] that may load a table in place, without a staging table.
 type InPlaceStager interface {
 	StagesInPlace() bool
+}
+
+// ColumnMatcher is a [contract.Target] in which a copy heeds the columns of a table that exists.
+type ColumnMatcher interface {
+	// MatchColumns returns the pollspec.ColumnKind of the existing columns, by the Source of those in t. It returns a
+	// *contract.BlockedError if the table can't take the rows, and changes nothing.
+	MatchColumns(ctx context.Context, t *contract.Table) (map[string]string, error)
+}
+
+// Appender is a [contract.Finisher] whose tables only stage rows for the user's tables of the same names.
+type Appender interface {
+	// AddRows adds the rows of all tables in one transaction.
+	AddRows(ctx context.Context, tables []*contract.Table) ([]cutovers.AddedRows, error)
 }

@@ -54,6 +54,8 @@ type declined interface {
 	contract.Attacher
 	contract.Finisher
 	contract.Tidier
+	abilities.Appender
+	abilities.ColumnMatcher
 	abilities.ObjectKeeper
 	abilities.SwapPreparer
 }

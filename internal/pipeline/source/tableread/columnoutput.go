@@ -86,7 +86,7 @@ func (o *ColumnOutput) EndRow(isComplete bool) (isTaken bool, err error) {
 
 	o.batch.EndRow()
 	if o.size = size; size >= load.PieceBytes {
-		err = o.flush()
+		err = o.Flush()
 	}
 	return true, err
 }
@@ -122,7 +122,8 @@ func (o *ColumnOutput) derive() bool {
 	return true
 }
 
-func (o *ColumnOutput) flush() error {
+// Flush sends the rows that the output has accepted. A scan whose order matters calls it before it emits an encoded row.
+func (o *ColumnOutput) Flush() error {
 	defer o.reset()
 	if o.batch.Rows == 0 {
 		return o.read.out.AddColumns(o.rows, func(dst []byte) []byte { return dst }) // this only counts the rows

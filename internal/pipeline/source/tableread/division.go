@@ -34,6 +34,8 @@ type Heap struct {
 	Rows, Bytes int64 // that have to be read, roughly
 	Pages       int64 // of the table or its largest partition; 0 unless it should be read in ranges of pages
 	IsFrozen    bool  // all transactions of all readers have the same snapshot, so that no row moves
+
+	HasLargePages bool // each is a whole range, which is too coarse for a limit on the rate
 }
 
 // KeySample is a sample of the keys in a part of a table.
@@ -59,7 +61,7 @@ func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
 
 	start.Last, start.Order = within.Last, cmp.Or(within.Order, scan.Order)
 	if within.Member == load.AllMembers && request.MayShare {
-		return start, checkUndivided(scans)
+		return start, checkUndivided(scans, request)
 	}
 	if !request.IsOpenEnded || within.Member == load.AllMembers {
 		return start, nil
@@ -80,14 +82,14 @@ func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
 }
 
 // checkUndivided returns errDivisible if a table without a key has more than one usual range of pages.
-func checkUndivided(scans []RangeScan) error {
+func checkUndivided(scans []RangeScan, request *load.ReadRequest) error {
 	var bytes int64
 	for _, scan := range scans {
 		if scan.Heap == nil {
 			return nil
 		}
 		heap, err := scan.Heap.Measure()
-		if err != nil || heap.Pages == 0 {
+		if err != nil || !heap.hasPagesFor(request) {
 			return err
 		}
 		bytes += heap.Bytes
@@ -112,7 +114,7 @@ func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ er
 	switch heap, err := scan.Heap.Measure(); {
 	case err != nil:
 		return false, err
-	case needsPages, heap.IsFrozen && heap.Pages > 0 && heap.Bytes > usualRangeBytes && mayUsePages:
+	case needsPages, heap.IsFrozen && heap.hasPagesFor(request) && heap.Bytes > usualRangeBytes && mayUsePages:
 		start.Order, start.Last = pageOrder, heap.pageAfter(within.After, start.Rows)
 		return true, nil
 	case heap.Bytes <= usualRangeBytes:
@@ -132,6 +134,10 @@ func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ er
 		start.Last = sample.Keys[len(sample.Keys)/parts-1]
 	}
 	return true, nil
+}
+
+func (h Heap) hasPagesFor(request *load.ReadRequest) bool {
+	return h.Pages > 0 && (!h.HasLargePages || request.RowsPerSecond == 0)
 }
 
 // pageAfter returns the end of a range of pages that has about so many rows at most, or nil if that is the rest of the table.

@@ -122,5 +122,5 @@ func (r *rangeRead) readColumns(ctx context.Context, m *rangeMember, scan Column
 	if err := scan.ReadColumns(ctx, c, out, emit); err != nil {
 		return err
 	}
-	return out.flush()
+	return out.Flush()
 }

@@ -26,6 +26,7 @@ type Export struct {
 	Format          string `json:"format"`
 	Compression     string `json:"compression,omitempty"`
 	EscapesFormulas bool   `json:"escape_formulas,omitempty"`
+	KeepsOrder      bool   `json:"keep_order,omitempty"` // rows follow the order of their ranges
 
 	File      string `json:"file,omitempty"`      // for the only table; empty: each file is named after its table
 	Namespace string `json:"namespace,omitempty"` // which the names of files leave out

@@ -24,7 +24,7 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 	var targets []*target
 	for _, kind := range kinds {
 		g := newSQLTarget(&database{t: t, namespace: "public"}, kind)
-		g.run(`CREATE TABLE t (id BIGINT PRIMARY KEY, name TEXT NOT NULL, zip VARCHAR(5), gone INT NOT NULL);
+		g.run(`CREATE TABLE t (id BIGINT PRIMARY KEY, name TEXT NOT NULL, zip INT, gone INT NOT NULL);
 			CREATE TABLE pairs (n INT, code VARCHAR(9), PRIMARY KEY (code, n));
 			CREATE TABLE parent (id INT PRIMARY KEY, name VARCHAR(9) NOT NULL);
 			CREATE TABLE child (id INT, FOREIGN KEY (id) REFERENCES parent (id));
@@ -40,7 +40,7 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 	write("parent.csv", "id,name\n1,new\n2,other\n")
 	write("t.csv", "id,name,zip\n1,a,10115\n2,,10117\n")
 	p.expectPrinted(replace, 1, "are as they were", "keeps the NOT NULL of column name")
-	write("t.csv", "id,name,zip\n1,a,10115\n2,b,10117\n")
+	write("t.csv", "id,name,zip\n1,1.10,10115\n2,1.5,N1\n")
 	write("pairs.csv", "n,code\n1,a\n1,a\n")
 	p.expectPrinted(replace, 1, "are as they were", "keeps its primary key (code, n)")
 	for _, g := range all {
@@ -50,7 +50,13 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 	write("pairs.csv", "n,code\n1,a\n2,a\n")
 	p.expectPrinted(replace, 0, "dropped column gone", "changed column zip from")
 	for _, g := range all {
-		g.expectRows("SELECT * FROM t ORDER BY id", "1,a,10115 2,b,10117")
+		g.expectRows("SELECT * FROM t ORDER BY id", "1,1.10,10115 2,1.5,N1")
+		if g.kind == sqlite {
+			g.expectRows("SELECT type FROM pragma_table_info('pairs')", "INT VARCHAR(9)")
+		} else {
+			g.expectRefusal("INSERT INTO pairs VALUES (3000000000, 'a')")
+			g.expectRefusal("INSERT INTO parent VALUES (7, 'far too long')")
+		}
 		g.expectRows("SELECT * FROM pairs ORDER BY n", "1,a 2,a")
 		g.expectRows("SELECT * FROM parent ORDER BY id", "1,new 2,other")
 		for _, refused := range []string{

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -68,8 +69,25 @@ func (c *cutover) handCopyOver(ctx context.Context) error {
 		}
 	}
 
+	if c.request.StagedTables > 0 {
+		if err := c.addRows(ctx); err != nil {
+			return err
+		}
+	}
+
 	if err := c.stopPipeline(ctx); err != nil {
 		return err
 	}
 	return c.pipelines.reconcile(ctx, name)
+}
+
+// addRows has the target commit the rows of --append or --upsert.
+func (c *cutover) addRows(ctx context.Context) error {
+	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error {
+		added, err := cutovercalls.AddRows.Call(ctx, t, cutovercalls.Staged{Tables: c.request.StagedTables})
+		for _, rows := range added.Tables {
+			c.edit(func(r *api.Cutover) { r.Added = append(r.Added, api.AddedRows(rows)) })
+		}
+		return err
+	})
 }

@@ -14,9 +14,6 @@ import (
 // The row numbers of a table without a key are its primary key, and a cutover drops them. Some MySQL servers require a primary
 // key in each table. There the column stays as an invisible AUTO_INCREMENT key, which the application does not notice.
 
-const requiredKeyQuery = "SHOW VARIABLES WHERE variable_name IN " +
-	"('sql_require_primary_key', 'sql_generate_invisible_primary_key', 'innodb_force_primary_key')"
-
 // keptKey is the column with the row numbers of a table that can't lose its primary key.
 type keptKey struct {
 	column   string
@@ -31,7 +28,7 @@ func (f *Finisher) findKeptKey(ctx context.Context, q sqldb.Querier, t *replica.
 		return nil, nil
 	}
 
-	variables, err := sqldb.Texts(ctx, q, requiredKeyQuery)
+	variables, err := sqldb.Texts(ctx, q, store.RequiredKeyQuery)
 	on := slices.IndexFunc(variables, func(row []string) bool { return row[1] == "ON" })
 	if err != nil || on < 0 {
 		return nil, err

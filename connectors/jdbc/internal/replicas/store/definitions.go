@@ -73,7 +73,7 @@ func (s *Store) createWithIndexOn(t *replica.Table, hash *replica.Column) []stri
 	}
 
 	columns := t.Columns
-	if s.numbersByRowID(t) {
+	if s.numbersByRowID(t) || s.OmitsRowNumbers(t) {
 		columns, key = columns[:len(columns)-1], nil
 	}
 
@@ -144,7 +144,7 @@ const minRowsWithoutKey = 10_000
 
 // CreateForLoad is like CreateTable for the table of a step. It leaves out the indexes that can wait for the end of its ranges.
 func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
-	if !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || s.needsKeyAtOnce(t) {
+	if !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || s.needsKeyAtOnce(t) || s.OmitsRowNumbers(t) {
 		return s.CreateTable(t)
 	}
 	if s.DB.Dialect != sqldb.PostgreSQL { // their primary keys are part of the table

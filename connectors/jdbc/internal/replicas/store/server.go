@@ -23,6 +23,8 @@ type mySQLServer struct {
 	IsMariaDB  bool   // a URL with mysql:// may lead to it
 	foldsNames bool   // it has lower_case_table_names
 
+	requiresKeys bool // it is only read for a copy
+
 	MisreadsNumbers bool             // see table.Limits.MisreadsJSONNumbers
 	JSON            table.JSONLimits // of the type JSON
 }
@@ -56,6 +58,7 @@ func (s *Store) ReadServer(ctx context.Context) error {
 		IsMariaDB:       strings.Contains(version, "MariaDB"),
 		foldsNames:      lowerCaseNames != 0,
 		MisreadsNumbers: stored != number,
+		requiresKeys:    s.IsCopy && s.requiresKeys(ctx),
 	}
 	s.MySQL.JSON = jsonLimitsOf(s.MySQL.IsMariaDB, takes32Levels)
 	return s.Explain(err)

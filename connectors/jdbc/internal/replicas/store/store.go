@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // Config has the settings of the connector that concern replicas.
@@ -27,6 +28,9 @@ type Config struct {
 	Types       string // the value of replica.types
 	Attaches    bool   // the value of replica.attach
 	HidesValues bool   // errors leave out the words of the database
+
+	Existing  string   // the value of pollspec.ExistingKey
+	UpsertKey []string // the value of pollspec.UpsertKey
 }
 
 // Store is a database with replicas.
@@ -37,6 +41,8 @@ type Store struct {
 	User          string
 	Owner         string // see replica.Config
 	IsCopy        bool   // the pipeline is that of penstock copy
+	Existing      string // see Config
+	HasServers    bool   // several sources share the tables
 	HasFullSchema bool
 	Attaches      bool
 	MaxIdle       time.Duration // see maxIdle
@@ -94,11 +100,18 @@ func Open(cfg Config) (*Store, error) {
 		User:          cfg.Connection.User,
 		Owner:         cfg.Replica.Owner,
 		IsCopy:        cfg.Replica.Copy != "",
+		Existing:      cfg.Existing,
+		HasServers:    len(cfg.Replica.Servers) > 0,
 		HasFullSchema: cfg.Schema == tablestream.FullSchema,
 		Attaches:      cfg.Attaches,
 		MaxIdle:       maxIdle,
 		namespaces:    map[string]bool{},
 	}, nil
+}
+
+// AddsRows reports whether a copy has --append or --upsert.
+func (s *Store) AddsRows() bool {
+	return s.IsCopy && (s.Existing == pollspec.Append || s.Existing == pollspec.Upsert)
 }
 
 // Close closes all connections.

@@ -1,0 +1,236 @@
+package copysync
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/pflag"
+
+	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// addFlags make a copy add its rows to tables that exist.
+type addFlags struct {
+	appends, upserts bool
+	key              []string
+}
+
+func (f *addFlags) addTo(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.appends, "append", false, "insert the rows into existing tables")
+	flags.BoolVar(&f.upserts, "upsert", false, "update the rows of existing tables that have the same key, and insert the others")
+	flags.StringSliceVar(&f.key, "key", nil, "unique `columns` by which --upsert finds rows (default: the primary key)")
+}
+
+// mode returns the value for [pollspec.ExistingKey], which is also the name of the flag, or "".
+func (f addFlags) mode() string {
+	switch {
+	case f.upserts:
+		return pollspec.Upsert
+	case f.appends:
+		return pollspec.Append
+	}
+	return ""
+}
+
+func schemeOf(url string) string {
+	scheme, _, _ := strings.Cut(url, "://")
+	return strings.ToLower(scheme)
+}
+
+func isSQL(t api.PipelineTarget) bool {
+	return slices.Contains([]string{"postgres", "postgresql", "mysql", "mariadb", "sqlite"}, schemeOf(t.URL))
+}
+
+// checkAdding returns an error if the flags for existing tables do not fit each other, or the targets.
+func (o copyOptions) checkAdding(p api.Pipeline) error {
+	mode := o.adding.mode()
+	switch {
+	case o.adding.key != nil && (!o.adding.upserts || len(o.adding.key) == 0):
+		return exit.UsageErrorf("--key names the columns for --upsert. To give a new table a key, use -f with a rule that has key")
+	case mode == "":
+		return nil
+	case o.replaces || o.adding.appends && o.adding.upserts:
+		return exit.UsageErrorf("choose one of --append, --upsert and --replace")
+	case len(p.Targets) > 1:
+		return exit.UsageErrorf("--%s takes one target, since all tables commit together. Run a copy for each", mode)
+	}
+
+	for _, t := range p.Targets {
+		switch {
+		case !isSQL(t):
+			return exit.UsageErrorf("--%s needs PostgreSQL, MySQL, MariaDB or SQLite as the target. "+
+				"To keep another target up to date, use penstock sync", mode)
+		case cmp.Or(t.Schema, tablestream.RowsSchema) != tablestream.RowsSchema || len(t.Types) > 0:
+			return exit.UsageErrorf("with --%s, tables keep their definitions: leave out --schema and types", mode)
+		case schemeOf(t.URL) == "sqlite" && isSameDatabase(p.Source.URL, t.URL):
+			return exit.UsageErrorf("the target is the source's own file. Use INSERT INTO … SELECT in SQLite")
+		}
+	}
+	return nil
+}
+
+// markExisting tells the SQL targets of a pipeline what to do with the tables that they have.
+func (o copyOptions) markExisting(p api.Pipeline) {
+	mode := o.adding.mode()
+	if o.replaces && addresses.IsOfFiles(p.Source.URL) {
+		mode = pollspec.KeepTypes
+	}
+
+	for name, t := range p.Targets {
+		if mode != "" && isSQL(t) {
+			t.Config = pipelineclient.WithSetting(t.Config, pollspec.ExistingKey, mode)
+			t.Config[pollspec.UpsertKey] = strings.Join(o.adding.key, ",")
+			p.Targets[name] = t
+		}
+	}
+}
+
+// plan returns the plan of a copy. If files go into tables that exist, a first plan finds the columns of those, and the source
+// is then told to read its cells accordingly.
+func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePlan, error) {
+	heedsColumns := func(t api.PipelineTarget) bool { return t.Config[pollspec.ExistingKey] != "" }
+	if !addresses.IsOfFiles(file.Source.URL) || !slices.ContainsFunc(slices.Collect(maps.Values(file.Targets)), heedsColumns) {
+		return r.PlanWithLogins(ctx, file)
+	}
+
+	planWith := func(d pollspec.Declared) (api.PipelinePlan, error) {
+		encoded, _ := json.Marshal(d) // texts always can be
+		file.Source.Config = pipelineclient.WithSetting(file.Source.Config, pollspec.DeclaredKey, string(encoded))
+		return r.PlanWithLogins(ctx, file)
+	}
+
+	plan, err := planWith(pollspec.Declared{IsPending: true})
+	if err != nil || len(plan.Problems) > 0 {
+		return plan, err
+	}
+	return planWith(declaredIn(plan))
+}
+
+// declaredIn returns the kinds of the existing columns in a plan. A column that a rule changes is read as usual.
+func declaredIn(plan api.PipelinePlan) pollspec.Declared {
+	declared := pollspec.Declared{Tables: map[string]map[string]pollspec.ColumnKind{}}
+	for _, t := range plan.Tables {
+		kinds := map[string]pollspec.ColumnKind{}
+		for _, target := range t.Targets {
+			for _, c := range t.Columns {
+				if kind := target.ColumnKinds[c.Name]; kind != "" && c.Rule == "" {
+					kinds[strings.ToLower(c.Name)] = kind
+				}
+			}
+		}
+
+		for _, source := range sourcesOf(t) {
+			declared.Tables[source] = kinds
+		}
+	}
+	return declared
+}
+
+func sourcesOf(t api.PlannedTable) []string {
+	if len(t.Sources) > 0 {
+		return t.Sources
+	}
+	return []string{t.Name}
+}
+
+// ownTables returns a problem for each table that would get its own rows.
+func ownTables(file api.Pipeline, plan api.PipelinePlan) (problems []string) {
+	for _, t := range plan.Tables {
+		for _, target := range t.Targets {
+			if pipelinefile.HasServers(file) {
+				t.Name, _ = tablestream.CutPartName(t.Name)
+				target.Table, _ = tablestream.CutPartName(target.Table)
+			}
+
+			isRead := func(source string) bool {
+				_, name, _ := strings.Cut(source, ".")
+				if query, isQuery := file.Queries[name]; isQuery {
+					return regexp.MustCompile(`(?i)\b` + regexp.QuoteMeta(name) + `\b`).MatchString(query.SQL)
+				}
+				return source == target.Table || name == target.Table
+			}
+			if target.IsInSource && slices.ContainsFunc(sourcesOf(t), isRead) {
+				problems = append(problems, fmt.Sprintf("table %s is the source's own table. Name another with --as, "+
+					"or choose another target", target.Table))
+			}
+		}
+	}
+	return problems
+}
+
+// addRows stages the rows of all tables, and commits them.
+func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
+	if err = r.runCopyStep(ctx, file, r.Stderr, r.report); err == nil {
+		err = checkNothingReplaced(r.report.PipelineStatus)
+	}
+	if err != nil {
+		err = fmt.Errorf("the copy has failed, and no table was changed:\n%w", err)
+	} else {
+		r.failure = failedCommit
+		r.report.Added, err = r.handCopyOver(ctx, file.Name, countTables(file, r.report.PipelineStatus))
+	}
+
+	switch {
+	case err == nil:
+	case len(r.report.Added) > 0: // a failure would make a scheduler add them again
+		r.Notef("The rows are committed, but their staging tables may remain until the next copy: %v", err)
+		return nil
+	case ctx.Err() != nil && r.failure == failedCommit:
+		return errors.New("the copy was interrupted in its last step, so the tables have all new rows or none. Check that before you repeat it")
+	default:
+		const patience = 15 * time.Second
+		cleanupCtx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		_, _ = r.handCopyOver(cleanupCtx, file.Name, 0) // otherwise the next copy removes the staging tables
+	}
+	return err
+}
+
+// checkNothingReplaced returns an error if a value was staged as another one, of which other copies only warn.
+func checkNothingReplaced(status api.PipelineStatus) error {
+	for _, connector := range slices.Concat(status.AllSources(), status.Targets) {
+		for _, c := range connector.Conditions {
+			if c.Severity == connectapi.SeverityDataLoss.String() {
+				return fmt.Errorf("%s. Convert such values with --query", c.Message)
+			}
+		}
+	}
+	return nil
+}
+
+// countTables returns how many tables the only target has got.
+func countTables(file api.Pipeline, status api.PipelineStatus) int {
+	names := map[string]bool{}
+	for _, t := range status.Tables {
+		if pipelinefile.HasServers(file) {
+			t.Name, _ = tablestream.CutPartName(t.Name)
+		}
+		if len(t.Targets) > 0 {
+			names[t.Name] = true
+		}
+	}
+	return len(names)
+}
+
+func describeAdded(added []api.AddedRows) (text string) {
+	for _, rows := range added {
+		text += fmt.Sprintf("%s: %s inserted, %s updated\n", rows.Table, humanize.Comma(rows.Inserted), humanize.Comma(rows.Updated))
+	}
+	return text
+}

@@ -1,0 +1,105 @@
+package copysync
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
+	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// readFlags stand for parameters of a source's path.
+type readFlags struct {
+	sheet, delimiter string
+	hasNoHeader      bool
+}
+
+func (f *readFlags) addTo(flags *pflag.FlagSet) {
+	flags.StringVar(&f.sheet, "sheet", "", "`name` of the only sheet to read from a workbook")
+	flags.StringVar(&f.delimiter, "delimiter", "", "`character` between the cells of a CSV source, or tab (default: as the file shows)")
+	flags.BoolVar(&f.hasNoHeader, "no-header", false, "the first row of a CSV source is data")
+}
+
+// These match the names of files for which a flag would have no effect.
+var (
+	noWorkbookName = regexp.MustCompile(`(?i)\.([ctp]sv|txt|jsonl?|ndjson|avro|parquet)(\.\w+)?$|^stdin$`)
+	noCSVName      = regexp.MustCompile(`(?i)\.(jsonl?|ndjson|avro|parquet)(\.\w+)?$`)
+)
+
+// applyTo returns the URL of a source with the parameters for the flags.
+func (f readFlags) applyTo(url string) (string, error) {
+	if f == (readFlags{}) {
+		return url, nil
+	}
+
+	u, err := pipelinefile.ParseURL(url)
+	isOfFiles := err == nil && addresses.IsOfFiles(url)
+	switch {
+	case f.sheet != "" && (!isOfFiles || noWorkbookName.MatchString(u.Query["entry"])):
+		return "", exit.UsageErrorf("--sheet is for a source that is a workbook. Choose other tables with --tables")
+	case !isOfFiles || noCSVName.MatchString(u.Query["entry"]):
+		return "", exit.UsageErrorf("--delimiter and --no-header describe a source in CSV. %s", exportedCSVAdvice)
+	}
+
+	parameters := map[string]string{"sheet": f.sheet, "separator": f.delimiter}
+	if strings.EqualFold(f.delimiter, "tab") {
+		parameters["separator"] = `\t`
+	} else if len(f.delimiter) == 1 { // a setting would lose a space or a tab
+		parameters["separator"] = strconv.Itoa(int(f.delimiter[0]))
+	}
+	if f.hasNoHeader {
+		parameters["header"] = "false"
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(parameters)) {
+		if parameters[name] != "" && u.Query[name] != "" {
+			return "", exit.UsageErrorf("the source has the parameter %s, and a flag sets it too: leave one out", name)
+		}
+		url = pipelinefile.WithParameter(url, name, parameters[name])
+	}
+	return url, nil
+}
+
+// applyFlags returns a pipeline with the settings that the flags of a copy stand for. Its exports must be prepared.
+func (r *copyRun) applyFlags(p api.Pipeline) (_ api.Pipeline, err error) {
+	o := r.options
+	if p.Source.URL, err = o.reading.applyTo(p.Source.URL); err != nil {
+		return p, err
+	}
+
+	for _, e := range r.exports {
+		if e.File != "" && len(p.Tables) == 0 && o.targets.Selection.Excluded == "" && addresses.IsGlob(p.Source.URL) {
+			p.Source.URL = pipelinefile.WithParameter(p.Source.URL, "table", addresses.GlobTable)
+		}
+	}
+
+	o.markExisting(p)
+	return o.withTargetSchema(p)
+}
+
+func (o copyOptions) withTargetSchema(p api.Pipeline) (api.Pipeline, error) {
+	if o.targetSchema == "" {
+		return p, nil
+	}
+
+	for name, t := range p.Targets {
+		l := logins.Parse(t.URL)
+		if schemeOf(t.URL) == "sqlite" || t.Config[pollspec.ExportKey] != "" || l != nil && !l.IsPostgreSQL() && l.Database() != "" {
+			return p, exit.UsageErrorf("target %s has no schemas: leave out --target-schema, and name the database or the folder in the target", name)
+		}
+	}
+	return pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {
+		s.Config = pipelineclient.WithSetting(s.Config, tablestream.NamespaceKey, o.targetSchema)
+	}), nil
+}

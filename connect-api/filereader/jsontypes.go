@@ -1,0 +1,153 @@
+package filereader
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// profileJSON finds a column for each member of the objects.
+func profileJSON(f *file) (*Profile, error) {
+	from := f.From
+	f.From = Position{}
+	d, err := openJSONText(f)
+	if f.From = from; err != nil {
+		return nil, err
+	}
+	defer d.close()
+
+	p := &jsonProfiler{decoder: d, indexes: map[string]int{}}
+	pieces, err := (&pass[*jsonProfiler]{text: d.text, profiler: p, hasLines: d.form == jsonLines}).run()
+	if err != nil {
+		return nil, err
+	}
+
+	b := connectapi.NewStruct("")
+	for _, c := range p.columns {
+		if c.hasLongInteger && c.schema.Type() == connectapi.TypeFloat64 { // only a text holds both kinds of numbers
+			c.schema = connectapi.OptionalStringSchema
+		}
+		b.Field(c.name, c.schema)
+	}
+	s, err := b.Build()
+	return &Profile{schema: s, pieces: pieces, notes: slices.Clone(f.notes)}, err
+}
+
+// jsonProfiler is the [profiler] of JSON.
+type jsonProfiler struct {
+	decoder *jsonDecoder
+	columns []jsonColumn
+	indexes map[string]int                               // of columns, by their names
+	widened map[[2]*connectapi.Schema]*connectapi.Schema // the results of widen, which is slow
+}
+
+type jsonColumn struct {
+	name           string
+	schema         *connectapi.Schema
+	hasLongInteger bool
+}
+
+func (p *jsonProfiler) step() error {
+	if err := p.decoder.nextObject(); err != nil {
+		return err
+	}
+
+	for place, m := range p.decoder.object.members {
+		i := p.decoder.fields.find(place, m.name, p.columnFor)
+		c := &p.columns[i]
+		if s := schemaOfJSON(m.value); s != c.schema && s != emptySchema {
+			c.schema = p.widen(c.schema, s)
+		}
+		c.hasLongInteger = c.hasLongInteger || isRoundedAsFloat(m.value)
+	}
+
+	if len(p.columns) > maxColumns {
+		return fmt.Errorf("the objects have more than %d different members", maxColumns)
+	}
+	return nil
+}
+
+// columnFor returns the index of a column, which it adds if necessary.
+func (p *jsonProfiler) columnFor(name []byte) int {
+	i, exists := p.indexes[string(name)]
+	if !exists {
+		i = len(p.columns)
+		p.columns, p.indexes[string(name)] = append(p.columns, jsonColumn{name: string(name), schema: emptySchema}), i
+	}
+	return i
+}
+
+func (p *jsonProfiler) widen(a, b *connectapi.Schema) *connectapi.Schema {
+	pair := [2]*connectapi.Schema{a, b}
+	if p.widened == nil {
+		p.widened = map[[2]*connectapi.Schema]*connectapi.Schema{}
+	}
+	if p.widened[pair] == nil {
+		p.widened[pair] = widen(a, b)
+	}
+	return p.widened[pair]
+}
+
+func (p *jsonProfiler) fork(t *text) *jsonProfiler {
+	return &jsonProfiler{decoder: &jsonDecoder{text: t}, columns: slices.Clone(p.columns), indexes: maps.Clone(p.indexes)}
+}
+
+func (p *jsonProfiler) join(fork *jsonProfiler) (isChanged bool) {
+	isChanged = !slices.Equal(p.columns, fork.columns)
+	p.columns, p.indexes = fork.columns, fork.indexes
+	return isChanged
+}
+
+// isRoundedAsFloat reports whether a value is an integer that no float64 has.
+func isRoundedAsFloat(value []byte) bool {
+	const floatDigits = 15
+	if len(value) <= floatDigits || value[0] != '-' && value[0]-'0' > 9 {
+		return false
+	}
+	n, err := strconv.ParseInt(string(value), 10, 64)
+	return err == nil && strconv.FormatFloat(float64(n), 'f', 0, 64) != string(value)
+}
+
+// jsonNumberSchemas has the schemas of numbers with a fraction, by their scales.
+var jsonNumberSchemas = func() (schemas [maxDecimalDigits - maxInt64Digits + 1]*connectapi.Schema) {
+	for scale := range schemas {
+		schemas[scale] = (&numberProfile{scale: scale}).schema()
+	}
+	return schemas
+}()
+
+func schemaOfJSON(value []byte) *connectapi.Schema {
+	switch value[0] {
+	case 'n':
+		return emptySchema
+	case 't', 'f':
+		return connectapi.OptionalBooleanSchema
+	case '"':
+		return connectapi.OptionalStringSchema
+	case '{', '[':
+		return jsonSchema
+	}
+
+	if _, whole, fraction := parsePlain(value); whole > 0 {
+		return jsonNumberSchemas[fraction]
+	}
+
+	n, isPlain := parseNumber(value, '.')
+	if !isPlain || len(n.exponent) > 0 {
+		if number, _ := strconv.ParseFloat(string(value), 64); !math.IsInf(number, 0) {
+			return connectapi.OptionalFloat64Schema
+		}
+		return connectapi.OptionalStringSchema
+	}
+	if _, fits := n.int64(64); fits && len(n.fraction) == 0 {
+		return connectapi.OptionalInt64Schema
+	}
+	if n.wholeDigits > maxInt64Digits || len(n.fraction) >= len(jsonNumberSchemas) {
+		return connectapi.OptionalStringSchema
+	}
+	return jsonNumberSchemas[len(n.fraction)]
+}

@@ -1,0 +1,213 @@
+package filereader
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/parquet-go/parquet-go"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+func pick(r *rand.Rand, choices ...string) string { return choices[r.IntN(len(choices))] }
+
+// randomCSV returns a file in which a few late rows change types, are broken, or need a note.
+func randomCSV(r *rand.Rand) string {
+	end := pick(r, "\n", "\r\n", "\r")
+	text := "id,price,at,note" + end
+	for row := range 600 {
+		cells := []string{
+			strconv.Itoa(row), pick(r, "1.5", "-20.25", "0", ""), pick(r, "2024-02-29", "1969-12-31 23:59:59.5"),
+			pick(r, "a", "", `""`, "é", `"a,b"`, `"1`+end+`2,3.5,2024-01-01,x`+end+`"`, `"say ""a""`+end+end+`"`),
+		}
+		if row > sampleRows && r.IntN(80) == 0 {
+			cells[r.IntN(len(cells))] = pick(r, "N/A", "007", "1.234", `7"`, `"a"b`, "a,b", "caf\xe9", "13/02/2024", "1e+3",
+				"123456789012345678.5", end+end+"1", "x"+end+",,,"+end+"id,price,at,note"+end)
+		}
+		text += strings.Join(cells, ",") + end
+	}
+	return text + pick(r, "", "", "Total,1,,")
+}
+
+func randomJSON(r *rand.Rand) string {
+	var rows []string
+	for row := range 400 {
+		last := pick(r, `"s":"a\nb\u00e9"`, `"s":""`, `"o": {"a": [1, null]}`, `"n":1.5`, `"n":-2`, `"none":null`)
+		if r.IntN(80) == 0 {
+			last = pick(r, `"n":1e3`, `"n":9007199254740993`, `"n":0.125`, `"n":{}`, `"l\u0061te":true`, `"id":"x"`, `"n":01`)
+		}
+		rows = append(rows, fmt.Sprintf(`{"id":%d,%s}`, row, last))
+	}
+	return pick(r, strings.Join(rows, "\n")+"\n", strings.Join(rows, "\r\n\n")+"\n", "[\n"+strings.Join(rows, ",\n")+"]")
+}
+
+func randomParquet(r *rand.Rand) string {
+	type row struct {
+		Small    int32
+		Unsigned uint32
+		Text     *string
+		Ratio    float64
+		List     []int64   `parquet:",list"`
+		Day      int32     `parquet:",date"`
+		Price    int64     `parquet:",decimal(2:12)"`
+		At       time.Time `parquet:",timestamp(microsecond)"`
+	}
+
+	rows := make([]row, 300)
+	for i := range rows {
+		rows[i] = row{-r.Int32(), r.Uint32(), nil, r.Float64(), make([]int64, r.IntN(3)), r.Int32N(3e6), 500 - r.Int64N(1000), time.Unix(r.Int64N(1e9), 0)}
+		if r.IntN(3) > 0 {
+			rows[i].Text = new(pick(r, "", "a", "é", "\xff"))
+		}
+	}
+
+	var file strings.Builder
+	_ = parquet.Write(&file, rows, parquet.MaxRowsPerRowGroup(10+r.Int64N(50))) // the reader would fail
+	return file.String()
+}
+
+// collect returns the encodings of so many records at most, and the errors among them.
+func collect(count int64, next func() (*Record, error)) (rows []string) {
+	for range count {
+		switch record, err := next(); {
+		case err == nil:
+			rows = append(rows, string(record.Value))
+		case isBrokenRow(err):
+			rows = append(rows, err.Error())
+		default:
+			return rows
+		}
+	}
+	return rows
+}
+
+// throughVectors returns a function like r.Next whose values have passed vectors.
+func throughVectors(r *Reader) func() (*Record, error) {
+	batch := columns.Batch{Vectors: make([]columns.Vector, len(r.Schema().Fields()))}
+	var vectors []*columns.Vector
+	var schemas []*connectapi.Schema
+	for i, field := range r.Schema().Fields() {
+		batch.Vectors[i] = columns.NewExactVector(table.TypeOf(field.Schema), false)
+		vectors, schemas = append(vectors, &batch.Vectors[i]), append(schemas, field.Schema)
+	}
+
+	return func() (*Record, error) {
+		batch.Reset()
+		if isComplete, err := r.NextInto(vectors); err != nil {
+			return nil, err
+		} else if !isComplete {
+			return r.Last()
+		}
+
+		batch.EndRow()
+		value, err := batch.AppendRows(nil, schemas)
+		return &Record{Value: value}, err
+	}
+}
+
+func TestOneReaderAndManyGiveTheSameRows(t *testing.T) {
+	for name, generate := range map[string]func(*rand.Rand) string{"a.csv": randomCSV, "a.json": randomJSON, "a.parquet": randomParquet} {
+		for seed := range uint64(40) {
+			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
+				r := rand.New(rand.NewPCG(seed, 1))
+				checkPieces(t, name, generate(r), passSizes{blockBytes: 1 + r.IntN(200), blocks: 2 + r.IntN(6), pieceBytes: 900, pieceRows: 60})
+			})
+		}
+	}
+}
+
+func checkPieces(t *testing.T, name, content string, sizes passSizes) {
+	o := named(name)
+	o.NeedsColumns, o.Size = true, int64(len(content))
+	open := func(sizes passSizes) *Reader {
+		r, err := openWith(strings.NewReader(content), o, sizes)
+		must(t, err)
+		t.Cleanup(r.Close)
+		return r
+	}
+
+	one, many := open(usualPassSizes()), open(sizes)
+	if !one.Schema().Equal(many.Schema()) || !slices.Equal(one.Notes(), many.Notes()) || len(many.Pieces()) < 3 {
+		t.Fatalf("%d pieces have %s with %v, want %s with %v", len(many.Pieces()), many.Schema(), many.Notes(), one.Schema(), one.Notes())
+	}
+
+	o.Schema, _ = Merge(nil, one.Schema())
+	o.Profile = one.Profile()
+	want := collect(math.MaxInt64, open(sizes).Next)
+
+	var got []string
+	o.Profile = many.Profile()
+	for _, piece := range many.Pieces() {
+		o.From = piece.From
+		got = append(got, collect(piece.Records, throughVectors(open(sizes)))...)
+	}
+	if diff := cmp.Diff(want, got); diff != "" || len(want) < 300 {
+		t.Errorf("the pieces of %d rows differ:\n%s", len(want), diff)
+	}
+}
+
+// mutate replaces, adds or removes a few characters.
+func mutate(r *rand.Rand, text, alphabet string) []byte {
+	for range r.IntN(3) {
+		at, c := r.IntN(len(text)), r.IntN(len(alphabet))
+		text = text[:at] + alphabet[c:c+r.IntN(2)] + text[at+r.IntN(2):]
+	}
+	return []byte(text)
+}
+
+func TestShortcutsAgreeWithTheGeneralParsers(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 30_000 {
+		var o jsonObject
+		text := mutate(r, `{"a":[1.5e+3,{},-0],"b\n" :"some \ud83d\"long\\ text","c":{"d":null,"":true}}`, "\"\\{}[],: 0e.-u\t\x01")
+		text = bytes.TrimSpace(text)
+		members, _ := new(jsonvalue.Parser).Members(text)
+		isSame := func(a jsonMember, b jsonvalue.Member) bool {
+			return string(a.name) == b.Name && bytes.Equal(a.value, b.Value)
+		}
+		if o.scan(text) != (members != nil) || o.isScanned && !slices.EqualFunc(o.members, members, isSame) {
+			t.Fatalf("%s has the members %q", text, o.members)
+		}
+
+		quick := splitter{dialect: dialect{',', '"', '\\', '\n'}}
+		general := quick
+		if text = mutate(r, `a,"b,c",,"",d`, "\", \\\r"); bytes.Contains(text, []byte{'"'}) && quick.splitLine(text) {
+			if _, err := general.splitQuoted(text, true); err != nil || fmt.Sprint(quick.cells) != fmt.Sprint(general.cells) {
+				t.Fatalf("%q has the cells %v, want %v", text, quick.cells, general.cells)
+			}
+		}
+
+		var m moment
+		if text = mutate(r, "2024-01-31T10:20:30.25Z", "069 :-.,Z"); m.parseISO(text) {
+			if want, ok := parseMoment(bytes.Replace(text, []byte("-"), []byte("/"), 2)); !ok || m != want {
+				t.Fatalf("%s is %+v, want %+v", text, m, want)
+			}
+		}
+	}
+}
+
+func TestTablesLoseNoRowsOrListsSilently(t *testing.T) {
+	for _, c := range []struct{ content, rows, note string }{
+		{"e\r\na\r\n\r\n\"\"\r\ne\r\n", `{"e":"a"} {"e":null} {"e":null} {"e":"e"}`, ""},
+		{"a,b\nx,y\n,\n\na,b\n", `{"a":"x","b":"y"}`, "skipped (2 in a.csv)"},
+		{"id,tags\n1,\"3,1\"\n", `{"id":1,"tags":3.1}`, "may have lists"},
+	} {
+		o := named("a.csv")
+		o.NeedsColumns = true
+
+		if got := readAll(t, c.content, o); strings.Join(got.rows, " ") != c.rows || !strings.Contains(got.notes, c.note) {
+			t.Errorf("%q gives %s with %q and %v", c.content, got, got.notes, got.err)
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package files
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/filereader"
+)
+
+// The engine divides a table without a key by its pages, within a snapshot that all readers share. For files, the snapshot is
+// the list of their versions, and a page is a piece of a large file or a run of small files. Each page becomes one range, so the
+// numbers of the ranges follow the order of the rows.
+
+// segment is some records of a file.
+type segment struct {
+	file    inboxFile
+	from    filereader.Position
+	records int64
+}
+
+// allRecords makes a segment end with its file.
+const allRecords = math.MaxInt64
+
+func wholeFiles(files []inboxFile) (segments []segment) {
+	for _, f := range files {
+		segments = append(segments, segment{file: f, records: allRecords})
+	}
+	return segments
+}
+
+// pages returns the segments of each page. It returns none if one could have too many rows for a range.
+func (t *table) pages() (pages [][]segment) {
+	const fullRows = 500_000
+	var bytes, rows int64 // of the last page
+
+	for _, f := range t.files {
+		pieces := t.profiles[f.version()].pieces
+		if len(pieces) == 0 {
+			pieces = []filereader.Piece{{Records: f.Size}} // they are not counted, and hardly take less than a byte
+		}
+
+		for i, p := range pieces {
+			if len(pages) == 0 || i > 0 || bytes >= filereader.PieceBytes || rows >= fullRows {
+				pages, bytes, rows = append(pages, nil), 0, 0
+			}
+			if bytes, rows = bytes+f.Size, rows+p.Records; rows > maxRangeRows {
+				return nil
+			}
+
+			if i == len(pieces)-1 {
+				p.Records = allRecords
+			}
+			pages[len(pages)-1] = append(pages[len(pages)-1], segment{f, p.From, p.Records})
+		}
+	}
+	return pages
+}
+
+// EstimateRows implements [cdc.Catalog].
+func (t *tables) EstimateRows(id cdc.TableID) (rows int64, _ error) {
+	if table := t.byID[id]; table != nil {
+		for _, profile := range table.profiles {
+			for _, p := range profile.pieces {
+				rows += p.Records
+			}
+		}
+	}
+	return rows, nil
+}
+
+// PrepareSnapshot implements [cdc.SnapshotSharer].
+func (t *tables) PrepareSnapshot([]uint32) cdc.ShareFunc {
+	place := t.Place()
+	return func(context.Context) (string, cdc.Place, error) { return snapshotAt(place), place, nil }
+}
+
+func snapshotAt(p cdc.Place) string { return strconv.FormatUint(p.Offset, 10) }
+
+// BeginIn implements [cdc.SnapshotImporter]. A list of files from another moment may have other pages, except in a copy.
+func (s *rangeSession) BeginIn(_ context.Context, snapshot string, _ cdc.RangeScan) error {
+	if snapshot != snapshotAt(s.place) && s.settings.Copy == "" {
+		return cdc.ErrSnapshotLost
+	}
+	return nil
+}
+
+// Measure implements [cdc.HeapScan]. Outside a copy, a table with a key has ranges of names, which outlast a restart.
+func (s rangeScan) Measure() (cdc.Heap, error) {
+	pages := int64(len(s.pages))
+	if pages < 2 {
+		return cdc.Heap{}, nil
+	}
+	return cdc.Heap{Pages: pages, Bytes: pages * filereader.PieceBytes, IsFrozen: s.settings.Copy != "", HasLargePages: true}, nil
+}
+
+// SampleKeys implements [cdc.HeapScan].
+func (rangeScan) SampleKeys([]string) (cdc.KeySample, error) { return cdc.KeySample{}, nil }
+
+// segmentsIn returns what a range has.
+func (s rangeScan) segmentsIn(c cdc.Chunk) []segment {
+	if c.Kind != cdc.PageRange || c.After == nil && c.Last == nil {
+		return wholeFiles(s.filesIn(c))
+	}
+
+	first, end := 0, len(s.pages)
+	if c.After != nil {
+		first, _ = strconv.Atoi(c.After[0]) // the engine has made them from the number of pages
+	}
+	if c.Last != nil {
+		end, _ = strconv.Atoi(c.Last[0])
+	}
+	return slices.Concat(s.pages[first:end]...)
+}

@@ -1,0 +1,53 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+)
+
+// With --append and --upsert, a copy loads its rows into tables that an [abilities.Appender] keeps beside those of the user.
+// To the engine they are new tables. The copy has no second step: its cutover adds their rows, and drops them.
+
+// planExisting adds to the plan of a copy what the target knows about the user's table.
+func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, d *tablestream.Definition, sources []string) (err error) {
+	target := pl.target
+	if pl.shared != nil {
+		target = pl.shared.Unwrap()
+	}
+	if target.ColumnMatcher == nil {
+		return nil
+	}
+
+	t := pl.designer.Evolve(nil, d).Next.Table()
+	t.Name = pl.designer.TableNames(d.Name)[0]
+	p.ColumnKinds, err = target.ColumnMatcher.MatchColumns(ctx, t)
+	if err != nil || target.Appender == nil || target.DatabaseIdentifier == nil || len(sources) == 0 {
+		return err
+	}
+
+	identity, err := target.DatabaseIdentifier.IdentifyDatabase(ctx, t.Name.Namespace)
+	p.IsInSource = slices.ContainsFunc(strings.Split(identity, "\n"), func(line string) bool { return slices.Contains(sources, line) })
+	return err
+}
+
+// addRows answers [cutovers.AddRows].
+func (s *scanSession) addRows(ctx context.Context, r cutovers.Staged) (result cutovers.Added, _ error) {
+	appender := s.wholeTables().Appender
+	_, own, err := s.openCutover(ctx)
+	switch {
+	case err != nil:
+	case appender == nil:
+		err = errors.New("it has staged no rows for existing tables")
+	case len(own.Current) != r.Tables:
+		err = errors.New("another copy has taken over the staged rows of a table. Run only one at a time")
+	default:
+		result.Tables, err = appender.AddRows(ctx, own.Current)
+	}
+	return result, err
+}

@@ -1,0 +1,43 @@
+package pollspec
+
+// These settings are for a copy into tables that exist. Only penstock copy sets them.
+const (
+	// ExistingKey is the setting of a SQL sink that says what happens to such a table: Append, Upsert or KeepTypes.
+	ExistingKey = "replica.copy.existing"
+
+	// UpsertKey is the setting with the columns by which Upsert finds rows.
+	UpsertKey = "replica.copy.key"
+
+	// DeclaredKey is the setting of the source for files that has a [Declared] as JSON.
+	DeclaredKey = "replica.copy.columns"
+)
+
+// These are the values of ExistingKey.
+const (
+	Append    = "append"
+	Upsert    = "upsert"
+	KeepTypes = "keep_types" // the table is replaced, but each column keeps its type if the new values fit
+)
+
+// ColumnKind is what a column of an existing table holds.
+type ColumnKind = string
+
+// These are the kinds of columns.
+const (
+	TextColumn    = "text"
+	NumberColumn  = "number"
+	BooleanColumn = "boolean"
+	TimeColumn    = "time" // dates and timestamps
+	BytesColumn   = "bytes"
+	JSONColumn    = "json"
+	OtherColumn   = "other"
+)
+
+// Declared tells a source which columns its cells will go into.
+type Declared struct {
+	// Tables has the kinds by the qualified names of the source's tables, and by the names of their columns in lower case.
+	Tables map[string]map[string]ColumnKind `json:"tables,omitempty"`
+
+	// IsPending is set for the plan that finds those kinds.
+	IsPending bool `json:"pending,omitempty"`
+}

@@ -1,0 +1,76 @@
+package pipelines
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+func TestCopyAddsRowsToExistingTables(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, kind := range []string{postgres, mariaDB, sqlite} {
+		t.Run(kind, func(t *testing.T) { testCopyAddsRows(t, kind) })
+	}
+}
+
+func TestCopyAddsRowsToExistingTablesInMySQL(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	testCopyAddsRows(t, mySQL)
+}
+
+func testCopyAddsRows(t *testing.T, kind string) {
+	g, folder := newSQLTarget(&database{t: t, namespace: "public"}, kind), t.TempDir()
+	g.run(`CREATE TABLE users (id INT PRIMARY KEY, mail VARCHAR(9) NOT NULL UNIQUE, version VARCHAR(10), level INT DEFAULT 7);
+		CREATE TABLE orders (buyer INT, FOREIGN KEY (buyer) REFERENCES users (id));
+		INSERT INTO users VALUES (1, 'a', 'old', 1)`)
+	p := newPipelineOf(t, "file://"+folder, "files", g.target)
+	run := func(flags, users string, code int, texts ...string) {
+		t.Helper()
+		must(t, os.WriteFile(filepath.Join(folder, "users.csv"), []byte(users), 0o600))
+		p.expectPrinted(slices.Concat([]string{"copy"}, p.args, strings.Fields(flags)), code, texts...)
+	}
+	must(t, os.WriteFile(filepath.Join(folder, "orders.csv"), []byte("buyer\n2\n"), 0o600))
+
+	t.Log("A failure leaves all tables as they were.")
+	run("--append", "id,email\n2,b\n", 1, `The nearest is "mail"`)
+	run("--append", "id,mail\n3,c\n", 1, "no table was changed")
+	run("--append", "id,mail,level\n2,b,1.5\n", 1, "no table was changed", `id = "2"`, "level")
+	run("--upsert -t users", "id,mail\n1,b\n1,c\n", 1, "(id)=(1) twice")
+	run("--upsert -t users", "id,mail\n2,a\n", 1, "no table was changed")
+	run("--upsert -t users --key level", "id,level\n2,1\n", 1, "no unique index on (level)")
+	g.expectRows("SELECT * FROM users", "1,a,old,1")
+
+	run("--append", "Mail,id,version\nb,2,1.10\nc,003,1.5\n", 0, "users: 2 inserted, 0 updated", "orders: 1 inserted")
+	run("--upsert -t users --key mail", "mail,version\na,01/02/2024\n", 0, "0 inserted, 1 updated")
+	run("--upsert -t users", "id,mail\n3,x\n4,c\n", 0, "1 inserted, 1 updated")
+	g.expectRows("SELECT * FROM users WHERE id < 4 ORDER BY id", "1,a,01/02/2024,1 2,b,1.10,7 3,x,1.5,7")
+	g.expectRows("SELECT * FROM orders", "2")
+	if _, err := g.Exec("SELECT * FROM _penstock_tables"); err == nil {
+		t.Error("the table of states has stayed")
+	}
+}
+
+func TestCopyRefusesToAddRowsToSomeTables(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newDatabase(t, mariaDB), newCopies(t, "mysql")
+	db.exec(`CREATE TABLE today (id INT PRIMARY KEY); INSERT INTO today VALUES (1);
+		CREATE TABLE orders (id TEXT); CREATE TABLE plain (id INT) ENGINE=MyISAM`)
+	add := func(code int, text string, args ...string) {
+		t.Helper()
+		p.copy(code, text, append([]string{db.url, "--append", "-t", "today"}, args...)...)
+	}
+
+	add(2, "penstock sync", p.pathOf("a.csv"))
+	add(2, "takes one target", p.pathOf("a.db"), p.pathOf("b.db"))
+	add(1, "the source's own table", db.url)
+	add(1, "The nearest is orders", db.url, "--as", "order")
+	add(1, "has no transactions", db.url, "--as", "plain")
+	add(0, "1 inserted", db.url, "--as", "orders")
+
+	p.expectPrinted([]string{"sync", "--once", "--changes", "poll", "-t", "today", db.url, p.pathOf("a.db")}, 0, "caught up")
+	add(1, "belongs to a pipeline", p.pathOf("a.db"))
+}

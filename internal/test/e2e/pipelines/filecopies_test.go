@@ -1,0 +1,67 @@
+package pipelines
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/xuri/excelize/v2"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+func TestCopyKeepsTheOrderOfALargeFile(t *testing.T) {
+	tier.In(t, tier.Full)
+	p := newCopies(t, "files")
+	text := []byte("id,price,day,at,note\r\n")
+	for id := range 110_000 {
+		size := 300
+		if id == 70_000 { // no vector holds that
+			size = 2 << 20
+		}
+		text = fmt.Appendf(text, "%d,-%d.25,1969-12-31,2024-02-29T10:00:00.5,\"a\n\"\"%s\"\r\n", id, id, strings.Repeat("b", size))
+	}
+	must(t, os.WriteFile(p.pathOf("a.csv"), text, 0o600))
+
+	p.copy(0, "110,000 rows", p.pathOf("a.csv"), p.pathOf("b.parquet"))
+	p.copy(0, "110,000 rows", p.pathOf("b.parquet"), p.pathOf("c.csv"))
+
+	if copied, err := os.ReadFile(p.pathOf("c.csv")); !bytes.Equal(copied, text) {
+		t.Errorf("the copy has other rows, or another order: %v", err)
+	}
+}
+
+func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newDatabase(t, postgres), newCopies(t, "files")
+	for name, text := range map[string]string{
+		"in/1.csv": "a:1\n", "in/2.csv": "b:2\n", "lake/t/_delta_log/0.json": "{}", "lake/t/0.parquet": "PAR1",
+	} {
+		must(t, os.MkdirAll(filepath.Dir(p.pathOf(name)), 0o700))
+		must(t, os.WriteFile(p.pathOf(name), []byte(text), 0o600))
+	}
+	book := excelize.NewFile()
+	_, err := book.NewSheet("Q2")
+	must(t, errors.Join(err, book.SetCellStr("Sheet1", "A1", "x"), book.SetSheetCol("Q2", "A1", &[]any{"n", 2}), book.SaveAs(p.pathOf("b.xlsx"))))
+
+	p.expectStdout("column_1,column_2\r\na,1\r\nb,2\r\n", p.pathOf("in/*.csv"), "-", "--delimiter", ":", "--no-header")
+	p.expectStdout("n\r\n2\r\n", p.pathOf("b.xlsx"), "-", "--sheet", "Q2")
+	p.copy(1, `["Sheet1" "Q2"]`, p.pathOf("b.xlsx"), "-", "--sheet", "Q3")
+	p.copy(1, "delta_scan", p.pathOf("lake"), "-")
+	p.copy(2, "curl", "http://127.0.0.1/a.csv", "-")
+
+	p.copy(0, "1 table with 2 rows", p.pathOf("in/*.csv"), db.url, "--no-header", "--as", "t", "--target-schema", "raw")
+	expectRows(t, db.DB, "SELECT * FROM raw.t ORDER BY 1", "a:1 b:2")
+
+	for source, want := range map[string]string{"-": "'-?date_order=day-first'", "-?date_order=day-first": "a,2024-02-01"} {
+		command := p.command(t.Context(), "copy", source, "-")
+		command.Stdin = strings.NewReader("n,d\na,01/02/2024\n")
+		if printed, _ := command.CombinedOutput(); !strings.Contains(string(printed), want) {
+			t.Errorf("the source %s gives %s, want %s", source, printed, want)
+		}
+	}
+}
