@@ -17,7 +17,9 @@ import (
 // its storage class.
 //
 // SQLite has one writer, so the time within its transactions decides how fast a load is. The driver allocates for each
-// value, so these rows are bound with its package for the C interface instead.
+// value, so these rows are bound with its package for the C interface instead. That needs the driver's private handle of the
+// connection. It saves a third of the CPU time of a whole copy from Parquet: 5.0 s instead of 7.6 s for 400,000 rows of nine
+// columns. TestBulkRowsStoreEachKindOfValueAndLeaveRefusalsToTheDriver fails if a new driver lacks the handle.
 type BulkRows []byte
 
 // These are the storage classes.

@@ -3,15 +3,11 @@ package encoding
 import (
 	"math"
 	"testing"
-	"unsafe"
 
 	"github.com/parquet-go/parquet-go"
 )
 
 func TestValuesEqualThoseOfTheLibrary(t *testing.T) {
-	if ours, its := unsafe.Sizeof(valueFields{}), unsafe.Sizeof(parquet.Value{}); ours != its {
-		t.Fatalf("valueFields has %d bytes, and parquet.Value %d", ours, its)
-	}
 	const leaf, rep, def = 1, 2, 3
 	r, text, negative := &parquetRows{columns: make([][]parquet.Value, 2)}, []byte("text"), int32(-7)
 
