@@ -85,7 +85,11 @@ func (c *converter) literal(text []byte) []byte {
 	switch {
 	case c.kind == numeralKind:
 		if n, ok := parseNumber(text, c.decimalMark); ok {
+			n.whole = bytes.TrimLeft(n.whole, "0")
 			digits, _ := n.appendDigits(nil, 0)
+			if len(n.whole) > 0 { // appendDigits has put a zero before it
+				digits = bytes.Replace(digits, []byte("0"), nil, 1)
+			}
 			if len(n.fraction) > 0 {
 				digits = append(append(digits, '.'), n.fraction...)
 			}

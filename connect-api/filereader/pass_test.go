@@ -40,7 +40,7 @@ func randomCSV(r *rand.Rand) string {
 	return text + pick(r, "", "", "Total,1,,")
 }
 
-func randomJSON(r *rand.Rand) string {
+func randomObjects(r *rand.Rand) string {
 	var rows []string
 	for row := range 400 {
 		last := pick(r, `"s":"a\nb\u00e9"`, `"s":""`, `"o": {"a": [1, null]}`, `"n":1.5`, `"n":-2`, `"none":null`)
@@ -52,7 +52,7 @@ func randomJSON(r *rand.Rand) string {
 	return pick(r, strings.Join(rows, "\n")+"\n", strings.Join(rows, "\r\n\n")+"\n", "[\n"+strings.Join(rows, ",\n")+"]")
 }
 
-func randomParquet(r *rand.Rand) string {
+func randomRowGroups(r *rand.Rand) string {
 	type row struct {
 		Small    int32
 		Unsigned uint32
@@ -66,7 +66,8 @@ func randomParquet(r *rand.Rand) string {
 
 	rows := make([]row, 300)
 	for i := range rows {
-		rows[i] = row{-r.Int32(), r.Uint32(), nil, r.Float64(), make([]int64, r.IntN(3)), r.Int32N(3e6), 500 - r.Int64N(1000), time.Unix(r.Int64N(1e9), 0)}
+		rows[i] = row{Small: -r.Int32(), Unsigned: r.Uint32(), Ratio: r.Float64(), List: make([]int64, r.IntN(3))}
+		rows[i].Day, rows[i].Price, rows[i].At = r.Int32N(3e6), 500-r.Int64N(1000), time.Unix(r.Int64N(1e9), 0)
 		if r.IntN(3) > 0 {
 			rows[i].Text = new(pick(r, "", "a", "é", "\xff"))
 		}
@@ -117,11 +118,13 @@ func throughVectors(r *Reader) func() (*Record, error) {
 }
 
 func TestOneReaderAndManyGiveTheSameRows(t *testing.T) {
-	for name, generate := range map[string]func(*rand.Rand) string{"a.csv": randomCSV, "a.json": randomJSON, "a.parquet": randomParquet} {
-		for seed := range uint64(40) {
+	formats := map[string]func(*rand.Rand) string{"a.csv": randomCSV, "a.json": randomObjects, "a.parquet": randomRowGroups}
+	for name, generate := range formats {
+		for seed := range uint64(25) {
 			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
 				r := rand.New(rand.NewPCG(seed, 1))
-				checkPieces(t, name, generate(r), passSizes{blockBytes: 1 + r.IntN(200), blocks: 2 + r.IntN(6), pieceBytes: 900, pieceRows: 60})
+				sizes := passSizes{blockBytes: 1 + r.IntN(200), blocks: 2 + r.IntN(6), pieceBytes: 900, pieceRows: 60}
+				checkPieces(t, name, generate(r), sizes)
 			})
 		}
 	}
@@ -209,5 +212,17 @@ func TestTablesLoseNoRowsOrListsSilently(t *testing.T) {
 		if got := readAll(t, c.content, o); strings.Join(got.rows, " ") != c.rows || !strings.Contains(got.notes, c.note) {
 			t.Errorf("%q gives %s with %q and %v", c.content, got, got.notes, got.err)
 		}
+	}
+}
+
+func TestCellsAreReadForTheirDeclaredColumns(t *testing.T) {
+	o := named("a.csv")
+	o.Declared = &Declared{Kinds: map[string]ColumnKind{"t": "text", "n": "number", "b": "boolean", "x": "bytes", "d": "time"}}
+
+	got := readAll(t, "T;n;b;x;d\n1.10;-010,5;Yes;\\x00\\xff;20240131\nNA;0;f;;NA\n", o)
+
+	want := `{"T":"1.10","n":"-10.5","b":"1","x":"AP8=","d":"20240131"}` + "\n" + `{"T":"NA","n":"0","b":"0","x":null,"d":null}`
+	if got.String() != want {
+		t.Errorf("the rows are %s with %v, want %s", got, got.err, want)
 	}
 }

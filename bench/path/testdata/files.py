@@ -48,7 +48,7 @@ def relation(place: str) -> str:
 
 
 def write(query: str, target: str) -> None:
-    options = {".parquet": "(COMPRESSION zstd, COMPRESSION_LEVEL 1)", ".xlsx": "(HEADER)"}.get(os.path.splitext(target)[1], "")
+    options = {".parquet": "(COMPRESSION zstd, COMPRESSION_LEVEL 1)", ".xlsx": "(HEADER true)"}.get(os.path.splitext(target)[1], "")
     db.execute(f"CREATE TABLE {relation(target)} AS {query}" if "://" in target else f"COPY ({query}) TO '{target}' {options}")
 
 

@@ -25,7 +25,7 @@ var copyAdvice = []struct{ flags, advice string }{
 	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
 	{"mode insert merge on-conflict update", "Choose --append, --upsert or --replace for tables that exist"},
 	{"primary-key pk unique-key", "With --upsert, name the columns with --key. To give a new table a key, use -f with a rule that has key"},
-	{"incremental update-key", "To keep tables equal to their source, use penstock sync. Or choose the new rows with --query, and add --upsert"},
+	{"incremental update-key", "Use penstock sync, or choose the new rows with --query and add --upsert"},
 	{"tgt-schema dest-schema db-schema namespace", "Name the schema in the target with --target-schema"},
 	{"sheet-name worksheet", "Choose a sheet with --sheet"},
 	{"stdout", "Give - as the target"},

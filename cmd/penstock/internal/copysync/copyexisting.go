@@ -129,7 +129,8 @@ func declaredIn(plan api.PipelinePlan) pollspec.Declared {
 		kinds := map[string]pollspec.ColumnKind{}
 		for _, target := range t.Targets {
 			for _, c := range t.Columns {
-				if kind := target.ColumnKinds[c.Name]; kind != "" && c.Rule == "" {
+				kind := target.ColumnKinds[c.Name]
+				if suitsAll := len(t.Targets) == 1 || kind == pollspec.TextColumn; suitsAll && kind != "" && c.Rule == "" {
 					kinds[strings.ToLower(c.Name)] = kind
 				}
 			}
@@ -174,13 +175,16 @@ func ownTables(file api.Pipeline, plan api.PipelinePlan) (problems []string) {
 	return problems
 }
 
+// stagingTable matches a name that means nothing to a user. Its message also names the real table.
+var stagingTable = regexp.MustCompile(`table \S*_penstock_new_\w+`)
+
 // addRows stages the rows of all tables, and commits them.
 func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 	if err = r.runCopyStep(ctx, file, r.Stderr, r.report); err == nil {
 		err = checkNothingReplaced(r.report.PipelineStatus)
 	}
 	if err != nil {
-		err = fmt.Errorf("the copy has failed, and no table was changed:\n%w", err)
+		err = fmt.Errorf("the copy has failed, and no table was changed:\n%s", stagingTable.ReplaceAllString(err.Error(), "the table"))
 	} else {
 		r.failure = failedCommit
 		r.report.Added, err = r.handCopyOver(ctx, file.Name, countTables(file, r.report.PipelineStatus))
@@ -192,7 +196,8 @@ func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 		r.Notef("The rows are committed, but their staging tables may remain until the next copy: %v", err)
 		return nil
 	case ctx.Err() != nil && r.failure == failedCommit:
-		return errors.New("the copy was interrupted in its last step, so the tables have all new rows or none. Check that before you repeat it")
+		return errors.New("the copy was interrupted in its last step, so the tables have all new rows or none. " +
+			"Check that before you repeat it")
 	default:
 		const patience = 15 * time.Second
 		cleanupCtx, cancel := context.WithTimeout(ctx, patience)

@@ -96,7 +96,8 @@ func (o copyOptions) withTargetSchema(p api.Pipeline) (api.Pipeline, error) {
 	for name, t := range p.Targets {
 		l := logins.Parse(t.URL)
 		if schemeOf(t.URL) == "sqlite" || t.Config[pollspec.ExportKey] != "" || l != nil && !l.IsPostgreSQL() && l.Database() != "" {
-			return p, exit.UsageErrorf("target %s has no schemas: leave out --target-schema, and name the database or the folder in the target", name)
+			return p, exit.UsageErrorf("target %s has no schemas: leave out --target-schema, "+
+				"and name the database or the folder in the target", name)
 		}
 	}
 	return pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {

@@ -178,7 +178,12 @@ func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added 
 	if update != "" {
 		added.Updated, err = countChanged(tx.ExecContext(ctx, update))
 	}
-	if err == nil {
+
+	hasNewRows := false
+	if err == nil { // MySQL refuses an INSERT that lacks a required column even if it has no rows
+		hasNewRows, err = store.HasRows(ctx, tx, m.fromInserted())
+	}
+	if hasNewRows && err == nil {
 		added.Inserted, err = countChanged(tx.ExecContext(ctx, insert))
 	}
 	return added, err
@@ -306,9 +311,14 @@ func (m *matching) insert(onConflict string) string {
 		statement += " OVERRIDING SYSTEM VALUE"
 	}
 
-	statement += " SELECT " + joinEach(m.written(), ", ", m.newValue) + " FROM " + m.newRows()
-	if len(m.key) > 0 {
-		statement += " WHERE NOT EXISTS (SELECT 1 FROM " + m.oldRows() + " WHERE " + m.sameKey() + ")"
-	}
+	statement += " SELECT " + joinEach(m.written(), ", ", m.newValue) + " " + m.fromInserted()
 	return statement + " ORDER BY " + joinEach(m.table.Key, ", ", m.newValue)
+}
+
+// fromInserted returns the clauses that select the rows which the table does not have.
+func (m *matching) fromInserted() string {
+	if len(m.key) == 0 {
+		return "FROM " + m.newRows()
+	}
+	return "FROM " + m.newRows() + " WHERE NOT EXISTS (SELECT 1 FROM " + m.oldRows() + " WHERE " + m.sameKey() + ")"
 }

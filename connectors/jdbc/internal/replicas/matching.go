@@ -50,8 +50,8 @@ func kindOf(d sqldb.Dialect, c *cells.Column) pollspec.ColumnKind {
 	return pollspec.OtherColumn
 }
 
-// MatchColumns names the columns of text in a table that a copy replaces. Any other column may still get a new type, and so its
-// cells are read as usual.
+// MatchColumns names the columns of text or bytes in a table that a copy replaces. Any other column may still get a new
+// type, and so its cells are read as usual.
 func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (map[string]string, error) {
 	if r.Existing != pollspec.KeepTypes {
 		return nil, nil
@@ -63,8 +63,12 @@ func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (map[string
 
 	d, kinds := r.DB.Dialect, map[string]string{}
 	for _, c := range t.Columns {
-		if found := present.Column(c.Name); found != nil && !isConverted(c) && kindOf(d, cells.NewColumn(d, *found)) == pollspec.TextColumn {
-			kinds[c.Source] = pollspec.TextColumn
+		found := present.Column(c.Name)
+		if found == nil || isConverted(c) {
+			continue
+		}
+		if kind := kindOf(d, cells.NewColumn(d, *found)); kind == pollspec.TextColumn || kind == pollspec.BytesColumn {
+			kinds[c.Source] = kind
 		}
 	}
 	return kinds, nil
@@ -248,7 +252,8 @@ func (m *matching) createStaging(ctx context.Context) ([]string, error) {
 	case d == sqldb.SQLite, m.HasServers, d.IsMySQL() && staged.ColumnWith(replica.RoleID) != nil:
 		return m.CreateTable(staged), m.Explain(err)
 	case d.IsMySQL(): // some servers require a key, and the user's types may not allow that of the source
-		return []string{create + ", " + store.OwnPrefix + "row BIGINT AUTO_INCREMENT PRIMARY KEY)" + store.MySQLTableOptions}, m.Explain(err)
+		const key = store.OwnPrefix + "row BIGINT AUTO_INCREMENT PRIMARY KEY"
+		return []string{create + ", " + key + ")" + store.MySQLTableOptions}, m.Explain(err)
 	}
 	return []string{create + ")"}, nil
 }

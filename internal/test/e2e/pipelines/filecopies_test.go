@@ -46,7 +46,8 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 	}
 	book := excelize.NewFile()
 	_, err := book.NewSheet("Q2")
-	must(t, errors.Join(err, book.SetCellStr("Sheet1", "A1", "x"), book.SetSheetCol("Q2", "A1", &[]any{"n", 2}), book.SaveAs(p.pathOf("b.xlsx"))))
+	must(t, errors.Join(err, book.SetCellStr("Sheet1", "A1", "x"), book.SetSheetCol("Q2", "A1", &[]any{"n", 2})))
+	must(t, book.SaveAs(p.pathOf("b.xlsx")))
 
 	p.expectStdout("column_1,column_2\r\na,1\r\nb,2\r\n", p.pathOf("in/*.csv"), "-", "--delimiter", ":", "--no-header")
 	p.expectStdout("n\r\n2\r\n", p.pathOf("b.xlsx"), "-", "--sheet", "Q2")

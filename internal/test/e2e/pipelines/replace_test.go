@@ -28,7 +28,7 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 			CREATE TABLE pairs (n INT, code VARCHAR(9), PRIMARY KEY (code, n));
 			CREATE TABLE parent (id INT PRIMARY KEY, name VARCHAR(9) NOT NULL);
 			CREATE TABLE child (id INT, FOREIGN KEY (id) REFERENCES parent (id));
-			INSERT INTO t VALUES (9, 'old', '', 0); INSERT INTO parent VALUES (1, 'old'); INSERT INTO child VALUES (1)`)
+			INSERT INTO t VALUES (9, 'old', 0, 0); INSERT INTO parent VALUES (1, 'old'); INSERT INTO child VALUES (1)`)
 		all, targets = append(all, g), append(targets, g.target)
 	}
 	folder := t.TempDir()

@@ -35,6 +35,12 @@ func (s *Store) Explain(err error) error {
 		}
 	}
 
+	if isOfPostgreSQL && s.AddsRows() { // the line before it only counts within one COPY
+		if _, column, isNamed := strings.Cut(e.Where, ", column "); isNamed && !strings.Contains(err.Error(), column) {
+			err = fmt.Errorf("%w, in column %s", err, column)
+		}
+	}
+
 	switch class := sqldb.Classify(err); {
 	case LacksPrivilege(err):
 		grant := s.GrantStatement()
