@@ -199,6 +199,10 @@ func (r *copyRun) makeWorkFolder(near string) (string, error) {
 
 // checkSingleFiles returns an error if a single file would get several tables.
 func (r *copyRun) checkSingleFiles(file api.Pipeline, plan api.PipelinePlan) error {
+	if !slices.ContainsFunc(plan.Tables, func(t api.PlannedTable) bool { return t.Problem == "" }) {
+		return nil // choosing one would not help
+	}
+
 	for _, target := range slices.Sorted(maps.Keys(r.exports)) {
 		var names []string
 		for _, t := range plan.Tables {

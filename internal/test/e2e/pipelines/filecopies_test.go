@@ -39,7 +39,8 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newDatabase(t, postgres), newCopies(t, "files")
 	for name, text := range map[string]string{
-		"in/1.csv": "a:1\n", "in/2.csv": "b:2\n", "lake/t/_delta_log/0.json": "{}", "lake/t/0.parquet": "PAR1",
+		"in/1.csv": "a:1\n", "in/2.csv": "b:2\n",
+		"lake/t/_delta_log/0.json": "{}", "lake/t/0.parquet": "PAR1", "lake/t/1.parquet": "PAR1",
 	} {
 		must(t, os.MkdirAll(filepath.Dir(p.pathOf(name)), 0o700))
 		must(t, os.WriteFile(p.pathOf(name), []byte(text), 0o600))
@@ -52,7 +53,7 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 	p.expectStdout("column_1,column_2\r\na,1\r\nb,2\r\n", p.pathOf("in/*.csv"), "-", "--delimiter", ":", "--no-header")
 	p.expectStdout("n\r\n2\r\n", p.pathOf("b.xlsx"), "-", "--sheet", "Q2")
 	p.copy(1, `["Sheet1" "Q2"]`, p.pathOf("b.xlsx"), "-", "--sheet", "Q3")
-	p.copy(1, "delta_scan", p.pathOf("lake"), "-")
+	p.copy(1, "delta_scan", p.pathOf("lake/t"), "-")
 	p.copy(2, "curl", "http://127.0.0.1/a.csv", "-")
 
 	p.copy(0, "1 table with 2 rows", p.pathOf("in/*.csv"), db.url, "--no-header", "--as", "t", "--target-schema", "raw")
