@@ -243,7 +243,6 @@ func (s rangeScan) Table() *cdc.Table { return s.table.rows }
 
 // ReadColumns implements [cdc.ColumnScan]. Without out, it encodes all rows.
 func (s rangeScan) ReadColumns(ctx context.Context, c cdc.Chunk, out *cdc.ColumnOutput, emit func(*cdc.Table, *cdc.Row) error) error {
-
 	rows, isWholeTable := 0, c.After == nil && c.Last == nil
 	emitCounted := func(t *cdc.Table, row *cdc.Row) error {
 		if rows++; rows > maxRangeRows && !isWholeTable {

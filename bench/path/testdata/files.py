@@ -19,7 +19,7 @@ ORDERS = """
 SELECT n AS id, (hash(n) % 100000)::INTEGER AS customer, ['new', 'paid', 'shipped', 'returned'][1 + n % 4] AS status,
        (hash(n + 1) % 10000000 / 100)::DECIMAL(12, 2) AS total, TIMESTAMP '2026-01-01' + to_seconds(n * 7) AS created,
        DATE '2026-01-01' + (n % 900)::INTEGER AS due, 'user' || hash(n) % 100000 || '@example.com' AS email,
-       md5(n::TEXT) AS token, CASE WHEN n % 3 > 0 THEN 'Please ring twice, and leave it at door ' || n % 1000 END AS note
+       md5(n::TEXT) AS token, CASE WHEN n % 3 < 2 THEN 'Please ring twice, and leave it at door ' || n % 1000 END AS note
 FROM numbers"""
 
 WIDE = ", ".join(

@@ -1,7 +1,6 @@
 package copysync
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -53,18 +52,23 @@ func (r *copyRun) prepareSource(ctx context.Context, args []string) ([]string, e
 		return args, nil
 	}
 
-	in := bufio.NewReader(client.Interruptible(ctx, r.Stdin))
-	head, _ := in.Peek(in.Size()) // the next read fails too
-	r.stdinFile = filepath.Join(r.folder, "stdin"+extensionOfZip(head))
-	file, err := os.Create(r.stdinFile)
-	if err == nil {
-		_, err = io.Copy(file, in)
-		err = cmp.Or(err, file.Close())
-	}
-	if err != nil {
+	if err := r.saveStdin(ctx); err != nil {
 		return nil, fmt.Errorf("saving standard input: %w", err)
 	}
-	return append([]string{file.Name() + args[0][len(source):]}, args[1:]...), nil
+	return append([]string{r.stdinFile + args[0][len(source):]}, args[1:]...), nil
+}
+
+func (r *copyRun) saveStdin(ctx context.Context) error {
+	file, err := os.Create(filepath.Join(r.folder, "stdin"))
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, client.Interruptible(ctx, r.Stdin))
+
+	head := make([]byte, 4096)
+	_, _ = file.ReadAt(head, 0) // it may be shorter
+	r.stdinFile = file.Name() + extensionOfZip(head)
+	return cmp.Or(err, file.Close(), os.Rename(file.Name(), r.stdinFile))
 }
 
 const stdinPath = "/dev/stdin"

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+
 	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
