@@ -75,7 +75,7 @@ workers() {
 }
 
 part idle "an idle server" program idle
-part sync-matrix "loads of thirteen shapes of tables on several routes, and copies of files, beside DuckDB and apitap" program path -only sync-matrix -rows 2000000 -rounds 1
+part sync-matrix "loads of fourteen shapes of tables on several routes, and copies of files, beside DuckDB and apitap" program path -only sync-matrix -rows 2000000 -rounds 1
 part sync-far "100 tables with a server that is 20 ms away, beside pg_dump" program path -only sync-far -rounds 1
 part sync-kinds "backlogs of several kinds of changes, beside a native subscription" program path -only sync-kinds -rows 200000 -rounds 1
 part sync-backlog "a backlog between two PostgreSQL servers, beside apitap" program path -only sync-backlog -rounds 3

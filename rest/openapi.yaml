@@ -2396,6 +2396,17 @@ components:
               vectors: {type: object, additionalProperties: {$ref: "#/components/schemas/VectorRule"}}
               partition_by: {type: array, items: {type: string}, description: "Columns, or transforms such as month(created_at)"}
               sort_by: {type: array, items: {type: string}}
+              columns: {type: array, items: {type: string}, description: All other columns are excluded}
+              rename: {type: object, additionalProperties: {type: string}}
+              extract:
+                type: object
+                additionalProperties:
+                  type: object
+                  required: [from, path, type]
+                  properties:
+                    from: {type: string}
+                    path: {type: string}
+                    type: {type: string}
               cursor: {type: string}
               overlap: {type: string, description: A time or a number}
         queries:
@@ -2475,6 +2486,7 @@ components:
               old_values: {type: boolean}
               initial_load: {type: boolean}
               secret: {type: string, description: Signs the requests to a webhook}
+              names: {enum: [snake_case, lower]}
               freshness: {type: string, description: "How often a lake commits, such as 1m"}
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
@@ -2561,6 +2573,16 @@ components:
               name: {type: string}
               reason: {type: string}
         round_trip_ms: {type: object, additionalProperties: {type: number}, description: "To each PostgreSQL, MySQL or MariaDB server, by the name of its target, or source"}
+        proposals:
+          type: array
+          items:
+            type: object
+            required: [key, subject, message, entries]
+            properties:
+              key: {enum: [types, extract]}
+              subject: {type: string, description: The target or the table that would get the key}
+              message: {type: string}
+              entries: {type: array, items: {type: string}, description: Lines of YAML that go under the key}
         source_changes:
           type: array
           description: What the pipeline would create or alter in its source
@@ -2599,6 +2621,7 @@ components:
               name: {type: string}
               type: {type: string}
               rule: {enum: [exclude, hash, "null", add]}
+              to: {type: string, description: The name that a rule gives it}
         vectors:
           type: array
           items:

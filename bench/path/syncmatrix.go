@@ -180,7 +180,8 @@ func (s shape) load(from source, target string, command ...string) (c cost, _ er
 
 	args := []string{from.url, cmp.Or(target, run.urlOf("iceberg"))}
 	if s.rule != "" {
-		file := fmt.Sprintf("{name: %s, source: {url: %q}, targets: {a: {url: %q}}, tables: [{match: '*', %s}]}", s.name, args[0], args[1], s.rule)
+		file := fmt.Sprintf("{name: %s, source: {url: %q}, targets: {a: {url: %q, names: %q}}, tables: [{match: '*', %s}]}",
+			s.name, args[0], args[1], s.names, s.rule)
 		args = []string{"-f", filepath.Join(run.dir, "pipeline.yaml")}
 		if err := os.WriteFile(args[1], []byte(file), 0o600); err != nil {
 			return c, err

@@ -20,6 +20,7 @@ type shape struct {
 	values    string  // of the row n; empty: peers.py writes the rows into a file
 
 	order, rule  string
+	names        string // of the target, if the shape has a rule
 	partitions   int
 	hasAllRoutes bool
 	isPrepared   bool // its target has the empty table already
@@ -88,6 +89,10 @@ var shapes = []shape{
 	{
 		name: "filtered", key: "id", size: smallSize, columns: serialColumns,
 		values: serialValues, rule: `where: "row.customer < 75000"`,
+	},
+	{
+		name: "renamed", key: "id", size: smallSize, columns: serialColumns, values: serialValues, names: "snake_case",
+		rule: "columns: [id, customer, label, amount, created, email], rename: {customer: CustomerID, email: EMail}",
 	},
 	{name: "prepared", key: "id", size: 3, columns: serialColumns, values: serialValues, isPrepared: true},
 }

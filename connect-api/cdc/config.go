@@ -58,6 +58,7 @@ type Config struct {
 
 	IsReplica      bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams, from which sinks keep replicas, in the place of events. Pipelines set it."`
 	ReplicaRules   string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables, with match, to, where, exclude, mask, add and key; default: all tables as they are."`
+	RulesVersion   int                 `connect:"replica.rules.version,default=1,min=1,max=2,group=Replica,importance=low" doc:"2 if rules have columns, rename or extract. Pipelines set it."`
 	Documents      string              `connect:"replica.documents,default=,group=Replica,importance=low" doc:"JSON object with the joined documents that are sent as tables, as in a pipeline file. With it and without replica.rules, no other table is sent."`
 	ReplicaSecret  connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
 	ChecksSecret   bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`

@@ -78,6 +78,9 @@ func (open OpenPlanner) run(ctx context.Context, stored *tablescan.PlanRequest) 
 			Changes:    found.Changes,
 			Domain:     found.Domain,
 			Databases:  found.Databases,
+
+			WantsSamples: stored.WantsSamples,
+			PrepareRead:  readsOf(d.db),
 		}, err
 	})
 	if err != nil {

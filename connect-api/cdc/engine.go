@@ -184,8 +184,20 @@ func (l engineLog) CanRead() bool {
 }
 
 func (l engineLog) PrepareRead(r tableread.Request) (tableread.Func, error) {
-	read, err := l.stream.(TableReader).PrepareRead(tableReadOf(r))
-	return func(ctx context.Context, emit tableread.Emit) error { return read(ctx, emitTo(emit)) }, err
+	return readsOf(l.stream)(r)
+}
+
+// readsOf returns the engine's form of PrepareRead, or nil if a stream or a database is no [TableReader].
+func readsOf(from any) func(tableread.Request) (tableread.Func, error) {
+	reader, canRead := from.(TableReader)
+	if !canRead {
+		return nil
+	}
+
+	return func(r tableread.Request) (tableread.Func, error) {
+		read, err := reader.PrepareRead(tableReadOf(r))
+		return func(ctx context.Context, emit tableread.Emit) error { return read(ctx, emitTo(emit)) }, err
+	}
 }
 
 func (l engineLog) DescribeRanges(name tablestream.Name, number uint32) (json.RawMessage, error) {

@@ -22,6 +22,8 @@ type PlanRequest struct {
 	Offsets map[connectapi.Partition]connectapi.Offset `json:"offsets,omitempty"`
 	Records []StoredRecord                             `json:"records,omitempty"`
 
+	WantsSamples bool `json:"samples,omitempty"` // a source should read a [ValueSample] of the tables that call for one
+
 	// These are for a sink.
 	Streams   []PlannedStream `json:"streams,omitempty"`
 	Databases []string        `json:"databases,omitempty"` // those of the SourcePlan
@@ -64,6 +66,8 @@ type PlannedTable struct {
 	Problem string           `json:"problem,omitempty"` // why it would be paused or fail
 	Texts   *TextSample      `json:"texts,omitempty"`   // nil if it has no vectors, or no rows could be read
 
+	Values *ValueSample `json:"values,omitempty"` // nil unless rows were read for it
+
 	SlowLoad string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass encoded rows
 
 	IsFiltered bool   `json:"filtered,omitempty"`  // a rule leaves out some of its rows
@@ -77,6 +81,25 @@ type TextSample struct {
 	IsWhole bool    `json:"whole,omitempty"` // the table has no other rows
 }
 
+// ValueSample describes the first rows of a table after the rules, so that a plan can propose types. It has no values.
+type ValueSample struct {
+	Rows   int               `json:"rows"`
+	Digits map[string]Digits `json:"digits,omitempty"` // of wide decimals, by the names of their columns
+	Fields []SampledField    `json:"fields,omitempty"` // in the column document of a collection
+}
+
+// Digits has the most digits that some numbers have before and after their points.
+type Digits struct {
+	Whole    int `json:"whole"`
+	Fraction int `json:"fraction"`
+}
+
+// SampledField is a field that many documents have, with a path and a type as in [tablestream.Extraction].
+type SampledField struct {
+	Path string `json:"path"`
+	Type string `json:"type"`
+}
+
 // Size is an estimate of a table's size. Each number is -1 if it is not known.
 type Size struct {
 	Rows  int64 `json:"rows"`
@@ -88,6 +111,7 @@ type PlannedColumn struct {
 	Name string `json:"name"`
 	Type string `json:"type,omitempty"`
 	Rule string `json:"rule,omitempty"` // exclude, hash, null or add
+	To   string `json:"to,omitempty"`   // the name that a rule gives it
 }
 
 // LeftOutTable is a table, a column or a file that a source would not send.

@@ -38,7 +38,7 @@ type Connector[Config any] struct {
 var engineKeys = []string{
 	"table.exclude.list",
 	"topic.prefix", tablestream.EnabledKey, tablestream.RulesKey, tablestream.SecretKey, tablestream.SecretCheckKey,
-	tablestream.HidingIDKey, tablestream.LoadsKey, tablestream.NamespaceKey, "replica.max.row.bytes",
+	tablestream.RulesVersionKey, tablestream.HidingIDKey, tablestream.LoadsKey, tablestream.NamespaceKey, "replica.max.row.bytes",
 }
 
 // Definition implements [connectapi.Connector].

@@ -1,6 +1,7 @@
 package tablestream
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,9 @@ type Column struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 
+	RenamedFrom   string `json:"renamed_from,omitempty"`   // its name in the source, if a rule renames it
+	ExtractedFrom string `json:"extracted_from,omitempty"` // the column of the source from whose JSON a rule makes it
+
 	// Schema should have the type in the source's database, in the parameters __debezium.source.column.type, .length and .scale.
 	Schema Schema `json:"schema"`
 
@@ -53,6 +57,9 @@ type Column struct {
 	// NeedsOriginals says that the source's type can't be written from the fields, so each value has an [Original].
 	NeedsOriginals bool `json:"needs_originals,omitempty"`
 }
+
+// NameInRules returns the name by which rules refer to the column, which a rule's Rename does not change.
+func (c Column) NameInRules() string { return cmp.Or(c.RenamedFrom, c.Name) }
 
 // Fill is an encoded field of a column's schema. It is empty if the value is not known. In JSON it is base64.
 type Fill string

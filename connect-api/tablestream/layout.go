@@ -15,7 +15,7 @@ const (
 	FreshnessKey = "replica.freshness.ms" // how often a sink that writes files commits
 )
 
-// Layout says how a target should partition and sort a table. It names the columns as the table's definition does.
+// Layout says how a target should partition and sort a table. It names the columns as the table's rule does.
 type Layout struct {
 	PartitionBy []string `json:"partition_by,omitempty"` // see [ParseLayoutField]
 	SortBy      []string `json:"sort_by,omitempty"`      // columns

@@ -16,6 +16,8 @@ const (
 	SecretCheckKey = "replica.secret.check" // true: the source refuses a secret that is easy to guess
 
 	DocumentsKey = "replica.documents" // a JSON object with the joined documents, as a pipeline file has them
+
+	RulesVersionKey = "replica.rules.version" // 2 if a rule has Columns, Rename or Extract
 )
 
 // CutoverTable is the table in which a SQL target lists the tables that a cutover has handed over to an application. No source
@@ -43,12 +45,30 @@ type Rule struct {
 	Add     map[string]string `json:"add,omitempty"`     // expressions of CEL, by the names of new columns
 	Key     []string          `json:"key,omitempty"`     // for a table that has none
 
+	// Columns, unless it is empty, excludes all other columns of the source.
+	Columns []string `json:"columns,omitempty"`
+
+	// Rename has the names that some columns get. All other members use the source's names.
+	Rename map[string]string `json:"rename,omitempty"`
+
+	Extract map[string]Extraction `json:"extract,omitempty"` // by the names of new columns
+
 	// These are for search indexes, see [Definition.Mapping].
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"`
 	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 
 	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new columns
 }
+
+// Extraction makes a column from a field in JSON.
+type Extraction struct {
+	From string `json:"from"` // the column with the JSON
+	Path string `json:"path"` // such as address.city or items.0.price
+	Type string `json:"type"` // such as text or decimal(12,2)
+}
+
+// HidesColumns reports whether the rule may exclude or mask a column.
+func (r Rule) HidesColumns() bool { return len(r.Columns)+len(r.Exclude)+len(r.Mask) > 0 }
 
 // Matches reports whether a pattern matches a table. In it, * stands for any text and ? for one character. It is compared with the
 // table's own name, and if it has a dot also with NAMESPACE.TABLE.

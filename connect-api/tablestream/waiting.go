@@ -32,7 +32,7 @@ type Skip struct {
 type Hiding struct {
 	ID string `json:"id"`
 
-	// Rules has only Match, To, Exclude and Mask of each rule.
+	// Rules has only Match, To, Columns, Exclude, Mask, Rename and Extract of each rule.
 	Rules []Rule `json:"rules"`
 
 	// Documents names the joined documents, whose fields may come from the table of any rule.
@@ -46,10 +46,10 @@ type Hiding struct {
 func (h *Hiding) RevealedIn(d *Definition) (columns []int) {
 	// In a merged table, a clear text may have the schema of a hash.
 	isMerged := slices.ContainsFunc(d.Columns, func(c Column) bool { return c.ID == "_shard" })
-	rules, hasHashes := h.rulesFor(d.Name), d.SecretID != "" && !isMerged
+	record := olderRecord{rules: h.rulesFor(d.Name), hasHashes: d.SecretID != "" && !isMerged}
 	for i, c := range d.Columns {
 		isAdded := strings.HasPrefix(c.ID, "+") // by a rule, which may give it the name of an excluded column
-		if !isAdded && reveals(rules, c.Name, c.Schema, hasHashes) {
+		if !isAdded && record.reveals(c, !isMerged) {
 			columns = append(columns, i)
 		}
 	}
@@ -71,33 +71,71 @@ func (h *Hiding) rulesFor(name Name) []Rule {
 	return rules
 }
 
-// reveals reports whether a column, or a field of a row that is embedded in it, has values that one of some rules hides.
-func reveals(rules []Rule, name string, schema Schema, hasHashes bool) bool {
+// olderRecord compares the columns of a record with the present rules for its tables.
+type olderRecord struct {
+	rules     []Rule
+	hasHashes bool
+}
+
+// reveals reports whether a column, or a field of a row that is embedded in it, has values that a rule hides. isOfOneTable
+// is false for a merged column and for a field, whose RenamedFrom may lack a name that they have in the source.
+func (o olderRecord) reveals(c Column, isOfOneTable bool) bool {
 	// A text of the source has its type in a parameter, and a hash has no parameter.
-	isHash := hasHashes && schema.AsOptional().Equal(connectapi.OptionalStringSchema)
-	isNamed := func(hidden string) bool { return strings.EqualFold(hidden, name) }
-	for _, r := range rules {
-		if slices.ContainsFunc(r.Exclude, isNamed) {
+	isHash := o.hasHashes && c.Schema.AsOptional().Equal(connectapi.OptionalStringSchema)
+	isOfSource := c.ExtractedFrom == "" && c.ID != ShardColumn && !strings.HasPrefix(c.ID, "~")
+
+	for _, r := range o.rules {
+		names := []string{c.NameInRules()}
+		if !isOfOneTable {
+			names = append(names, r.namesThatBecome(c.Name)...)
+		}
+		if r.hidesAny(names, isHash) || isOfSource && !r.listsAny(names) {
 			return true
 		}
-		for column, mask := range r.Mask {
-			if isNamed(column) && (mask != "hash" || !isHash) {
-				return true
-			}
+
+		from := []string{c.ExtractedFrom}
+		isNoLongerExtracted := c.ExtractedFrom != "" && r.Extract[c.Name].From != c.ExtractedFrom
+		if isNoLongerExtracted && (r.hidesAny(from, false) || !r.listsAny(from)) {
+			return true
 		}
 	}
 
-	embedded := schema.Schema
+	embedded := c.Schema.Schema
 	if embedded.Elem() != nil {
 		embedded = embedded.Elem()
 	}
-	if embedded.Name() != EmbeddedName {
-		return false
+	return embedded.Name() == EmbeddedName && slices.ContainsFunc(embedded.Fields(), func(f connectapi.Field) bool {
+		return o.reveals(Column{Name: f.Name, Schema: Schema{f.Schema}}, false)
+	})
+}
+
+// namesThatBecome returns a name, and those that the rule renames to it.
+func (r Rule) namesThatBecome(name string) []string {
+	names := []string{name}
+	for from, to := range r.Rename {
+		if to == name {
+			names = append(names, from)
+		}
 	}
-	for _, field := range embedded.Fields() {
-		if reveals(rules, field.Name, Schema{field.Schema}, hasHashes) {
+	return names
+}
+
+// hidesAny reports whether Exclude or Mask hides the values of a column with some names, which may be hashes already.
+func (r Rule) hidesAny(names []string, isHash bool) bool {
+	for column, mask := range r.Mask {
+		if isAmong(names)(column) && (mask != "hash" || !isHash) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(r.Exclude, isAmong(names))
+}
+
+func (r Rule) listsAny(names []string) bool {
+	return len(r.Columns) == 0 || slices.ContainsFunc(r.Columns, isAmong(names))
+}
+
+func isAmong(names []string) func(string) bool {
+	return func(name string) bool {
+		return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(name, other) })
+	}
 }

@@ -45,3 +45,26 @@ func TestAnOlderRecordRevealsTheColumnsThatTheRulesHideNow(t *testing.T) {
 		t.Errorf("a merged table reveals the columns %v, want its text without a type", got)
 	}
 }
+
+func TestAnOlderRecordIsHiddenByTheNamesInItsSource(t *testing.T) {
+	d := &tablestream.Definition{Name: tablestream.Name{Table: "t"}, Columns: []tablestream.Column{
+		{ID: "1", Name: "nr", RenamedFrom: "id"},
+		{ID: "2", Name: "contact", RenamedFrom: "email"},
+		{ID: "3", Name: "doc"},
+		{ID: "4", Name: "city", ExtractedFrom: "doc"},
+		{ID: "5", Name: "street", ExtractedFrom: "doc"},
+	}}
+	for i := range d.Columns {
+		d.Columns[i].Schema.Schema = connectapi.StringSchema
+	}
+	h := tablestream.Hiding{Rules: []tablestream.Rule{{
+		Match:   "t",
+		Columns: []string{"id", "email"},
+		Mask:    map[string]string{"email": "hash"},
+		Extract: map[string]tablestream.Extraction{"city": {From: "doc"}},
+	}}}
+
+	if got, want := h.RevealedIn(d), []int{1, 2, 4}; !slices.Equal(got, want) {
+		t.Errorf("the record reveals the columns %v, want %v", got, want)
+	}
+}

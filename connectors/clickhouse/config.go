@@ -39,6 +39,7 @@ type Config struct {
 	tlsconfig.Settings
 	replica.Config
 	Layouts string `connect:"replica.layouts,default=,group=Replica,importance=low" doc:"JSON array of the rules by which tables are partitioned and sorted. Pipelines set it."`
+	Types   string `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
 }
 
 const useJar = "install the jar of ClickHouse's connector for that"
@@ -73,12 +74,12 @@ func (c Config) check() error {
 	return errors.Join(problems...)
 }
 
-// newClient returns a client, which has not connected yet.
-func (c Config) newClient() (*server.Client, error) {
+// newClient returns a client, which has not connected yet. It passes the chosen types on to the engine's settings.
+func (c *Config) newClient() (*server.Client, error) {
 	settings, settingsErr := parsePairs("clickhouseSettings", c.ServerSettings)
 	tlsConfig, tlsErr := c.TLSConfig()
 	_, layoutsErr := replica.NewLayouts(c.Layouts, nil)
-	if err := errors.Join(c.check(), settingsErr, tlsErr, layoutsErr); err != nil {
+	if err := errors.Join(c.check(), settingsErr, tlsErr, layoutsErr, c.UseTypes(c.Types, server.MaxPrecision)); err != nil {
 		return nil, err
 	}
 

@@ -90,6 +90,7 @@ type Config struct {
 	IsReplica        bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams in the place of records. Pipelines set it, and the following."`
 	TopicPrefix      string              `connect:"topic.prefix,default=,group=Replica,importance=low,affects=topics" doc:"What the topics of the tables begin with."`
 	Rules            string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables."`
+	RulesVersion     int                 `connect:"replica.rules.version,default=1,min=1,max=2,group=Replica,importance=low" doc:"2 if rules have columns, rename or extract. Pipelines set it."`
 	Secret           connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
 	ChecksSecret     bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether replica.secret is refused if it is shorter than 16 bytes, or a reference that the worker has not resolved. Pipelines set it for mask_secret."`
 	HidingID         string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Marks the records that were made with the present masks, so that sinks can tell them from older ones. Pipelines set it."`

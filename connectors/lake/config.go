@@ -19,6 +19,7 @@ type Config struct {
 	replica.Config
 	Freshness time.Duration `connect:"replica.freshness.ms,default=0,min=0,group=Replica,importance=low" doc:"How often replicas are committed, unless it is 0. Pipelines set it."`
 	Export    string        `connect:"replica.export,default=,group=Replica,importance=low" doc:"JSON object that says how tables become plain files. Only penstock copy sets it."`
+	Types     string        `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
 
 	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake,affects=connection" doc:"Where the files go: file:///folder, s3://bucket/prefix, gs://bucket/prefix or azure://account/container/prefix. Or set s3.bucket.name."`
 	Bucket    string              `connect:"s3.bucket.name,importance=high,group=Store,affects=connection" doc:"Bucket, instead of a location."`

@@ -11,12 +11,17 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/export"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // replicaTarget returns the target of a pipeline or a copy, and the function that validates it. It adjusts the engine's settings
 // in cfg to that target, and connects to nothing.
 func replicaTarget(cfg *Config) (_ replica.Target, check func(context.Context) error, _ error) {
+	if err := cfg.UseTypes(cfg.Types, columntypes.LakeDigits); err != nil {
+		return nil, nil, err
+	}
+
 	if cfg.Export != "" {
 		target, check, err := exportTarget(*cfg)
 		cfg.Adopted = []string{"*"} // the target decides which files it replaces

@@ -86,6 +86,10 @@ type TableRule struct {
 	Add     map[string]string `json:"add,omitempty"`
 	Key     []string          `json:"key,omitempty"`
 
+	Columns []string              `json:"columns,omitempty"` // none: all
+	Rename  map[string]string     `json:"rename,omitempty"`  // new names, by those in the source
+	Extract map[string]Extraction `json:"extract,omitempty"` // by the names of new columns
+
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"` // settings of a search index, by column
 	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 
@@ -96,6 +100,13 @@ type TableRule struct {
 
 	PartitionBy []string `json:"partition_by,omitempty"` // such as month(created_at)
 	SortBy      []string `json:"sort_by,omitempty"`      // columns
+}
+
+// Extraction makes a column from a field in JSON.
+type Extraction struct {
+	From string `json:"from"` // the column with the JSON
+	Path string `json:"path"` // such as address.city
+	Type string `json:"type"`
 }
 
 // PipelineTarget is a system in which a pipeline keeps replicas.
@@ -113,6 +124,7 @@ type PipelineTarget struct {
 	Consistency string `json:"consistency,omitempty"` // table or transactional
 	Freshness   string `json:"freshness,omitempty"`   // how often a lake commits, such as 1m
 
+	Names string     `json:"names,omitempty"` // snake_case or lower
 	Types []TypeRule `json:"types,omitempty"` // the first one that matches a column counts
 
 	HasSyncedAt bool `json:"synced_at,omitempty"` // its tables get the column _synced_at
@@ -130,7 +142,7 @@ type PipelineTarget struct {
 	Secret         string            `json:"secret,omitempty"`       // signs the requests to a webhook
 }
 
-// TypeRule chooses the type of some columns in a SQL target.
+// TypeRule chooses the type of some columns in a target.
 type TypeRule struct {
 	From   string `json:"from,omitempty"`   // a type in the source
 	Column string `json:"column,omitempty"` // a pattern such as *.token

@@ -23,6 +23,8 @@ type PipelinePlan struct {
 	LeftOut       []LeftOutTable `json:"left_out,omitempty"`
 	SourceChanges []SourceChange `json:"source_changes,omitempty"`
 
+	Proposals []PlanProposal `json:"proposals,omitempty"`
+
 	// RoundTripMillis has the round trip to each SQL server, by the name of its target, or "source".
 	RoundTripMillis map[string]float64 `json:"round_trip_ms,omitempty"`
 }
@@ -35,6 +37,14 @@ type PlanMessage struct {
 	// These are set for a key that is refused or has no effect. The message has them too.
 	Path   string `json:"path,omitempty"` // in the file, such as targets.lake.keep
 	Remedy string `json:"remedy,omitempty"`
+}
+
+// PlanProposal has entries that a user may want to add to the file.
+type PlanProposal struct {
+	Key     string   `json:"key"`     // types or extract
+	Subject string   `json:"subject"` // the target or the table that would get the key
+	Message string   `json:"message"`
+	Entries []string `json:"entries"` // lines of YAML that go under the key
 }
 
 // PlannedTable is a table or a kind of documents that a pipeline would copy.
@@ -62,6 +72,7 @@ type PlannedColumn struct {
 	Name string `json:"name"`
 	Type string `json:"type,omitempty"`
 	Rule string `json:"rule,omitempty"` // what a rule does to it: exclude, hash, null or add
+	To   string `json:"to,omitempty"`   // the name that a rule gives it
 }
 
 // The actions of a [PlannedReplica].
@@ -96,7 +107,7 @@ type PlannedReplica struct {
 type ReplicaColumn struct {
 	Name   string `json:"name"`
 	Type   string `json:"type"`
-	Source string `json:"source,omitempty"` // the name of the PlannedColumn; empty: Penstock adds the column
+	Source string `json:"source,omitempty"` // the PlannedColumn's To, or else its Name; empty: Penstock adds the column
 
 	IsConverted bool     `json:"converted,omitempty"` // the target has no such type, and stores the values as another
 	Losses      []string `json:"losses,omitempty"`    // what the target can't hold, and what it stores instead

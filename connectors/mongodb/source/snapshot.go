@@ -173,9 +173,9 @@ func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.
 	})
 }
 
-// PrepareRead implements [cdc.TableReader].
-func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
-	c, err := s.collectionOf(r.Table)
+// PrepareRead implements [cdc.TableReader], for the stream and for the samples of a plan.
+func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+	c, err := t.collectionOf(r.Table)
 	if c == nil {
 		return nil, cmp.Or(err, cdc.ErrTableGone)
 	}
@@ -189,7 +189,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 		filter["_id"] = bson.M{"$in": ids}
 	}
 
-	settings := s.settings
+	settings := t.settings
 	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
 		d, err := settings.connect()
 		if err != nil {

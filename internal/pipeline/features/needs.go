@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
@@ -167,6 +168,29 @@ var (
 		ofPlugin: true,
 		cause:    "adds a column that penstock copy removes from SQL databases and exported files",
 		instead:  "use penstock sync",
+	}
+)
+
+// These are needed by the keys that choose and name columns.
+var (
+	// A sink has to know the rules too, since it hides columns in waiting changes, and finds those of partition_by.
+	columnRules = []need{forward, setting(ofSource, tablestream.RulesVersionKey), newNames}
+
+	// The worker writes change events itself.
+	newNames = plugin(ofTarget, func(t *Part) bool { return !keepsReplicas(t.Target) || t.HasSetting(namestyle.Key) })
+
+	forward = need{
+		isMet: func(p *Pipeline, _ *Part) bool { return !p.File.IsWayBack },
+		cause: "can't be used on the way back, whose tables must keep their columns",
+	}
+	onlyRows = need{
+		side: ofTarget,
+		isMet: func(_ *Pipeline, t *Part) bool {
+			return t.Target.Schema == "" || t.Target.Schema == tablestream.RowsSchema || isSearchIndex(t)
+		},
+		ofPlugin: true,
+		cause:    "can't be used with the full schema of {part}, whose checks, indexes and views have the source's names",
+		instead:  "remove schema from that target",
 	}
 )
 

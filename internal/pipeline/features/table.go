@@ -166,6 +166,10 @@ var All = []*Feature{
 
 	// What becomes of the rows.
 	{Name: "mask_secret", in: topKey("mask_secret"), needs: []need{setting(ofSource, tablestream.SecretCheckKey)}},
+	{Name: "columns", Page: "pipelines/columns.md", in: ruleKey("columns"), flag: "--columns", needs: columnRules},
+	{Name: "rename", Page: "pipelines/columns.md", in: ruleKey("rename"), needs: append([]need{onlyRows}, columnRules...)},
+	{Name: "extract", Page: "pipelines/columns.md", in: ruleKey("extract"), needs: columnRules},
+	{Name: "names", Page: "pipelines/columns.md", in: targetKey("names"), needs: []need{forward, onlyRows, newNames}},
 	{
 		Name: "documents", Page: "pipelines/documents.md", in: topKey("documents"),
 		needs: []need{

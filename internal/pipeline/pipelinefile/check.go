@@ -16,6 +16,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -118,6 +119,7 @@ func checkTarget(name string, t api.PipelineTarget) error {
 	problems := []error{checkAddress(path, t), checkChoice(path+".mode", t.Mode, "mirror", "soft_delete", "history")}
 	problems = append(problems, checkAccess(path, t.SSH, t.Auth), checkChoice(path+".schema", t.Schema, "rows", "full", "database"))
 	problems = append(problems, checkChoice(path+".consistency", t.Consistency, "table", "transactional"))
+	problems = append(problems, checkChoice(path+".names", t.Names, string(namestyle.SnakeCase), string(namestyle.Lower)))
 	if t.Consistency == "transactional" && t.Tasks > 1 {
 		problems = append(problems, fmt.Errorf("%s: one task writes all tables of a transactional target; remove tasks", path))
 	}

@@ -110,6 +110,9 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"cursor":       {"", "For polling: a column that grows whenever a row is written, such as `updated_at`. See [Cursors](../pipelines/polling.md#cursors)."},
 		"overlap":      {"`5m`, or 300", "How far before the cursor's last value each round begins to read: a time, or a number for a numeric cursor."},
 		"sort_by":      {"", "The columns by which those targets [sort](../pipelines/layouts.md) the table."},
+		"columns":      {"all", "The only [columns](../pipelines/columns.md) that targets get."},
+		"rename":       {"", "New names of columns."},
+		"extract":      {"", "[Columns from JSON](#extract)."},
 		"exclude":      {"", "Columns that are [left out](../pipelines/README.md#hidden-columns)."},
 		"mask": {"", "Columns whose values are replaced, as in `{email: hash, phone: \"null\"}`. `hash` is a keyed hash with a " +
 			"secret that the pipeline stores, or with `mask_secret`, so equal values get equal hashes. A column of the key can " +
@@ -154,7 +157,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	}},
 
 	reflect.TypeFor[api.PipelineTarget](): {"Targets", "targets.NAME.", map[string]keyDoc{
-		"types":           {"", "Entries that [choose the types of columns](../pipelines/column-types.md) in a SQL target. The first entry that matches a column counts."},
+		"names":           {"", "[`snake_case` or `lower`](../pipelines/columns.md#names)."},
+		"types":           {"", "Entries that [choose the types of columns](../pipelines/column-types.md). The first entry that matches a column counts."},
 		"connector":       {"", "The configuration of [any sink connector](../pipelines/change-events.md#any-sink-connector), in the place of `url`."},
 		"topic":           {"`{pipeline}.{namespace}.{table}`; for a connector `{table}`", "The topic of a table's [change events](../pipelines/change-events.md)."},
 		"format":          {"`debezium`", "With `row`, an event has only the new row, and a delete is only a tombstone."},
@@ -189,6 +193,12 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"auth": {"`password`", authDoc},
 		"config": {"", "Further settings of the target's connector, as its page lists them. Settings that the pipeline has to " +
 			"decide itself, such as `transforms`, are refused."},
+	}},
+
+	reflect.TypeFor[api.Extraction](): {"Extract", "tables[].extract.NAME.", map[string]keyDoc{
+		"from": {required, "The JSON column."},
+		"path": {required, "The field, such as `items.0.price`. Write a dot within a name as `\\.`."},
+		"type": {required, "One of [these types](../pipelines/column-types.md#lakes-clickhouse-and-exported-files)."},
 	}},
 
 	reflect.TypeFor[api.TypeRule](): {"Types", "targets.NAME.types[].", map[string]keyDoc{

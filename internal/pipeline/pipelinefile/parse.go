@@ -86,6 +86,8 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) error {
 	}
 
 	switch kind := v.Kind(); {
+	case path == "tables.columns" && (n.Tag == "!!null" || n.Value == "" && len(n.Content) == 0): // that would let all columns through
+		return errorAt(n, "%s is empty, or has an empty name: name some columns, or leave the key out to take all", path)
 	case n.Tag == "!!null" && (kind != reflect.String || !strings.HasPrefix(path, "tables.mask.")): // there it names a mask
 		return nil
 	case kind == reflect.Struct || kind == reflect.Map:

@@ -65,6 +65,11 @@ func Reverse(p api.Pipeline, tables []api.PlannedTable) (api.Pipeline, error) {
 		return api.Pipeline{}, err
 	}
 	target := p.Targets[name]
+	if target.Names != "" {
+		return api.Pipeline{}, fmt.Errorf("targets.%s.names gives the columns other names, so the way back would damage the "+
+			"old tables. Use a target without names", name)
+	}
+
 	tables = slices.DeleteFunc(slices.Clone(tables), func(t api.PlannedTable) bool { return t.Targets[name].Table == "" })
 	types, err := invertZones(tables, name)
 	err = errors.Join(err, checkUnchanged(p, tables), checkSettings(p.Source.Config), checkSettings(target.Config))
@@ -117,6 +122,8 @@ func checkUnchanged(p api.Pipeline, tables []api.PlannedTable) error {
 			change = "is joined or merged from other tables"
 		case slices.ContainsFunc(t.Columns, func(c api.PlannedColumn) bool { return c.Rule != "" }):
 			change = "has columns that a rule masks, excludes or adds"
+		case slices.ContainsFunc(t.Columns, func(c api.PlannedColumn) bool { return c.To != "" }):
+			change = "has columns that a rule renames"
 		case at >= 0 && p.Tables[at].Where != "":
 			change = "is filtered by a rule"
 		default:

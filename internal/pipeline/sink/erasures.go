@@ -42,6 +42,7 @@ func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasur
 		Table:      encoder.Table,
 		Target:     s.target,
 		Shape:      t.state.Live,
+		Casts:      encoder.Casts,
 		Mode:       t.state.Mode,
 		IsArchived: isArchived,
 		LastNumber: t.state.LastID,

@@ -52,6 +52,7 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 		if err == nil && pl.catalog.isCopy() {
 			err = pl.planExisting(ctx, &planned, stream.Definition, r.Databases)
 		}
+		err = cmp.Or(err, pl.designer.CheckCasts(stream.Definition))
 		if errclass.Is(err, errclass.Blocked) {
 			planned.Action, planned.Cause = tablescan.ActionPause, err.Error()
 		} else if err != nil {
@@ -180,7 +181,7 @@ func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (column
 	for _, stored := range s.Columns {
 		described := tablescan.ReplicaColumn{Name: stored.Name, Type: stored.Native, Role: string(stored.Role)}
 		for _, former := range append(slices.Clone(stored.FormerNames), stored.Source) {
-			if former = pl.target.ColumnName(former); former != stored.Name && pl.cfg.Mode == contract.History {
+			if former = pl.designer.ColumnName(former); former != stored.Name && pl.cfg.Mode == contract.History {
 				described.FormerNames = append(described.FormerNames, former)
 			}
 		}
@@ -189,8 +190,11 @@ func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (column
 			c.Native = ""
 			_, limits := pl.target.ColumnType(c)
 			described.Source, described.Losses = stored.Source, limits.Losses(c.Type, source)
-			described.IsConverted = c.Conversion.To != "" || isConverted(c.Type, stored.Native)
-			described.Zone = c.Conversion.Zone
+			described.IsConverted = stored.Conversion.To != "" || isConverted(c.Type, stored.Native)
+			described.Zone = stored.Conversion.Zone
+			if stored.IsCast() { // such a value stops its table instead
+				described.Losses = nil
+			}
 		}
 		columns = append(columns, described)
 	}

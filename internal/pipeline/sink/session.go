@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
@@ -117,11 +118,14 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		for i, c := range l.Shape.SourceColumns() {
 			limits := rowbuffer.LimitsOf(s.target, l.Table, c.Column())
 			limits.Forms, limits.NormalForm = string(columns[i].Forms), string(columns[i].NormalForm)
+			if cast := l.Casts[i]; cast != nil { // it has replaced no value
+				limits = table.Limits{NormalForm: string(cast.NormalForm())}
+			}
 			result.Limits = append(result.Limits, limits)
 		}
 		return result, s.target.Scanner.CheckColumns(ctx, l.Table, l.Columns)
 	case tablescan.OpDigests, tablescan.OpRows:
-		return result, s.scanRows(ctx, l.Table, columns, out)
+		return result, s.scanRows(ctx, l, columns, out)
 	}
 	return result, fmt.Errorf("a sink has no operation %.40q", r.Op)
 }
@@ -151,14 +155,14 @@ func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, erro
 	return nil, tablescan.ErrMissing
 }
 
-func (s *scanSession) scanRows(ctx context.Context, t *contract.Table, columns []contract.Column, out *tablescan.Output) error {
+func (s *scanSession) scanRows(ctx context.Context, enc *rowbuffer.Encoder, columns []contract.Column, out *tablescan.Output) error {
 	filter, err := out.Begin(s.definition)
 	if err != nil {
 		return err
 	}
 
 	count := len(s.definition.Columns)
-	return s.target.Scanner.Scan(ctx, t, columns, filter, func(row *tablescan.Row) error {
+	return s.scanAsSource(ctx, enc, columns, filter, func(row *tablescan.Row) error {
 		isDeleted := len(columns) > count && string(row.Text(count)) == "true"
 		if row.Truncate(count); isDeleted || !filter.Accepts(row) {
 			return nil

@@ -28,6 +28,11 @@ type Inventory struct {
 	Changes    []tablescan.SourceChange            // that the task would make in the database
 	Domain     table.Domain                        // of the values in its tables
 	Databases  []string                            // see [tablescan.SourcePlan]
+
+	WantsSamples bool // see [tablescan.PlanRequest]
+
+	// PrepareRead is like that of a [Log]. It is nil unless the database can read tables without its stream.
+	PrepareRead func(tableread.Request) (tableread.Func, error)
 }
 
 // Plan makes a dry run, in place of [Engine.Open]. define passes all tables and omissions to the engine.
@@ -57,6 +62,9 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ 
 
 	plan := run.describe()
 	run.sampleVectors(ctx, plan)
+	if run.inventory.WantsSamples {
+		run.sampleValues(ctx, plan)
+	}
 	return plan, nil
 }
 
@@ -151,9 +159,8 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 		}
 	}
 
-	rule := "add"
 	if document := s.document; document != nil {
-		rule, t.Size = "", unknownSize
+		t.Size = unknownSize
 		for _, member := range d.engine.documents.Members(document.Spec) {
 			t.Sources = append(t.Sources, member.Table.Name.String())
 		}
@@ -163,10 +170,19 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	}
 
 	for _, c := range cmp.Or(s.definition, &tablestream.Definition{}).Columns {
-		isListed := func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name && listed.Rule != "exclude" }
-		if !slices.ContainsFunc(t.Columns, isListed) {
-			t.Columns = append(t.Columns, tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: rule})
+		isListed := func(listed tablescan.PlannedColumn) bool {
+			return cmp.Or(listed.To, listed.Name) == c.Name && listed.Rule != "exclude"
 		}
+		if slices.ContainsFunc(t.Columns, isListed) {
+			continue
+		}
+
+		column := tablescan.PlannedColumn{Name: c.Name}
+		if s.document == nil {
+			column = d.engine.rules.PlanNewColumn(&s.members[0].Table, c)
+		}
+		column.Type = describeType(c.Schema.Schema)
+		t.Columns = append(t.Columns, column)
 	}
 	return t
 }
@@ -175,7 +191,8 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 func (d *dryRun) addSourceColumns(columns []tablescan.PlannedColumn, t *rules.Table) []tablescan.PlannedColumn {
 	for i, c := range t.Columns {
 		if !slices.ContainsFunc(columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name }) {
-			column := tablescan.PlannedColumn{Name: c.Name, Type: describeType(c.Schema.Schema), Rule: d.engine.rules.MaskOf(t, i)}
+			column := d.engine.rules.PlanColumn(t, i)
+			column.Type = describeType(c.Schema.Schema)
 			columns = append(columns, column)
 		}
 	}

@@ -80,7 +80,7 @@ func (s *scanSession) replicatedKeys(given []map[string]string) (keys []tablesca
 
 	columns := slices.Sorted(slices.Values(s.members[0].Projection.KeyNames()))
 	for i, values := range given {
-		if !slices.Equal(slices.Sorted(maps.Keys(values)), columns) {
+		if !s.members[0].Projection.TakesKey(values) {
 			return nil, refuseKeys("key number %d must have exactly these columns: %s", i+1, strings.Join(columns, ", "))
 		}
 		at := slices.IndexFunc(s.members, func(m tableread.Member) bool { return m.Projection.HasShardOf(values) })
@@ -131,8 +131,9 @@ func (e *Engine) placesOf(
 
 	if !stream.isSilent {
 		place, match := placeOf(stream), erasures.Match{Keys: keys}
-		for _, name := range members[0].Projection.KeyNames() {
-			match.Fields = append(match.Fields, erasures.Field{Name: name})
+		for _, i := range stream.definition.Key {
+			c := stream.definition.Columns[i]
+			match.Fields = append(match.Fields, erasures.Field{Name: c.Name, RenamedFrom: c.RenamedFrom})
 		}
 		place.Former = erasures.Stream{Topic: stream.definition.FormerTopic, Name: stream.definition.FormerName}
 		place.Matches = []erasures.Match{match}

@@ -77,11 +77,11 @@ func (c *Catalog) Suspend(name tablestream.Name, cause string) {
 	}
 }
 
-// HidesColumns reports whether a rule masks or excludes a column of a table.
+// HidesColumns reports whether a rule names a column of a table in mask or exclude.
 func (c *Catalog) HidesColumns(name tablestream.Name) bool {
 	t := c.find(name, 0)
 	for i := 0; t != nil && i < len(t.Columns); i++ {
-		if c.rules.Hides(&t.Table, i) {
+		if c.rules.HidesByName(&t.Table, i) {
 			return true
 		}
 	}

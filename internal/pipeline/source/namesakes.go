@@ -5,31 +5,43 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 )
 
 // collisions has a function for each kind of target, which reports whether that would give two tables the same name. They are
-// only asked about tables whose names are equal but for namespace and case.
+// only asked about tables whose names are equal but for namespace, case and separators.
 var collisions = []func(a, b tablestream.Name) bool{
 	// The target has no namespaces, and ignores case.
-	func(_, _ tablestream.Name) bool { return true },
+	func(a, b tablestream.Name) bool { return strings.EqualFold(a.Table, b.Table) },
 
 	// It has no namespaces.
 	func(a, b tablestream.Name) bool { return a.Table == b.Table },
 
 	// It ignores case.
-	func(a, b tablestream.Name) bool { return strings.EqualFold(a.Namespace, b.Namespace) },
+	func(a, b tablestream.Name) bool { return strings.EqualFold(a.String(), b.String()) },
+
+	// It has names in snake case, without and with namespaces.
+	func(a, b tablestream.Name) bool { return inSnakeCase(a).Table == inSnakeCase(b).Table },
+	func(a, b tablestream.Name) bool { return inSnakeCase(a) == inSnakeCase(b) },
 }
 
-// streamsByName has the streams by the names of their tables in lower case, the oldest first.
+var inSnakeCase = namestyle.SnakeCase.ApplyToTable
+
+// lettersOf returns the name of a table in lower case, without its namespace and its separators.
+func lettersOf(name tablestream.Name) string {
+	return strings.ReplaceAll(inSnakeCase(name).Table, "_", "")
+}
+
+// streamsByName has the streams by the letters of their names, the oldest first.
 type streamsByName map[string][]*tableStream
 
 func (m streamsByName) add(s *tableStream) {
-	name := strings.ToLower(s.name.Table)
+	name := lettersOf(s.name)
 	m[name] = append(m[name], s)
 }
 
 func (m streamsByName) remove(s *tableStream) {
-	name := strings.ToLower(s.name.Table)
+	name := lettersOf(s.name)
 	if m[name] = slices.DeleteFunc(m[name], func(other *tableStream) bool { return other == s }); len(m[name]) == 0 {
 		delete(m, name)
 	}
@@ -38,7 +50,7 @@ func (m streamsByName) remove(s *tableStream) {
 // namesakesOf returns the older tables that have the plain name of a new stream, at most one for each kind of target. A table
 // that has such a namesake itself does not count, since it got a name with a hash.
 func (m streamsByName) namesakesOf(s *tableStream) (names []tablestream.Name) {
-	others := m[strings.ToLower(s.name.Table)]
+	others := m[lettersOf(s.name)]
 	for _, collides := range collisions {
 		isRival := func(name tablestream.Name) bool { return collides(name, s.name) }
 		holder := slices.IndexFunc(others, func(other *tableStream) bool {

@@ -161,6 +161,11 @@ func (st *StatusTable) showFailures(t *sourceTable) {
 	}
 
 	for column, count := range t.projection.Failures {
+		if c, isExtracted := st.rules.DescribeOtherTypes(t.Name, column, count); isExtracted {
+			st.status.Add(c)
+			continue
+		}
+
 		effect := "where has failed on some rows, which are left out"
 		if column != "" {
 			effect = fmt.Sprintf("the expression of column %s has failed on some rows, which have null there", column)

@@ -379,7 +379,7 @@ func (s *scanSession) readSequences(ctx context.Context, _ calls.None) (cutovers
 		for _, sequence := range all {
 			t := e.Tables.byName[sequence.Table]
 			if isCopiedAlone(t) && e.Structures.maskOf(t, sequence.Column) == "" {
-				sequence.Table = t.stream.name
+				sequence.Table, sequence.Column = t.stream.name, e.rules.NameInStream(&t.Table, t.Find(sequence.Column))
 				sequences = append(sequences, sequence)
 			}
 		}

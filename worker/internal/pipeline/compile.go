@@ -145,6 +145,9 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
 		fixed[tablestream.DocumentsKey] = string(encoded)
 	}
+	if slices.ContainsFunc(in.File.Tables, shapesColumns) {
+		fixed[tablestream.RulesVersionKey] = "2"
+	}
 	if in.File.MaskSecret != "" {
 		fixed[tablestream.SecretCheckKey] = "true"
 	}
@@ -166,6 +169,8 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 	delete(given, pollspec.CopyKey) // the kind of the pipeline has it
 	return merge(source.Path+".config", config, given, fixed)
 }
+
+func shapesColumns(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 }
 
 func encodeRules(rules []api.TableRule) string {
 	if len(rules) == 0 {
@@ -285,6 +290,10 @@ func CheckChange(before, after api.Pipeline) error {
 		isSameKind := pipelinefile.GetsEvents(old) == pipelinefile.GetsEvents(now) && pipelinefile.IsWebhook(old) == pipelinefile.IsWebhook(now)
 		if exists && (!isSameKind || pipelinefile.HasFollower(old) != pipelinefile.HasFollower(now)) {
 			return fmt.Errorf("targets.%s can't become another kind of target. Add a target with a new name instead", name)
+		}
+		if exists && old.Names != now.Names {
+			return fmt.Errorf("targets.%s.names can't be changed, since its tables are found by their names. "+
+				"Add a target with a new name and another place instead", name)
 		}
 		if from, to := cmp.Or(old.Mode, "mirror"), cmp.Or(after.Targets[name].Mode, "mirror"); exists && from != to {
 			return fmt.Errorf("targets.%s.mode can't change from %s to %s, since its tables have other columns and rows. "+

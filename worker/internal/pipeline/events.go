@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 	"github.com/penstockio/penstock/rest/api"
@@ -43,6 +44,7 @@ func (in Input) eventSpecOf(name string) eventspec.Spec {
 		Prefix:           Prefix(in.File.Name, in.ID),
 		Target:           name,
 		Topic:            cmp.Or(target.Topic, "{pipeline}.{namespace}.{table}"),
+		Names:            namestyle.Style(target.Names),
 		SendsRows:        target.Format == "row",
 		HasOldValues:     target.HasOldValues,
 		SkipsInitialLoad: skipsInitialLoad(target),

@@ -8,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -39,6 +40,7 @@ func hasFullSchema(t api.PipelineTarget) bool {
 // addOptions adds the keys of a target that shape its tables to the settings of its sink.
 func addOptions(fixed map[string]string, t api.PipelineTarget) {
 	fixed[tablestream.SchemaKey], fixed[tablestream.ConsistencyKey], fixed[tablestream.TypesKey] = "", "", ""
+	fixed[namestyle.Key] = t.Names
 
 	if hasFullSchema(t) {
 		fixed[tablestream.SchemaKey] = tablestream.FullSchema
@@ -60,9 +62,9 @@ func (in Input) addWishesOfTargets(config, fixed map[string]string, source *feat
 	fixed[tablestream.SchemaKey], fixed[tablestream.ConsistencyKey] = "", ""
 
 	for _, sink := range in.Targets {
-		// A foreign key gets the type that the target has chosen for the column to which it refers.
+		// A foreign key gets the type that a SQL target has chosen for the column to which it refers.
 		needsForeignKeys := slices.ContainsFunc(sink.Target.Types, func(r api.TypeRule) bool { return r.Column != "" })
-		needsStructures := needsForeignKeys || hasFullSchema(sink.Target) && !sink.Can().IsSearchIndex
+		needsStructures := needsForeignKeys && sink.Can().CutsOver || hasFullSchema(sink.Target) && !sink.Can().IsSearchIndex
 		if needsStructures && source.HasSetting(tablestream.SchemaKey) {
 			fixed[tablestream.SchemaKey] = tablestream.FullSchema
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -17,6 +18,8 @@ type Forecast struct {
 	Source  *tablescan.SourcePlan                          // nil if the source has failed
 	Targets map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
 	Hints   map[string]Hints                               // by the name of the target or pipelinefile.SourceName
+
+	Resolved *features.Pipeline // the file with its plugins; without it, the plan proposes nothing
 }
 
 // Streams returns the tables that the targets are asked about.
@@ -34,6 +37,8 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 		f.addSource(plan)
 		f.addUnmatched(plan)
 		f.addUnusedTypes(plan)
+		f.addCollisions(plan)
+		f.addProposals(plan)
 	}
 
 	// Remove repeated warnings, and those with which the validation announces the problem of a table.

@@ -2,10 +2,11 @@ package pipeline
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 
-	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -27,28 +28,14 @@ func (f Forecast) addUnusedTypes(plan *api.PipelinePlan) {
 	}
 }
 
-// mayUse reports false if a target's plan shows that an entry of types matches no column. Only the target knows the synonyms of
-// the type in "from", so that counts as matched if the column gets the entry's type.
+// mayUse reports false if the plan shows that an entry of types matches no column of a target.
 func (f Forecast) mayUse(target string, rule tablestream.TypeRule) bool {
-	for _, t := range f.Source.Tables {
-		planned := f.Targets[target][t.Topic].Columns
+	return slices.ContainsFunc(f.Source.Tables, func(t tablescan.PlannedTable) bool {
 		if !keeps(f.File.Targets[target].Tables, t.Name) {
-			continue
-		}
-		if t.Definition == nil || len(planned) == 0 {
-			return true
+			return false
 		}
 
-		getsType := map[string]bool{}
-		for _, c := range planned {
-			getsType[c.Source] = strings.EqualFold(c.Type, rule.To)
-		}
-		for _, c := range t.Definition.Columns {
-			hasType := rule.From == "" || getsType[c.Name] && table.TypeOf(c.Schema.Schema).SourceType() != ""
-			if hasType && rule.MatchesName(tablestream.ColumnName{Table: t.Name, Column: c.Name}) {
-				return true
-			}
-		}
-	}
-	return false
+		matches := func(c tablestream.Column) bool { return columntypes.Matches(rule, t.Name, c) }
+		return t.Definition == nil || len(f.Targets[target][t.Topic].Columns) == 0 || slices.ContainsFunc(t.Definition.Columns, matches)
+	})
 }

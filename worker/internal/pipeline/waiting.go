@@ -19,17 +19,21 @@ const MaxSkips = 1000
 
 // hidingOf returns what the rules of a file hide, or nil if they hide nothing.
 func hidingOf(file api.Pipeline) *tablestream.Hiding {
-	if !slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Exclude)+len(r.Mask) > 0 }) {
+	if !slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return sourceRule(r).HidesColumns() }) {
 		return nil
 	}
 
 	h := &tablestream.Hiding{Documents: slices.Sorted(maps.Keys(file.Documents))}
 	for _, r := range file.Tables {
-		h.Rules = append(h.Rules, tablestream.Rule{Match: r.Match, To: r.To, Exclude: r.Exclude, Mask: r.Mask})
+		h.Rules = append(h.Rules, tablestream.Rule{Match: r.Match, To: r.To, Exclude: r.Exclude, Mask: r.Mask, Columns: r.Columns})
 	}
 	encoded, _ := json.Marshal(h.Rules) // texts always can be
 	sum := sha256.Sum256(encoded)
 	h.ID = hex.EncodeToString(sum[:6])
+
+	for i, r := range file.Tables { // an edit of these hides nothing, so they are no part of the ID
+		h.Rules[i].Rename, h.Rules[i].Extract = r.Rename, sourceRule(r).Extract
+	}
 	return h
 }
 

@@ -76,6 +76,7 @@ With --append or --upsert, the rows go into existing tables of a SQL database, i
 	o.adding.addTo(flags)
 	o.reading.addTo(flags)
 	o.targets.Selection.AddTo(command)
+	o.targets.Selection.AddColumnsTo(command)
 	s.Server.AddFlags(command, false)
 	command.SetFlagErrorFunc(adviseOnCopyFlag)
 

@@ -129,7 +129,7 @@ func declaredIn(plan api.PipelinePlan) pollspec.Declared {
 		kinds := map[string]pollspec.ColumnKind{}
 		for _, target := range t.Targets {
 			for _, c := range t.Columns {
-				kind := target.ColumnKinds[c.Name]
+				kind := target.ColumnKinds[cmp.Or(c.To, c.Name)]
 				if suitsAll := len(t.Targets) == 1 || kind == pollspec.TextColumn; suitsAll && kind != "" && c.Rule == "" {
 					kinds[strings.ToLower(c.Name)] = kind
 				}

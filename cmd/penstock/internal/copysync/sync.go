@@ -55,6 +55,7 @@ table has failed or is paused, after it has finished the others, or if a server 
 	flags.String("data-dir", "", "`folder` for the pipeline's state (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
 	o.targets.AddTo(command)
 	o.targets.Selection.AddTo(command)
+	o.targets.Selection.AddColumnsTo(command)
 	s.Server.AddFlags(command, true)
 
 	return s.Local(command, func(ctx context.Context, args []string) error {

@@ -24,7 +24,7 @@ func (s *Session) PipelineToSync(ctx context.Context, path string, args []string
 
 	switch {
 	case path != "" && flags.Selection != Selection{}:
-		return p, exit.UsageErrorf("--tables, --exclude-tables, --query and --as can't be used with -f: " +
+		return p, exit.UsageErrorf("--tables, --exclude-tables, --columns, --query and --as can't be used with -f: " +
 			"choose the tables in the file, under tables and queries")
 	case path != "" && len(args) == 0:
 		return s.ReadPipelineWith(ctx, path, func(p api.Pipeline) (api.Pipeline, error) { return s.resolveFile(p, flags) })

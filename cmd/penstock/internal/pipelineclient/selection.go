@@ -59,9 +59,10 @@ func (t *requiredText) Set(text string) error {
 	return nil
 }
 
-// Selection has the flags that choose tables.
+// Selection has the flags that choose tables and columns.
 type Selection struct {
 	Tables, Excluded PatternList
+	columns          PatternList
 	query, name      requiredText
 }
 
@@ -76,6 +77,11 @@ func (f *Selection) AddTo(command *cobra.Command) {
 	flags.Var(&f.Tables, "table", "")
 	flags.Var(&f.Excluded, "exclude-table", "")
 	flags.Lookup("table").Hidden, flags.Lookup("exclude-table").Hidden = true, true
+}
+
+// AddColumnsTo adds --columns to a command. penstock plan has another flag of that name.
+func (f *Selection) AddColumnsTo(command *cobra.Command) {
+	command.Flags().Var(&f.columns, "columns", "only the columns with these `names`, as in 'id,total'; they must include the key")
 }
 
 // applyTo returns a pipeline from URLs with the keys that the flags stand for.
@@ -101,7 +107,35 @@ func (f Selection) applyTo(p api.Pipeline) (api.Pipeline, error) {
 	default:
 		return p, exit.UsageErrorf("--as renames one table: name that with --tables, without a pattern")
 	}
-	return p, nil
+
+	if f.columns != "" && len(f.columns.patterns()) == 0 {
+		return p, exit.UsageErrorf("--columns is empty: name some columns, or leave it out for all")
+	}
+	if f.columns != "" && f.query != "" {
+		return p, exit.UsageErrorf("--columns can't be used with --query: name the columns in the SELECT")
+	}
+	return f.withColumns(p), nil
+}
+
+// withColumns returns a pipeline in which each table has only the columns of the flag, if that was given.
+func (f Selection) withColumns(p api.Pipeline) api.Pipeline {
+	if f.columns == "" {
+		return p
+	}
+
+	p.Tables = slices.Clone(p.Tables)
+	if len(p.Tables) == 0 {
+		for _, name := range slices.Sorted(maps.Keys(p.Queries)) {
+			p.Tables = append(p.Tables, api.TableRule{Match: name})
+		}
+	}
+	if len(p.Tables) == 0 {
+		p.Tables = []api.TableRule{{Match: "*"}}
+	}
+	for i := range p.Tables {
+		p.Tables[i].Columns = f.columns.patterns()
+	}
+	return p
 }
 
 // asExpressions returns the regular expressions over NAMESPACE.TABLE that match like [tablestream.Matches].
@@ -202,7 +236,7 @@ func fitsFlags(p api.Pipeline) bool {
 	}
 
 	for _, rule := range p.Tables {
-		plain.Tables = append(plain.Tables, api.TableRule{Match: rule.Match, To: rule.To})
+		plain.Tables = append(plain.Tables, api.TableRule{Match: rule.Match, To: rule.To, Columns: storedColumns(p)})
 	}
 	for name, query := range p.Queries {
 		plain.Queries[name] = api.Query{SQL: query.SQL}
@@ -211,6 +245,14 @@ func fitsFlags(p api.Pipeline) bool {
 		plain.Targets[name] = api.PipelineTarget{URL: t.URL, Adopt: t.Adopt, Schema: t.Schema, Consistency: t.Consistency, Types: t.Types}
 	}
 	return len(p.Queries) <= 1 && pipelinefile.Equal(plain, p)
+}
+
+// storedColumns returns the list of columns that all rules have in a pipeline that fits flags.
+func storedColumns(p api.Pipeline) []string {
+	if len(p.Tables) == 0 {
+		return nil
+	}
+	return p.Tables[0].Columns
 }
 
 // withStored returns a pipeline from URLs with the stored value for each flag that was left out.
@@ -223,8 +265,9 @@ func (f Selection) withStored(p, stored api.Pipeline) api.Pipeline {
 		if at := slices.IndexFunc(stored.Tables, isSame); at >= 0 {
 			p.Tables[i].To = cmp.Or(rule.To, stored.Tables[at].To)
 		}
+		p.Tables[i].Columns = storedColumns(stored)
 	}
-	if len(p.Tables) == 0 {
+	if hasOnlyColumns := f.Tables == "" && f.name == ""; len(p.Tables) == 0 || hasOnlyColumns {
 		p.Tables = stored.Tables
 	}
 
@@ -240,7 +283,7 @@ func (f Selection) withStored(p, stored api.Pipeline) api.Pipeline {
 	if _, isGiven := p.Source.Config[excludedTablesKey]; !isGiven && stored.Source.Config[excludedTablesKey] != "" {
 		p.Source.Config = WithSetting(p.Source.Config, excludedTablesKey, stored.Source.Config[excludedTablesKey])
 	}
-	return p
+	return f.withColumns(p)
 }
 
 // HasSameTables reports whether two pipelines choose their tables in the same way.

@@ -248,6 +248,9 @@ func tablesTable(status api.PipelineStatus) *client.Table {
 					notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, message))
 				}
 			}
+			if condition.Count > 0 {
+				notes = append(notes, fmt.Sprintf("%s: values or records with %s: %d", c.Name, condition.Code, condition.Count))
+			}
 		}
 	}
 	if slices.ContainsFunc(status.Targets, func(target api.PipelineConnector) bool { return target.Gaps() != nil }) {

@@ -179,6 +179,7 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 	section("Left out", pipelineclient.DescribeLeftOut(plan))
 	section("Changes in the source", describeSourceChanges(plan))
 	section("Existing tables", describeCauses(plan))
+	section("Proposals", describeProposals(plan))
 	section("Warnings", pipelineclient.DescribeMessages(plan.Warnings, func(subject string) string { return subject }))
 	section("Problems", pipelineclient.DescribeProblems(plan, file))
 
@@ -230,12 +231,26 @@ func describeRules(plan api.PipelinePlan) (lines []string) {
 			if c.Rule != "" {
 				effects = append(effects, client.OneLine(c.Name)+" "+cmp.Or(verbs[c.Rule], c.Rule))
 			}
+			if c.To != "" {
+				effects = append(effects, client.OneLine(c.Name+" is renamed to "+c.To))
+			}
 		}
 		if len(effects) > 0 {
 			lines = append(lines, client.OneLine(table.Name)+": "+strings.Join(effects, "; "))
 		}
 	}
 	return append(lines, describeSplitMerges(plan)...)
+}
+
+// describeProposals returns the entries of each proposal as YAML, below its message.
+func describeProposals(plan api.PipelinePlan) (lines []string) {
+	for _, p := range plan.Proposals {
+		lines = append(lines, client.OneLine(p.Message)+":", "  "+client.OneLine(p.Key)+":")
+		for _, entry := range p.Entries {
+			lines = append(lines, "    "+client.OneLine(entry))
+		}
+	}
+	return lines
 }
 
 // describeSlowLoads returns a line for each table that can't be loaded in columns, or in its database's own format.
@@ -302,12 +317,13 @@ func plannedColumns(plan api.PipelinePlan, listsAll bool) *client.Table {
 	t := client.NewTable("COLUMN", "TYPE", "TARGET", "NAME", "BECOMES")
 	for _, r := range pipelineclient.ReplicasOf(plan) {
 		for _, c := range r.Columns {
-			var source api.PlannedColumn
-			if i := slices.IndexFunc(r.SourceTable.Columns, func(of api.PlannedColumn) bool { return of.Name == c.Source }); i >= 0 {
+			source := api.PlannedColumn{Name: cmp.Or(c.Source, c.Name)}
+			isSource := func(of api.PlannedColumn) bool { return cmp.Or(of.To, of.Name) == c.Source && of.Rule != "exclude" }
+			if i := slices.IndexFunc(r.SourceTable.Columns, isSource); i >= 0 {
 				source = r.SourceTable.Columns[i]
 			}
-			if isRenamed := c.Source != "" && c.Source != c.Name; listsAll || c.IsConverted || isRenamed {
-				t.Add(r.SourceTable.Name+"."+cmp.Or(c.Source, c.Name), source.Type, r.Target, c.Name, c.Type)
+			if listsAll || c.IsConverted || source.Name != c.Name {
+				t.Add(r.SourceTable.Name+"."+source.Name, source.Type, r.Target, c.Name, c.Type)
 			}
 		}
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // Config has the settings that are the same for all formats.
@@ -44,6 +45,7 @@ type Config struct {
 	IndexFolder string `connect:"index.dir,format=path,importance=low" doc:"Folder for the index from keys to rows, which is rebuilt if it is lost; default: penstock/iceberg in the user's cache folder."`
 
 	ReplicaConfig
+	Types string `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
 }
 
 // ReplicaConfig is an alias, since two embedded fields can't have the same name.
@@ -78,7 +80,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 
 	open := func(ctx context.Context, cfg C, log *slog.Logger) (Options, *logtables.Warehouse, error) {
 		o, err := optionsOf(cfg)
-		if err != nil {
+		if err := errors.Join(err, o.UseTypes(o.Types, columntypes.LakeDigits)); err != nil {
 			return o, nil, err
 		}
 		w, err := o.openWarehouse(ctx, log)

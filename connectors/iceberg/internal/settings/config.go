@@ -12,6 +12,7 @@ type Config struct {
 	connectapi.RawConfig
 	ReplicaConfig
 	Layouts   string        `connect:"replica.layouts,default=,group=Replica,importance=low" doc:"JSON array of the rules by which tables are partitioned and sorted. Pipelines set it."`
+	Types     string        `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
 	Freshness time.Duration `connect:"replica.freshness.ms,default=0,min=0,group=Replica,importance=low" doc:"How often replicas are committed, unless it is 0. Pipelines set it."`
 
 	Warehouse    string              `connect:"iceberg.catalog.warehouse,importance=high,group=Catalog,example=/var/lib/warehouse,affects=connection" doc:"Where tables are stored: a folder, s3://bucket/prefix, gs://bucket/prefix or azure://account/container/prefix. For a REST catalog, the name of the warehouse if it needs one."`

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // Settings is a configuration that was checked, with all defaults applied.
@@ -41,7 +42,9 @@ func New(cfg Config, shape connectapi.RecordShape) (*Settings, error) {
 	s.Catalog, catalogErr = s.catalogOptions()
 	s.Router, routerErr = newRouter(&s.Config)
 	s.TableLayouts, layoutsErr = replica.NewLayouts(s.Layouts, replicarows.CanUse)
-	return s, errors.Join(catalogErr, routerErr, layoutsErr, s.checkPartitions(), s.checkKeysOfTables(), s.checkCodec(), checkMode(cfg))
+	typesErr := s.UseTypes(s.Types, columntypes.LakeDigits)
+	return s, errors.Join(catalogErr, routerErr, layoutsErr, typesErr,
+		s.checkPartitions(), s.checkKeysOfTables(), s.checkCodec(), checkMode(cfg))
 }
 
 func (s *Settings) applyDefaults() {

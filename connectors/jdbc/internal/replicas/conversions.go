@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // A column whose type a user has chosen is written and read like one of a prepared table: its values are converted, and a value
@@ -29,49 +29,16 @@ var _ replica.Converter = (*Target)(nil)
 func (r *Target) ConversionOf(name tablestream.ColumnName, t *table.Type, l replica.Lineage) replica.Conversion {
 	for _, rule := range r.typeRules {
 		isNamed := rule.MatchesName(name) || slices.ContainsFunc(l.Parents, rule.MatchesName)
-		if isNamed && (rule.From == "" || isDeclaredAs(t, rule.From)) {
+		if isNamed && (rule.From == "" || columntypes.IsDeclaredAs(t, rule.From)) {
 			return replica.Conversion{To: rule.To, Zone: rule.Zone}
 		}
 	}
 
 	// A sequence of PostgreSQL can't count beyond a bigint anyway.
-	if l.IsCounted && r.HasFullSchema && r.DB.Dialect == sqldb.PostgreSQL && isDeclaredAs(t, "bigint unsigned") {
+	if l.IsCounted && r.HasFullSchema && r.DB.Dialect == sqldb.PostgreSQL && columntypes.IsDeclaredAs(t, "bigint unsigned") {
 		return replica.Conversion{To: "bigint"}
 	}
 	return replica.Conversion{}
-}
-
-// typeSynonyms maps the aliases of a type to one canonical name.
-var typeSynonyms = map[string]string{
-	"int2": "smallint", "smallserial": "smallint",
-	"int4": "int", "integer": "int", "serial": "int", "integer unsigned": "int unsigned",
-	"int8": "bigint", "bigserial": "bigint",
-	"float4": "real", "float8": "double", "double precision": "double", "numeric": "decimal", "bool": "boolean",
-	"bpchar": "char", "character": "char", "character varying": "varchar", "bit varying": "varbit",
-	"timestamp without time zone": "timestamp", "timestamp with time zone": "timestamptz",
-	"time without time zone": "time", "time with time zone": "timetz",
-}
-
-// isDeclaredAs reports whether the source has declared a column with a type. A type without a length stands for all lengths.
-func isDeclaredAs(t *table.Type, wanted string) bool {
-	usualName := func(name string) string {
-		name = strings.TrimSuffix(strings.TrimPrefix(name, "_"), "[]")
-		return cmp.Or(typeSynonyms[name], name)
-	}
-
-	declared, _, _ := sqldb.ParseType(t.SourceType())
-	name, size, scale := sqldb.ParseType(wanted)
-	if usualName(declared) != usualName(name) || strings.HasSuffix(name, "[]") != (t.Kind == table.Array) {
-		return false
-	}
-
-	length, _ := t.Schema.Parameter("__debezium.source.column.length")
-	digits, hasDigits := t.Schema.Parameter("__debezium.source.column.scale")
-	if hasDigits && cells.IsTemporal(t.Kind) { // PostgreSQL reports the fractional digits of seconds as a scale
-		length = digits
-	}
-	has := func(text string, n int) bool { return n < 0 || cmp.Or(text, "0") == strconv.Itoa(n) }
-	return has(length, size) && has(digits, scale)
 }
 
 // checkTypesExist returns an error if the server does not know a type that a rule names. SQLite accepts any name.
@@ -178,7 +145,7 @@ func (r *Target) holds(present *cells.Column, c replica.Column) bool {
 // holdsIn is like holds. A table of the way back also takes the originals of the types that nothing else fits.
 func (r *Target) holdsIn(t *replica.Table, present *cells.Column, c replica.Column) bool {
 	unqualified := present.Type[strings.LastIndexByte(present.Type, '.')+1:]
-	hasSameType := replica.NeedsOriginals(c.Type) || isDeclaredAs(c.Type, unqualified)
+	hasSameType := replica.NeedsOriginals(c.Type) || columntypes.IsDeclaredAs(c.Type, unqualified)
 	return t.IsFallback && hasSameType || r.holds(present, c)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
@@ -190,7 +191,7 @@ func (m *matching) findColumns(context.Context) (problem error) {
 func (m *matching) takes(present *cells.Column, c replica.Column) bool {
 	isParsed := c.Type.Kind == table.String || c.Type.Kind == table.JSON && present.Kind == table.Array
 	isNumber := (c.Type.Kind.IsNumber() || c.Type.Kind == table.Bool) && kindOf(m.DB.Dialect, present) == pollspec.NumberColumn
-	return isParsed || isNumber || isDeclaredAs(c.Type, present.Type) || m.holds(present, c)
+	return isParsed || isNumber || columntypes.IsDeclaredAs(c.Type, present.Type) || m.holds(present, c)
 }
 
 // indexOf returns the index of the source's column that goes into one of the table, or -1.

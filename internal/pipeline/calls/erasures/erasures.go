@@ -71,6 +71,8 @@ type Match struct {
 type Field struct {
 	Name       string `json:"name"`
 	IsOfParent bool   `json:"of_parent,omitempty"` // it is the join column of the enclosing row
+
+	RenamedFrom string `json:"renamed_from,omitempty"` // see tablestream.Column
 }
 
 // Expiry is the request for one table.

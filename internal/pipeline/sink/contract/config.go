@@ -1,5 +1,7 @@
 package contract
 
+import "github.com/penstockio/penstock/connect-api/tablestream"
+
 // The modes.
 const (
 	Mirror     = "mirror"
@@ -22,6 +24,7 @@ type Config struct {
 	Mode          string   `connect:"replica.mode,default=mirror,one_of=mirror|soft_delete|history,group=Replica,importance=low" doc:"Whether a table has the source's rows, also its deleted rows, or all its changes."`
 	SchemaChanges string   `connect:"replica.schema.changes,default=evolve,one_of=evolve|keep_columns|pause,group=Replica,importance=low" doc:"Whether tables follow schema changes, also keep dropped columns, or wait for approval."`
 	HasSyncedAt   bool     `connect:"replica.synced.at,default=false,group=Replica,importance=low" doc:"Whether tables get the column _synced_at."`
+	Names         string   `connect:"replica.names,default=source,one_of=source|snake_case|lower,group=Replica,importance=low" doc:"How tables and columns are spelled."`
 	Tables        []string `connect:"replica.tables,default=,group=Replica,importance=low" doc:"Patterns of the tables to keep, with * and ?; default: all."`
 	Adopted       []string `connect:"replica.adopt,default=,group=Replica,importance=low" doc:"Patterns of the tables that may replace one which this connector has not created."`
 	Claim         string   `connect:"replica.claim,default=,group=Replica,importance=low" doc:"Decides between two pipelines that want the same tables. Pipelines set it."`
@@ -30,4 +33,6 @@ type Config struct {
 	Hiding        string   `connect:"replica.hiding,default=,group=Replica,importance=low" doc:"JSON object with the columns that the rules hide, which older records may still have. Pipelines set it."`
 	Servers       []string `connect:"replica.servers,default=,group=Replica,importance=low" doc:"Names of the sources whose tables are merged. Pipelines set it."`
 	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`
+
+	casts []tablestream.TypeRule // see UseTypes
 }

@@ -112,7 +112,7 @@ func (t *Table) search(ctx context.Context, place erasures.Place) (_ *keySearch,
 // lookup returns the filter for keys that are those of the table itself, so that a database can use its index.
 // Otherwise it returns nil.
 func (s *keySearch) lookup() (*tablescan.Filter, error) {
-	if s.IsArchived || len(s.matchers) != 1 || len(s.matchers[0].Path) > 0 {
+	if s.IsArchived || len(s.matchers) != 1 || len(s.matchers[0].Path) > 0 || len(s.matchers[0].casts) > 0 {
 		return nil, nil
 	}
 
@@ -164,7 +164,7 @@ func (s *keySearch) traceSelection() *contract.Selection {
 	m := s.matchers[0]
 	selection.Values = map[int][]string{}
 	for i, f := range m.Fields {
-		if at := m.positions[f.Name]; len(at) == 1 && isStoredAsGiven(s.scanned[at[0]]) {
+		if at := m.positions[f.Name]; len(at) == 1 && m.casts[at[0]] == nil && isStoredAsGiven(s.scanned[at[0]]) {
 			for key := range m.keys {
 				selection.Values[at[0]] = append(selection.Values[at[0]], string(key.Texts()[i]))
 			}

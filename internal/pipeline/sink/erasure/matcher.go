@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
@@ -32,17 +34,26 @@ type matcher struct {
 	// in another.
 	positions map[string][]int
 
+	// casts has those of the converted columns by their positions. Their texts are compared as the source has them.
+	casts map[int]*columntypes.Cast
+
 	hashed []int // the fields in which the keys have hashes
 }
 
 func (t *Table) newMatcher(match erasures.Match) *matcher {
 	m := &matcher{Match: match, keys: map[tablescan.Tuple][]int{}, positions: map[string][]int{}}
-	m.isSeen = make([]bool, len(match.Keys))
-	use := func(name string) {
-		m.positions[name] = t.useAll(t.columnsWhere(func(c shapes.Column) bool { return c.Source == name }))
+	m.isSeen, m.casts = make([]bool, len(match.Keys)), map[int]*columntypes.Cast{}
+	use := func(f erasures.Field) {
+		columns := t.columnsOf(f)
+		m.positions[f.Name] = t.useAll(columns)
+		for _, i := range columns {
+			if t.Shape.Columns[i].IsCast() {
+				m.casts[t.use(i)] = t.Casts[i]
+			}
+		}
 	}
 	if len(m.Path) > 0 {
-		use(m.Path[0])
+		use(erasures.Field{Name: m.Path[0]})
 	}
 
 	normalizers := make([]tablescan.Normalizer, len(m.Fields))
@@ -50,7 +61,7 @@ func (t *Table) newMatcher(match erasures.Match) *matcher {
 		if isColumn := len(m.Path) == 0 || len(m.Path) == 1 && f.IsOfParent; !isColumn {
 			continue
 		}
-		if use(f.Name); len(m.positions[f.Name]) > 0 {
+		if use(f); len(m.positions[f.Name]) > 0 {
 			normalizers[i] = t.scanned[m.positions[f.Name][0]].NormalForm.Normalizer()
 		}
 	}
@@ -68,6 +79,15 @@ func (t *Table) newMatcher(match erasures.Match) *matcher {
 		}
 	}
 	return m
+}
+
+// columnsOf returns the columns with the values of a field. An archive may be older than an edit of rename.
+func (t *Table) columnsOf(f erasures.Field) []int {
+	inSource := cmp.Or(f.RenamedFrom, f.Name)
+	if columns := t.columnsWhere(func(c shapes.Column) bool { return c.NameInRules() == inSource }); len(columns) > 0 {
+		return columns
+	}
+	return t.columnsWhere(func(c shapes.Column) bool { return c.Source == f.Name })
 }
 
 // isHash reports whether a text has the form that the mask "hash" gives it.
@@ -91,7 +111,9 @@ type object func(name string) []byte
 func (m *matcher) relationOf(row *tablescan.Row) (r relation) {
 	root := func(name string) []byte {
 		for _, i := range m.positions[name] {
-			if text := row.Text(i); text != nil {
+			if text := row.Text(i); text != nil && m.casts[i] != nil {
+				return m.casts[i].Restore([]byte{}, text)
+			} else if text != nil {
 				return text
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -19,6 +20,7 @@ type Table struct {
 	*contract.Table
 	Target     *abilities.Target // must be a Scanner
 	Shape      *shapes.Shape
+	Casts      []*columntypes.Cast // for each column of the shape that has one
 	Mode       string
 	IsArchived bool  // no task writes it
 	LastNumber int64 // of a history. The task may still be writing the rows after it

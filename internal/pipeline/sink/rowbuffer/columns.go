@@ -18,6 +18,9 @@ func (enc *Encoder) Fit(fitted, b *columns.Batch) bool {
 	fitted.Rows, fitted.Vectors = b.Rows, append(fitted.Vectors[:0], b.Vectors...)
 	for i := range fitted.Vectors {
 		v, t := &fitted.Vectors[i], enc.Columns[i].Type
+		if enc.Casts[i] != nil && !enc.castVector(i, v) {
+			return false
+		}
 		if isExact := v.Form == columns.Text && columns.FormOf(t) == columns.Instant; isExact && !parseInstants(v, t) {
 			return false
 		}

@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
@@ -17,8 +18,9 @@ import (
 type Encoder struct {
 	*contract.Table
 	Shape   *shapes.Shape
+	Casts   []*columntypes.Cast // for each column; nil unless the engine converts its values
 	fitters []*table.Fitter
-	whole   *table.RowFitter // for the source's columns
+	whole   *table.RowFitter // for the source's columns; nil if one has a cast
 	byID    []int            // the indexes of the source's columns, in the order of their ids
 
 	// The row that is being encoded has its first columns in head, and a value for each of the others.
@@ -35,9 +37,15 @@ type Encoder struct {
 
 // NewEncoder returns the encoder for a shape. It gives the table its Columns and its Schema.
 func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*Encoder, error) {
+	casts, err := s.NewCasts()
+	if err != nil {
+		return nil, err
+	}
+
 	enc := &Encoder{
 		Table:    t,
 		Shape:    s,
+		Casts:    casts,
 		integers: make([][]byte, len(s.Columns)),
 		values:   make([]connectapi.Value, len(s.Columns)),
 		parts:    map[string]*contract.Batch{},
@@ -59,7 +67,9 @@ func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*En
 	}
 	slices.SortFunc(enc.byID, func(a, b int) int { return s.Columns[a].ID - s.Columns[b].ID })
 
-	enc.whole = table.NewRowFitter(enc.fitters[:len(enc.byID)])
+	if !slices.ContainsFunc(s.SourceColumns(), shapes.Column.IsCast) {
+		enc.whole = table.NewRowFitter(enc.fitters[:len(enc.byID)])
+	}
 
 	all, err := enc.part(nil)
 	if err != nil {
@@ -142,6 +152,11 @@ func (enc *Encoder) copyRow(in *connectapi.Reader) {
 
 // copyUnhashedRow is copyRow for a row that needs no hash.
 func (enc *Encoder) copyUnhashedRow(in *connectapi.Reader) {
+	if enc.whole == nil {
+		enc.readRow(in)
+		return
+	}
+
 	if head, rest, isUsual := enc.whole.Append(enc.head[:0], in.Rest()); isUsual {
 		enc.head, enc.headColumns, enc.originals = head, len(enc.byID), enc.originals[:0]
 		clear(enc.values[enc.headColumns:])

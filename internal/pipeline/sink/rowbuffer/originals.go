@@ -82,6 +82,11 @@ func (enc *Encoder) appendField(dst []byte, column int, replaced func(connectapi
 		return connectapi.AppendNull(dst), nil
 	}
 
+	v, err := enc.cast(column, v)
+	if err != nil {
+		return dst, enc.castError(column, err)
+	}
+
 	dst, conditions, err := enc.fitters[column].Append(dst, v)
 	if c.IsKey && !v.IsNull() && (err != nil || len(conditions) > 0) && enc.fitters[column].Changes(v) {
 		return dst, keyError(c, tablescan.AppendValue(nil, table.TypeOf(v.Schema()), v))

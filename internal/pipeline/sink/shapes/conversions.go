@@ -34,7 +34,7 @@ func (ds *Designer) NoteLineages(table contract.Name, s *tablestream.Structure) 
 	ds.lineages[table] = lineages
 }
 
-// Converts reports whether a user can choose the types of the target's columns.
+// Converts reports whether the target itself converts values to the types that a user chooses.
 func (ds *Designer) Converts() bool {
 	return ds.target.Converter != nil
 }
@@ -43,17 +43,24 @@ func (ds *Designer) Converts() bool {
 func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
 	converter := ds.target.Converter
 	if converter == nil {
-		return c
+		return ds.withCast(source, c)
 	}
 
-	if lineage, isKnown := ds.lineages[source][c.Source]; isKnown {
+	if lineage, isKnown := ds.lineages[source][c.NameInRules()]; isKnown {
 		lineage.IsCounted = lineage.IsCounted && s.KnowsCounters || c.Lineage.IsCounted
 		c.Lineage = lineage
 	}
 
 	name, t := tablestream.ColumnName{Table: source, Column: c.Source}, table.TypeOf(c.Schema.Schema)
-	c.Conversion = converter.ConversionOf(name, t, c.Lineage)
-	if c.Conversion == converter.ConversionOf(name, t, contract.Lineage{}) {
+	conversionWith := func(l contract.Lineage) contract.Conversion {
+		if c.RenamedFrom != "" { // so that an entry for that name matches too
+			l.Parents = append(slices.Clip(l.Parents), tablestream.ColumnName{Table: source, Column: c.RenamedFrom})
+		}
+		return converter.ConversionOf(name, t, l)
+	}
+
+	c.Conversion = conversionWith(c.Lineage)
+	if c.Conversion == conversionWith(contract.Lineage{}) {
 		c.Lineage = contract.Lineage{}
 	}
 	return c

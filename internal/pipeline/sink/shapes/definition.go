@@ -6,7 +6,7 @@ import "github.com/penstockio/penstock/connect-api/tablestream"
 func (s *Shape) Definition() *tablestream.Definition {
 	d := &tablestream.Definition{Key: s.SourceKey}
 	for _, c := range s.SourceColumns() {
-		d.Columns = append(d.Columns, tablestream.Column{ID: c.SourceID, Name: c.Source, Schema: c.Schema})
+		d.Columns = append(d.Columns, tablestream.Column{ID: c.SourceID, Name: c.Source, RenamedFrom: c.RenamedFrom, Schema: c.Schema})
 	}
 	return d
 }

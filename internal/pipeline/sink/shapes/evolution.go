@@ -129,10 +129,9 @@ func (ds *Designer) findsRowsByHash(d *tablestream.Definition) bool {
 func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Definition, index int) {
 	of := d.Columns[index]
 	c := Column{Source: of.Name, SourceID: of.ID, Schema: of.Schema, IsKey: ds.cfg.Mode != contract.History && slices.Contains(d.Key, index)}
+	c.RenamedFrom = of.RenamedFrom
 
-	at := slices.IndexFunc(old.SourceColumns(), func(was Column) bool {
-		return old.Epoch == d.Epoch && was.SourceID == of.ID || old.Epoch != d.Epoch && was.Source == of.Name
-	})
+	at := old.predecessorOf(d, of)
 	if at < 0 {
 		if of.IsBackfilled {
 			e.backfilled = append(e.backfilled, index)
@@ -142,7 +141,7 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 	}
 
 	was := old.Columns[at]
-	c.FormerNames, c.Lineage = ds.formerNamesAfter(was, of.Name), was.Lineage
+	c.FormerNames, c.Lineage = ds.formerNamesAfter(was, c), was.Lineage
 	c = ds.converted(old, d.Name, c)
 	from, to := table.TypeOf(was.Schema.Schema), table.TypeOf(of.Schema.Schema)
 	identifiesRows := c.IsKey || ds.findsRowsByHash(d)
@@ -170,13 +169,45 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 	ds.addColumn(e.Next, c)
 }
 
+// predecessorOf returns the index of the column that becomes one of a definition, or -1. In another epoch the IDs mean
+// nothing. A column is then found by its name, or, if an edit of rename has changed that too, by its name in the source.
+func (s *Shape) predecessorOf(d *tablestream.Definition, of tablestream.Column) int {
+	columns := s.SourceColumns()
+	if s.Epoch == d.Epoch {
+		return slices.IndexFunc(columns, func(was Column) bool { return was.SourceID == of.ID })
+	}
+
+	return slices.IndexFunc(columns, func(was Column) bool {
+		mayMatch := was.Source == of.Name || was.NameInRules() == of.NameInRules()
+		return mayMatch && was.nextNameIn(d) == of.Name
+	})
+}
+
+// nextNameIn returns the name that the column has in a definition of another epoch, if it is still there.
+func (c Column) nextNameIn(d *tablestream.Definition) string {
+	var names []string
+	for _, of := range d.Columns {
+		if of.NameInRules() == c.NameInRules() {
+			names = append(names, of.Name)
+		}
+	}
+
+	if len(names) != 1 { // a rule may add a column under the name of one that it renames
+		return c.Source
+	}
+	return names[0]
+}
+
 // addColumn adds a column to a shape, and gives it an id and a type unless it has them.
 func (ds *Designer) addColumn(s *Shape, c Column) {
 	if c.ID == 0 {
 		s.LastID++
 		c.ID = s.LastID
 	}
-	if c.Native = cmp.Or(c.Conversion.To, c.Native); c.Native == "" {
+	if !c.IsCast() {
+		c.Native = cmp.Or(c.Conversion.To, c.Native)
+	}
+	if c.Native == "" {
 		column := c.Column()
 		column.IsCompact = s.IsCompact
 		c.Native, _ = ds.target.ColumnType(column)

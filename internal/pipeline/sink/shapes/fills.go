@@ -21,8 +21,11 @@ func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, tableAllows
 	fill, schema := &contract.Batch{Op: contract.Patch, Rows: [][]byte{nil}}, connectapi.NewStruct("")
 	for _, i := range e.backfilled {
 		c := e.Next.Columns[i].Column()
-		field := ds.fitFill(&c, d.Columns[i])
-		if !mayFill || field == nil {
+		var field []byte
+		if mayFill && e.Next.Columns[i].Conversion.To == "" {
+			field = ds.fitFill(&c, d.Columns[i])
+		}
+		if field == nil {
 			e.needLoad("the new column %s has values in older rows", d.Columns[i].Name)
 			return nil
 		}
@@ -38,7 +41,7 @@ func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, tableAllows
 // nil unless the value is known, and the target holds it unchanged. Any other value is left to a load, which raises its condition.
 func (ds *Designer) fitFill(c *contract.Column, of tablestream.Column) []byte {
 	v, isKnown := of.FillValue()
-	if !isKnown || v.IsNull() || c.Conversion.To != "" {
+	if !isKnown || v.IsNull() {
 		return nil
 	}
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
@@ -20,20 +21,28 @@ func (ds *Designer) WithSuffix(name, suffix string) string {
 // TableNames returns the names that a table may have, the better one first. The last has a hash, so that no other table gets
 // it. A name that had to be changed always has that, since it may be the real name of another table.
 func (ds *Designer) TableNames(source tablestream.Name) []contract.Name {
-	plain := ds.target.TableName(source)
+	styled := ds.style().ApplyToTable(source)
+	plain := ds.target.TableName(styled)
 	if ds.WithSuffix(plain.Namespace, "") != plain.Namespace {
 		plain.Namespace = ds.WithSuffix(plain.Namespace, "_"+contract.Name{Namespace: source.Namespace}.Hash())
 	}
 
 	hashed := contract.Name{Namespace: plain.Namespace, Table: ds.WithSuffix(plain.Table, "_"+source.Hash())}
-	if !strings.EqualFold(ds.WithSuffix(plain.Table, ""), source.Table) {
+	if !strings.EqualFold(ds.WithSuffix(plain.Table, ""), styled.Table) {
 		return []contract.Name{hashed}
 	}
 	return []contract.Name{plain, hashed}
 }
 
+func (ds *Designer) style() namestyle.Style { return namestyle.Style(ds.cfg.Names) }
+
+// ColumnName returns the name that a column of a definition gets, unless that is too long or another column has it.
+func (ds *Designer) ColumnName(source string) string {
+	return ds.target.ColumnName(ds.style().Apply(source))
+}
+
 // nameColumns gives each column a name of its own. Those that have one keep it, then those get theirs that the target allows as
-// they are, and the rest get a similar one. A kept column gives way to the first two.
+// they are or in its style, and the rest get a similar one. A kept column gives way to all but the rest.
 func (ds *Designer) nameColumns(columns []Column) {
 	taken := map[string]bool{}
 	take := func(name string) bool {
@@ -51,10 +60,14 @@ func (ds *Designer) nameColumns(columns []Column) {
 			take(c.Name)
 		}
 	}
-	for i, c := range columns {
-		isAllowed := ds.WithSuffix(ds.target.ColumnName(c.Source), "") == c.Source
-		if !isNamed[i] && c.IsOfSource() && isAllowed && take(c.Source) {
-			columns[i].Name, isNamed[i] = c.Source, true
+	for _, style := range []namestyle.Style{"", ds.style()} {
+		for i, c := range columns {
+			if isNamed[i] || !c.IsOfSource() {
+				continue
+			}
+			if wanted := style.Apply(c.Source); ds.WithSuffix(ds.ColumnName(c.Source), "") == wanted && take(wanted) {
+				columns[i].Name, isNamed[i] = wanted, true
+			}
 		}
 	}
 	for i, c := range columns {
@@ -65,7 +78,7 @@ func (ds *Designer) nameColumns(columns []Column) {
 		if isNamed[i] {
 			continue
 		}
-		similar := ds.target.ColumnName(c.Source)
+		similar := ds.ColumnName(c.Source)
 		name := ds.WithSuffix(similar, "")
 		for number := 2; !take(name); number++ {
 			name = ds.WithSuffix(similar, "_"+strconv.Itoa(number))

@@ -1,6 +1,7 @@
 package shapes
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,11 +42,16 @@ type Column struct {
 	IsKey    bool               `json:"key,omitempty"`
 	IsKept   bool               `json:"kept,omitempty"` // the source no longer has it
 
+	RenamedFrom string   `json:"renamed_from,omitempty"` // see tablestream.Column
 	FormerNames []string `json:"former_names,omitempty"` // in the source, for layouts and for the names in _unavailable
 
 	Conversion contract.Conversion `json:"conversion,omitzero"`
 	Lineage    contract.Lineage    `json:"lineage,omitzero"` // if the conversion depends on it
+	CastTo     tablestream.Schema  `json:"cast_to,omitzero"` // what the target sees, if the engine makes the conversion
 }
+
+// NameInRules is like [tablestream.Column.NameInRules].
+func (c Column) NameInRules() string { return cmp.Or(c.RenamedFrom, c.Source) }
 
 // IsOfSource reports whether the source has the column.
 func (c Column) IsOfSource() bool { return c.Role == "" && !c.IsKept }
@@ -55,6 +61,9 @@ func (c Column) Column() contract.Column {
 	column := contract.Column{
 		ID: strconv.Itoa(c.ID), Name: c.Name, Native: c.Native, Type: table.TypeOf(c.Schema.Schema), Role: c.Role, IsKey: c.IsKey,
 		Conversion: c.Conversion,
+	}
+	if c.IsCast() {
+		column.Type, column.Conversion = table.TypeOf(c.CastTo.Schema), contract.Conversion{}
 	}
 	if c.IsOfSource() {
 		column.Source = c.Source
@@ -83,7 +92,8 @@ func (s *Shape) HasColumnsOf(d *tablestream.Definition) bool {
 // IsFor reports whether the shape takes the rows of a definition as it is.
 func (s *Shape) IsFor(d *tablestream.Definition) bool {
 	takesValues := func(c Column, of tablestream.Column) bool {
-		return c.SourceID == of.ID && (!contract.HasMark(c.Schema.Schema) || contract.HasMark(of.Schema.Schema))
+		isSame := c.SourceID == of.ID && c.RenamedFrom == of.RenamedFrom
+		return isSame && (!contract.HasMark(c.Schema.Schema) || contract.HasMark(of.Schema.Schema))
 	}
 	return s.Epoch == d.Epoch && s.HasColumnsOf(d) && slices.EqualFunc(s.SourceColumns(), d.Columns, takesValues)
 }
@@ -186,12 +196,12 @@ func (s *Shape) LayoutFor(structure *tablestream.Structure) string {
 	return strings.Join(parts, " ")
 }
 
-// columnOnceNamed returns the column that has a name in the source, or else one that has had it, or nil.
+// columnOnceNamed returns the column that has a name in the source, or else one that has or had it in its stream, or nil.
 func (s *Shape) columnOnceNamed(name string) *Column {
 	columns := s.SourceColumns()
-	i := slices.IndexFunc(columns, func(c Column) bool { return c.Source == name })
+	i := slices.IndexFunc(columns, func(c Column) bool { return c.NameInRules() == name })
 	if i < 0 {
-		i = slices.IndexFunc(columns, func(c Column) bool { return slices.Contains(c.FormerNames, name) })
+		i = slices.IndexFunc(columns, func(c Column) bool { return c.Source == name || slices.Contains(c.FormerNames, name) })
 	}
 	if i < 0 {
 		return nil

@@ -16,12 +16,16 @@ import (
 // maxFormerNames bounds the names that a column remembers.
 const maxFormerNames = 16
 
-// formerNamesAfter returns the former names of a column that now has some name in the source.
-func (ds *Designer) formerNamesAfter(was Column, name string) []string {
-	if was.Source == name || ds.traits.Layouts == nil && ds.cfg.Mode != contract.History {
+// formerNamesAfter returns the former names of a column that has become another.
+func (ds *Designer) formerNamesAfter(was, now Column) []string {
+	lost := slices.DeleteFunc([]string{was.RenamedFrom, was.Source}, func(name string) bool { return name == "" || name == now.Source })
+	isUnchanged := was.Source == now.Source && was.RenamedFrom == now.RenamedFrom
+	if isUnchanged || ds.traits.Layouts == nil && ds.cfg.Mode != contract.History {
 		return was.FormerNames
 	}
-	return append(slices.Clone(was.FormerNames[max(len(was.FormerNames)-maxFormerNames+1, 0):]), was.Source)
+
+	names := slices.Concat(was.FormerNames, lost)
+	return names[max(len(names)-maxFormerNames, 0):]
 }
 
 // LayoutFor returns the layout that the rules give a table of the source.

@@ -121,7 +121,7 @@ func Encode(s State) ([]byte, error) {
 	}
 
 	switch {
-	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad():
+	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():
 		s.Version = latestVersion
 	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
 		s.Version = stampsVersion

@@ -38,7 +38,8 @@ func (p *Plan) Locate(place *erasures.Place, table tablestream.Name, keys []map[
 func (p *Plan) keyFields(n *node) (fields []erasures.Field) {
 	replicated := p.rules.ApplyAlone(&n.table.Table)
 	for _, output := range replicated.Definition.Key {
-		field := erasures.Field{Name: replicated.Definition.Columns[output].Name}
+		c := replicated.Definition.Columns[output]
+		field := erasures.Field{Name: c.Name, RenamedFrom: c.RenamedFrom}
 		if !slices.Contains(n.outputs, output) {
 			field = erasures.Field{Name: p.joinField(n, replicated.Projections[0].SourceOf(output)), IsOfParent: true}
 		}

@@ -90,7 +90,9 @@ func (p *planner) addContent(n *node, c Content) (fields []tablestream.Column, e
 	}
 
 	for _, name := range sortedKeys(c.Mapping) {
-		i := slices.IndexFunc(fields, func(f tablestream.Column) bool { return f.Name == n.table.presentName(name) || f.Name == name })
+		i := slices.IndexFunc(fields, func(f tablestream.Column) bool {
+			return f.NameInRules() == n.table.presentName(name) || f.NameInRules() == name
+		})
 		if _, isVector := p.Spec.Vectors[name]; isVector && n.parent == nil {
 			continue
 		}
@@ -116,7 +118,7 @@ func (p *planner) selectOutputs(n *node, c Content) error {
 	d := p.replicated[n.index].Definition
 	isWanted := make([]bool, len(d.Columns))
 	for _, name := range c.Columns {
-		i := slices.IndexFunc(d.Columns, func(c tablestream.Column) bool { return c.Name == n.table.presentName(name) })
+		i := rules.IndexInRules(d.Columns, n.table.presentName(name))
 		if i < 0 {
 			const lacks = "table %s has no column %s, or its rule excludes that. Correct columns"
 			p.Missing = append(p.Missing, errorAt(n.path, lacks, n.table.Name, name))

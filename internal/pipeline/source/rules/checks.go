@@ -3,6 +3,7 @@ package rules
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,7 +31,7 @@ func (s *Set) Unmatched(tables []*Table) (problems []error) {
 			if !r.mayFind(column, matched) {
 				problems = append(problems,
 					fmt.Errorf("rule %d (match: %q) names the column %s, which none of its tables has%s",
-						i+1, r.Match, column, listHint(column)))
+						i+1, r.Match, column, r.hintFor(column)))
 			}
 		}
 	}
@@ -52,7 +53,7 @@ func (s *Set) isUsed(r *rule, tables []*Table) bool {
 // wouldHide reports whether a rule has masks, or a filter that a table lacks. The filter of a rule for all tables does
 // not count, since earlier rules are the way to make exceptions from it.
 func (s *Set) wouldHide(r *rule, t *Table) bool {
-	return len(r.hiddenNames()) > 0 || r.where != nil && !r.isCatchAll() && s.ruleFor(t.Name).hasOnlyPattern()
+	return r.HidesColumns() || r.where != nil && !r.isCatchAll() && s.ruleFor(t.Name).hasOnlyPattern()
 }
 
 // hasOnlyPattern reports whether a rule takes all rows of tables that it does not name.
@@ -71,7 +72,7 @@ func (s *Set) Warnings(tables []*Table) []error {
 	problems := s.Unmatched(tables)
 	for i, r := range s.rules {
 		matched := r.matchesAmong(tables)
-		changesTables := r.To != "" || r.where != nil || len(r.Add)+len(r.Key)+len(r.Vectors)+len(r.Mapping) > 0
+		changesTables := r.To != "" || r.where != nil || len(r.Add)+len(r.Key)+len(r.Vectors)+len(r.Mapping)+len(r.Rename)+len(r.Extract) > 0
 		mayUseKey := func(t *Table) bool { return len(t.Key) == 0 || slices.EqualFunc(t.Key, r.Key, strings.EqualFold) }
 
 		switch {
@@ -87,6 +88,16 @@ func (s *Set) Warnings(tables []*Table) []error {
 	return problems
 }
 
+// hintFor returns a further sentence for the error about an unknown column of the rule, or "".
+func (r *rule) hintFor(column string) string {
+	for from, to := range r.Rename {
+		if to == column {
+			return ". A rule uses the names in the source, so write " + from
+		}
+	}
+	return listHint(column)
+}
+
 // listHint returns a further sentence for the error about an unknown column, if its name looks like several names.
 func listHint(column string) string {
 	if !strings.Contains(column, ",") {
@@ -96,12 +107,17 @@ func listHint(column string) string {
 }
 
 func (r *rule) namedColumns() []string {
-	names := slices.Concat(r.hiddenNames(), r.Key, r.mappedColumns())
+	names := slices.Concat(r.hiddenNames(), r.Key, r.mappedColumns(), r.listedNames(), slices.Collect(maps.Keys(r.Rename)))
 	if r.where != nil {
 		names = append(names, r.where.required...)
 	}
 	for _, e := range r.added {
 		names = append(names, e.required...)
+	}
+
+	names = slices.DeleteFunc(names, r.extracts)
+	for _, e := range r.Extract {
+		names = append(names, e.From)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

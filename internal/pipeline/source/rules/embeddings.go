@@ -140,14 +140,14 @@ func (r vectorRule) findInputs(columns []tablestream.Column, in VectorInputs) (i
 	names := r.text.columns
 	if r.text.usesWholeRow {
 		for _, c := range columns {
-			names = addTo(names, c.Name)
+			names = addTo(names, c.NameInRules())
 		}
 	}
 
 	for _, name := range names {
-		i := indexOfColumn(columns, name)
+		i := IndexInRules(columns, name)
 		if i < 0 {
-			i = indexOfColumn(columns, in.PresentName(name))
+			i = IndexInRules(columns, in.PresentName(name))
 		}
 
 		switch {
@@ -155,7 +155,7 @@ func (r vectorRule) findInputs(columns []tablestream.Column, in VectorInputs) (i
 			return nil, fmt.Errorf("its text uses %s, which has a value that was added from a masked or excluded column, so it "+
 				"could reveal that column to the model. Leave it out of the text", name)
 		case i >= 0:
-			inputs = append(inputs, input{name, i, table.TypeOf(columns[i].Schema.Schema)})
+			inputs = append(inputs, input{name: name, column: i, typ: table.TypeOf(columns[i].Schema.Schema)})
 		case slices.Contains(r.text.required, name):
 			return nil, fmt.Errorf("its text uses the column %s, which does not exist or is excluded. Correct the text", name)
 		}
@@ -222,7 +222,12 @@ func (s *Set) addVectors(p *Result, tables []*Table) {
 // MayReveal reports whether a replicated column is computed from a column of its table that is masked or excluded.
 func (s *Set) MayReveal(t *Table, p *Projection, column int) bool {
 	computed := p.outputs[column].computed
-	return computed != nil && slices.ContainsFunc(computed.inputs, func(in input) bool { return s.Hides(t, in.column) })
+	return computed != nil && slices.ContainsFunc(computed.inputs, func(in input) bool {
+		if in.extracted != nil {
+			return in.extracted.hidden != shown
+		}
+		return s.Hides(t, in.column)
+	})
 }
 
 // HasVectors reports whether the rows end with vectors, whose texts need the values that an update has not changed.

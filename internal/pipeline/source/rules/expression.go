@@ -131,6 +131,15 @@ type input struct {
 	name   string
 	column int
 	typ    *table.Type
+
+	extracted *extractor // if it is set, column is the one with the JSON, or -1
+}
+
+func (in input) fieldIn(row *Row) []byte {
+	if in.extracted != nil {
+		return in.extracted.fieldIn(row)
+	}
+	return row.Value(in.column)
 }
 
 func (e *expression) bind(t *Table) *evaluator {
@@ -144,7 +153,7 @@ func (e *expression) bind(t *Table) *evaluator {
 
 	for _, name := range names {
 		if i := t.Find(name); i >= 0 {
-			v.inputs = append(v.inputs, input{name, i, table.TypeOf(t.Columns[i].Schema.Schema)})
+			v.inputs = append(v.inputs, input{name: name, column: i, typ: table.TypeOf(t.Columns[i].Schema.Schema)})
 		} else if slices.Contains(e.required, name) {
 			v.missing = name
 		}
@@ -174,7 +183,7 @@ func (v *evaluator) Parent() cel.Activation { return nil }
 func (v *evaluator) evaluate(row *Row) (ref.Val, error) {
 	defer clear(v.values)
 	for _, in := range v.inputs {
-		reader := connectapi.NewReader(row.Value(in.column))
+		reader := connectapi.NewReader(in.fieldIn(row))
 		v.values[in.name] = valueOf(in.typ, reader.Value(in.typ.Schema))
 	}
 

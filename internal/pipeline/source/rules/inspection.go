@@ -1,8 +1,10 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -11,15 +13,33 @@ func (s *Set) RuleOf(name tablestream.Name) tablestream.Rule { return s.ruleFor(
 
 // HidesName reports whether the rule for a table masks or excludes a column, which need not exist.
 func (s *Set) HidesName(name tablestream.Name, column string) bool {
-	return s.ruleFor(name).hidingOf(column) != shown
+	r := s.ruleFor(name)
+	return r.hidingOf(column) != shown || !r.listsName(column)
 }
 
 // HidesColumns reports whether any rule masks or excludes a column.
 func (s *Set) HidesColumns() bool {
-	return slices.ContainsFunc(s.rules, func(r *rule) bool { return len(r.hiddenNames()) > 0 })
+	return slices.ContainsFunc(s.rules, (*rule).HidesColumns)
 }
 
 // HidesRows reports whether any rule has a filter.
 func (s *Set) HidesRows() bool {
 	return slices.ContainsFunc(s.rules, func(r *rule) bool { return r.where != nil })
+}
+
+// PlanColumn says what the rules do to a column of a table. It leaves the type to the caller.
+func (s *Set) PlanColumn(t *Table, column int) tablescan.PlannedColumn {
+	planned := tablescan.PlannedColumn{Name: t.Columns[column].Name, Rule: s.MaskOf(t, column)}
+	if to := s.NameInStream(t, column); to != planned.Name && s.hidingAt(t, column) != excluded {
+		planned.To = to
+	}
+	return planned
+}
+
+// PlanNewColumn is like PlanColumn for a column of the table's stream that the source does not have.
+func (s *Set) PlanNewColumn(t *Table, c tablestream.Column) tablescan.PlannedColumn {
+	if c.ExtractedFrom == "" {
+		return tablescan.PlannedColumn{Name: c.Name, Rule: "add"}
+	}
+	return tablescan.PlannedColumn{Name: c.Name, Rule: cmp.Or(s.ruleFor(t.Name).Mask[c.Name], "add")}
 }

@@ -3,6 +3,7 @@ package rules
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -19,13 +20,42 @@ func (p *Projection) HasShardOf(given map[string]string) bool {
 	return o.Name != shardColumn || o.constant == nil || bytes.Equal(o.constant, connectapi.AppendString(nil, given[shardColumn]))
 }
 
+// TakesKey reports whether a key that a user has given has exactly the columns of the key, by their names in the
+// source or by those in the stream.
+func (p *Projection) TakesKey(given map[string]string) bool {
+	return len(given) == len(p.key) && p.namesIn(given) != nil
+}
+
+// namesIn returns the names that the columns of the key have in a user's key, or nil.
+func (p *Projection) namesIn(given map[string]string) []string {
+	var inSource []string
+	for _, i := range p.key {
+		inSource = append(inSource, p.outputs[i].NameInRules())
+	}
+
+	isMissing := func(name string) bool {
+		_, isGiven := given[name]
+		return !isGiven
+	}
+	for _, names := range [][]string{inSource, p.KeyNames()} {
+		if !slices.ContainsFunc(names, isMissing) {
+			return names
+		}
+	}
+	return nil
+}
+
 // ReplicatedKey returns the key that targets have for a row, whose key a user has given as the source has it. Its
 // errors have no values.
 func (p *Projection) ReplicatedKey(given map[string]string) (tablescan.Tuple, error) {
+	names := p.namesIn(given)
+	if names == nil {
+		return "", fmt.Errorf("it needs the columns %s", strings.Join(p.KeyNames(), ", "))
+	}
+
 	var texts [][]byte
-	for _, i := range p.key {
-		o := &p.outputs[i]
-		text, err := p.replicatedText(o, given[o.Name])
+	for i, name := range names {
+		text, err := p.replicatedText(&p.outputs[p.key[i]], given[name])
 		if err != nil {
 			return "", err
 		}

@@ -51,6 +51,10 @@ func (s *Set) describeShown(r *rule, t *Table) string {
 		}
 	}
 
+	if column := s.findShownBeyondList(r, t); column != "" {
+		return "the column " + column
+	}
+
 	isMissing := func(name string) bool { return t.Find(name) < 0 }
 	if r.where != nil && s.ruleFor(t.Name).hasOnlyPattern() && !slices.ContainsFunc(r.where.required, isMissing) {
 		return "rows that a filter may be meant for"

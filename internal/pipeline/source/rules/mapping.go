@@ -19,7 +19,7 @@ func (s *Set) addMapping(p *Result, tables []*Table) {
 		for _, name := range slices.Sorted(maps.Keys(r.Mapping)) {
 			column := name
 			if i := t.Find(name); i >= 0 && !r.adds(name) {
-				column = t.Columns[i].Name
+				column = r.newNameOf(t, i)
 			}
 			if d.Mapping == nil {
 				d.Mapping = map[string]map[string]string{}
@@ -32,7 +32,7 @@ func (s *Set) addMapping(p *Result, tables []*Table) {
 // adds reports whether the rule gives its tables a column with a name.
 func (r *rule) adds(name string) bool {
 	_, isVector := r.Vectors[name]
-	return r.Add[name] != "" || isVector || name == shardColumn && r.To != ""
+	return r.Add[name] != "" || r.extracts(name) || isVector || name == shardColumn && r.To != ""
 }
 
 // mappedColumns returns the columns of the source that the rule's mapping names.
@@ -42,7 +42,7 @@ func (r *rule) mappedColumns() []string {
 
 func (r *rule) checkMapping() error {
 	for _, name := range r.mappedColumns() {
-		if r.hidingOf(name) == excluded {
+		if r.hidingOf(name) == excluded || !r.listsName(name) {
 			return fmt.Errorf("mapping names the column %s, which the rule excludes", name)
 		}
 	}

@@ -34,12 +34,13 @@ func (p *Projection) Prefilter(t *Table, dialect string) string {
 	if p.where == nil || dialect != tablestream.PostgreSQL && dialect != tablestream.MySQL {
 		return ""
 	}
-	return translator{t, dialect == tablestream.PostgreSQL}.condition(p.where.tree.Expr(), true)
+	return translator{t, p.where.inputs, dialect == tablestream.PostgreSQL}.condition(p.where.tree.Expr(), true)
 }
 
 // translator turns a filter into SQL. In its results, "" stands for all rows.
 type translator struct {
 	table        *Table
+	inputs       []input
 	isPostgreSQL bool
 }
 
@@ -122,6 +123,9 @@ func (x translator) comparison(e ast.Expr, operator string, constant any) string
 	field := e.AsSelect()
 	index := x.table.Find(field.FieldName())
 	if e.Kind() != ast.SelectKind || field.IsTestOnly() || field.Operand().AsIdent() != rowVariable || index < 0 {
+		return ""
+	}
+	if slices.ContainsFunc(x.inputs, func(in input) bool { return in.name == field.FieldName() && in.extracted != nil }) {
 		return ""
 	}
 	name, t := x.quote(x.table.Columns[index].Name), table.TypeOf(x.table.Columns[index].Schema.Schema)

@@ -33,8 +33,8 @@ func (r *Row) Value(column int) []byte {
 
 // Projection turns the rows of a source table into those of a replicated table. It is not safe for concurrent use.
 type Projection struct {
-	// Failures counts the rows on which an expression has failed, by its column. That of where has no name. The caller may
-	// clear it.
+	// Failures counts the rows on which an expression has failed, or whose extracted value has another type, by column.
+	// The entry of where has no name. The caller may clear it.
 	Failures map[string]int64
 
 	Warnings         []connectapi.Condition // about its expressions, whatever the rows are
@@ -56,8 +56,9 @@ type Projection struct {
 type output struct {
 	tablestream.Column
 
-	constant []byte     // an encoded field; nil if the values come from the row
-	computed *evaluator // nil if they come from one column
+	constant  []byte     // an encoded field; nil if the values come from the row
+	computed  *evaluator // nil if they come from one column
+	extracted *extractor // nil unless they come from the JSON in that column
 
 	source   int
 	from     *table.Type
@@ -67,7 +68,12 @@ type output struct {
 }
 
 func (o *output) readsColumn() bool {
-	return o.constant == nil && o.computed == nil
+	return o.constant == nil && o.computed == nil && o.extracted == nil
+}
+
+// needsSource reports whether the values are those of the column source, or are extracted from it.
+func (o *output) needsSource() bool {
+	return o.readsColumn() || o.extracted != nil && o.source >= 0
 }
 
 // isUnchanged reports whether the fields of a column that is read keep their bytes.
@@ -117,6 +123,8 @@ func (p *Projection) PlainSources() (sources []int, obstacle string) {
 			return nil, "its rule masks column " + o.Name
 		case o.computed != nil:
 			return nil, "its rule adds column " + o.Name
+		case o.extracted != nil:
+			return nil, "its rule extracts column " + o.Name
 		case p.SourceOf(i) < 0:
 			return nil, "it merges tables"
 		default:
@@ -126,18 +134,20 @@ func (p *Projection) PlainSources() (sources []int, obstacle string) {
 	return sources, ""
 }
 
-// RuleInputs returns the source's columns that the filter, the masks and the computed columns read, in ascending order.
+// RuleInputs returns the source's columns that the filter, the masks and the new columns read, in ascending order.
 func (p *Projection) RuleInputs() (inputs []int) {
 	add := func(e *evaluator) {
 		for i := 0; e != nil && i < len(e.inputs); i++ {
-			inputs = append(inputs, e.inputs[i].column)
+			if column := e.inputs[i].column; column >= 0 {
+				inputs = append(inputs, column)
+			}
 		}
 	}
 
 	add(p.where)
 	for i := range p.outputs {
 		o := &p.outputs[i]
-		if add(o.computed); o.readsColumn() && o.isText {
+		if add(o.computed); o.needsSource() && p.SourceOf(i) < 0 {
 			inputs = append(inputs, o.source)
 		}
 	}
@@ -158,7 +168,7 @@ func (p *Projection) Inputs(columns []int) (inputs []int, isComplete bool) {
 	for _, i := range columns {
 		if o := &p.outputs[i]; o.computed != nil {
 			return nil, false
-		} else if o.readsColumn() {
+		} else if o.needsSource() {
 			inputs = append(inputs, o.source)
 		}
 	}
@@ -212,7 +222,7 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 	}
 
 	for i := range p.outputs {
-		if o := &p.outputs[i]; o.readsColumn() && slices.Contains(row.Unavailable, o.source) {
+		if o := &p.outputs[i]; o.needsSource() && slices.Contains(row.Unavailable, o.source) {
 			dst = append(dst, i)
 		}
 	}
@@ -282,7 +292,7 @@ func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err
 		return dst, nil
 	}
 
-	field, isOptional := row.Value(o.source), o.Schema.Optional()
+	field, isOptional := input{column: o.source, extracted: o.extracted}.fieldIn(row), o.Schema.Optional()
 	if o.isUnchanged() {
 		return append(dst, field...), nil
 	}

@@ -8,7 +8,7 @@ import (
 
 // Restricts reports whether any rule hides a column or filters rows.
 func (s *Set) Restricts() bool {
-	return slices.ContainsFunc(s.rules, func(r *rule) bool { return r.where != nil || len(r.hiddenNames()) > 0 })
+	return slices.ContainsFunc(s.rules, func(r *rule) bool { return r.where != nil || r.HidesColumns() })
 }
 
 // AddQuery has the result of a query replicated, even if no rule matches its name. Its key counts like one that a rule names.

@@ -86,25 +86,25 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	r := s.ruleFor(t.Name)
 	projection := &Projection{Failures: map[string]int64{}, mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
 	p.identity = append(p.identity, t.Epoch, r.Where, r.Add)
+	p.identity = append(p.identity, s.describeLists(t)...)
 
 	key, err := s.keyOf(t)
-	p.note(cmp.Or(err, s.checkMasks(t)))
+	p.note(cmp.Or(err, r.checkNewNames(t), s.checkMasks(t)))
 	projection.key = make([]int, len(key))
 	for i := range t.Columns {
 		hidden := s.hidingOf(t, &t.Columns[i])
 		if hidden != shown { // so that no target keeps the values that it had before
 			p.identity = append(p.identity, t.Columns[i].ID, hidden)
 		}
-		if hidden == excluded {
+		if hidden == excluded || !s.isListed(t, i) {
 			continue
 		}
 
 		o := outputFor(t, i, hidden)
-		if o.isHashed {
-			p.identity = append(p.identity, textForm(o.from), projection.mac.Sum(nil))
-			p.secretID = Digest("secret", projection.mac.Sum(nil))
-		}
-		if hidden != shown || slices.Contains(key, i) { // such a new column needs a load, and a hidden value must not be sent
+		p.noteHash(projection, o)
+
+		// Such a new column needs a load, and a hidden value must not be sent.
+		if hidden != shown || t.Columns[i].WasUnlisted || slices.Contains(key, i) {
 			o.Fill = ""
 		}
 		if inKey := slices.Index(key, i); inKey >= 0 {
@@ -113,8 +113,21 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 		projection.outputs = append(projection.outputs, o)
 	}
 
-	p.addExpressions(projection, r, t)
+	p.rename(projection, r, t)
+
+	extended := s.extend(p, projection, t)
+	p.addFilter(projection, r, extended)
+	p.addExtracted(projection, extended)
+	p.addComputed(projection, r, extended)
 	return projection
+}
+
+// noteHash makes the epoch depend on the secret if an output is hashed.
+func (p *Result) noteHash(projection *Projection, o output) {
+	if o.isHashed {
+		p.identity = append(p.identity, textForm(o.from), projection.mac.Sum(nil))
+		p.secretID = Digest("secret", projection.mac.Sum(nil))
+	}
 }
 
 func outputFor(t *Table, column int, hidden hiding) output {
@@ -139,14 +152,16 @@ func textForm(t *table.Type) string {
 	return t.Kind.String() + strconv.Itoa(t.Scale)
 }
 
-func (p *Result) addExpressions(projection *Projection, r *rule, t *Table) {
+func (p *Result) addFilter(projection *Projection, r *rule, t extendedTable) {
 	if r.where != nil {
 		projection.where = p.bind(projection, r.where, t, "")
 		if column := projection.where.missing; column != "" {
 			p.note(fmt.Errorf("table %s lacks the column %s, which where uses. Correct the rule", t.Name, column))
 		}
 	}
+}
 
+func (p *Result) addComputed(projection *Projection, r *rule, t extendedTable) {
 	for _, name := range slices.Sorted(maps.Keys(r.added)) {
 		if projection.indexOf(name) >= 0 {
 			p.note(fmt.Errorf("table %s has a column %s, so its rule can't add one. Exclude it, or use another name", t.Name, name))
@@ -160,9 +175,14 @@ func (p *Result) addExpressions(projection *Projection, r *rule, t *Table) {
 }
 
 // bind returns the evaluator of an expression for a table. column is the one that it computes, or empty for the filter.
-func (p *Result) bind(projection *Projection, e *expression, t *Table, column string) *evaluator {
-	found, v := e.review(t), e.bind(t)
-	p.identity = append(p.identity, v.describeInputs(t))
+func (p *Result) bind(projection *Projection, e *expression, t extendedTable, column string) *evaluator {
+	found, v := e.review(t.Table), e.bind(t.Table)
+	p.identity = append(p.identity, v.describeInputs(t.Table))
+	for i, in := range v.inputs {
+		if extracted := t.extractorOf(in.column); extracted != nil {
+			v.inputs[i].column, v.inputs[i].extracted = extracted.source, extracted.forUser()
+		}
+	}
 
 	subject := "where"
 	if column != "" {
@@ -229,6 +249,7 @@ func (p *Result) merge(name tablestream.Name, tables []*Table, server string) {
 				indexes[o.Name] = len(columns)
 				columns = append(columns, tablestream.Column{
 					ID: "." + o.Name, Name: o.Name, Schema: o.Schema, Dimensions: o.Dimensions, IsPoint: o.IsPoint,
+					RenamedFrom: o.RenamedFrom, ExtractedFrom: o.ExtractedFrom,
 				})
 			}
 		}

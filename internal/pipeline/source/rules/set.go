@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -31,6 +32,9 @@ type Set struct {
 	Server         string // see tablestream.ServerKey
 	Namespace      string // see tablestream.NamespaceKey
 
+	// SplitsFields is true for topics, where a former name is that of a field whose values are in several columns.
+	SplitsFields bool
+
 	// Lists reports whether NAMESPACE.TABLE passes table.include.list and table.exclude.list. It may be nil.
 	Lists func(name string) bool
 
@@ -43,8 +47,9 @@ type Set struct {
 
 type rule struct {
 	tablestream.Rule
-	where *expression // nil: all rows
-	added map[string]*expression
+	where  *expression // nil: all rows
+	added  map[string]*expression
+	fields map[string]*jsonfields.Field // of Extract
 
 	vectors VectorRules // see UseModels
 }
@@ -109,7 +114,7 @@ func (r *rule) compile(hasSecret bool) (err error) {
 			return fmt.Errorf("add: column %s: %w", column, err)
 		}
 	}
-	return r.checkMapping()
+	return cmp.Or(r.compileExtractions(), r.checkRenames(), r.checkMapping())
 }
 
 func hasWildcard(pattern string) bool {
@@ -126,9 +131,9 @@ func (r *rule) merges() bool {
 	return r.To != "" && hasWildcard(r.Match)
 }
 
-// hiddenNames returns the columns that the rule excludes or masks.
+// hiddenNames returns the columns of the source that the rule names in exclude or mask.
 func (r *rule) hiddenNames() []string {
-	return slices.Concat(r.Exclude, slices.Sorted(maps.Keys(r.Mask)))
+	return slices.DeleteFunc(slices.Concat(r.Exclude, slices.Sorted(maps.Keys(r.Mask))), r.extracts)
 }
 
 // hidingOf ignores case, since MySQL does, and since that hides more.

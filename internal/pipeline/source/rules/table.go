@@ -30,6 +30,7 @@ type Table struct {
 type Column struct {
 	tablestream.Column
 	FormerNames []string `json:"former_names,omitempty"`
+	WasUnlisted bool     `json:"was_unlisted,omitempty"` // see lists.go
 }
 
 func (c *Column) names() []string {
@@ -68,6 +69,7 @@ func (s *Set) rulesOf(t *Table) []*rule {
 	return found
 }
 
+// hidingOf returns what exclude and mask do to a column. hidingAt also knows the lists of columns.
 func (s *Set) hidingOf(t *Table, c *Column) (most hiding) {
 	for _, r := range s.rulesOf(t) {
 		for _, name := range c.names() {
@@ -79,17 +81,22 @@ func (s *Set) hidingOf(t *Table, c *Column) (most hiding) {
 
 // Hides reports whether a column is masked or excluded.
 func (s *Set) Hides(t *Table, column int) bool {
+	return s.hidingAt(t, column) != shown
+}
+
+// HidesByName reports whether a rule names a column in exclude or mask, so that a rename which nobody sees could reveal it.
+func (s *Set) HidesByName(t *Table, column int) bool {
 	return s.hidingOf(t, &t.Columns[column]) != shown
 }
 
 // MaskOf returns what the rules do to a column: "exclude", "hash", "null", or "" if they leave it as it is.
 func (s *Set) MaskOf(t *Table, column int) string {
-	return map[hiding]string{excluded: "exclude", hashed: "hash", nulled: "null"}[s.hidingOf(t, &t.Columns[column])]
+	return map[hiding]string{excluded: "exclude", hashed: "hash", nulled: "null"}[s.hidingAt(t, column)]
 }
 
 // Withholds reports whether a column is excluded or set to null, so that no target has anything of its values.
 func (s *Set) Withholds(t *Table, column int) bool {
-	return s.hidingOf(t, &t.Columns[column]) > hashed
+	return s.hidingAt(t, column) > hashed
 }
 
 // hiddenNamesOf returns the names under which a column is hidden.
@@ -101,7 +108,7 @@ func (s *Set) hiddenNamesOf(t *Table, c *Column) []string {
 
 // Rename gives a table another name. The masks of the old one still apply.
 func (s *Set) Rename(t *Table, to tablestream.Name) {
-	if len(s.ruleFor(t.Name).hiddenNames()) > 0 {
+	if s.ruleFor(t.Name).HidesColumns() {
 		t.FormerNames = addTo(t.FormerNames, t.Name)
 	}
 	t.Name = to
@@ -135,6 +142,7 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 		isReshaped = isReshaped || i < 0 || columns[i].Name != old.Name
 	}
 
+	s.noteNewlyListed(t, columns, isGuessed)
 	if t.Columns = columns; isReshaped {
 		t.Reshapes++
 	}
@@ -156,6 +164,7 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	for _, old := range predecessor.Columns {
 		if i := t.Find(old.Name); i >= 0 {
 			t.Columns[i].FormerNames = addTo(t.Columns[i].FormerNames, old.FormerNames...)
+			t.Columns[i].WasUnlisted = old.WasUnlisted
 		} else {
 			t.Lost = addTo(t.Lost, s.hiddenNamesOf(predecessor, &old)...)
 		}
@@ -185,6 +194,11 @@ func (s *Set) NoteOriginal(t, original *Table) {
 // Approve notes that a user has looked at a table, and wants it sent with the masks that it has.
 func (s *Set) Approve(t *Table) {
 	t.Dropped, t.Lost, t.MayBeCopy = addTo(t.Dropped, s.missingHidden(t)...), nil, false
+
+	t.Columns = slices.Clone(t.Columns)
+	for i := range t.Columns {
+		t.Columns[i].WasUnlisted = false
+	}
 }
 
 // missingHidden returns the hidden columns that a table should have, but does not.
@@ -207,6 +221,9 @@ func (s *Set) checkMasks(t *Table) error {
 		return fmt.Errorf("table %s lacks the column %s, which a rule hides, and may have its values under another name. %s",
 			t.Name, missing[0], advice)
 	}
+	if err := s.checkLists(t); err != nil {
+		return fmt.Errorf("%w. %s", err, advice)
+	}
 	if !t.MayBeCopy || !s.ruleFor(t.Name).isCatchAll() {
 		return nil
 	}
@@ -214,9 +231,9 @@ func (s *Set) checkMasks(t *Table) error {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		hides := func(r *rule) bool {
-			return slices.ContainsFunc(c.names(), func(name string) bool { return r.hidingOf(name) != shown })
+			return slices.ContainsFunc(c.names(), func(name string) bool { return containsFold(r.hiddenNames(), name) })
 		}
-		if j := slices.IndexFunc(s.rules, hides); j >= 0 && s.hidingOf(t, c) == shown {
+		if j := slices.IndexFunc(s.rules, hides); j >= 0 && !s.Hides(t, i) {
 			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
 				t.Name, c.Name, s.rules[j].Match, advice)
 		}
@@ -237,6 +254,8 @@ func (s *Set) keyOf(t *Table) (key []int, err error) {
 		case i < 0 || slices.Contains(key, i):
 			return nil, fmt.Errorf("table %s lacks the column %s, which its rule names as key. Correct the rule%s",
 				t.Name, name, listHint(name))
+		case !s.isListed(t, i):
+			return nil, fmt.Errorf("column %s is in the key of table %s, so columns must list it. Add it there", name, t.Name)
 		case s.hidingOf(t, &t.Columns[i]) > hashed:
 			return nil, fmt.Errorf("column %s is in the key of table %s, so it can only be hashed. Correct the rule", name, t.Name)
 		}

@@ -82,7 +82,13 @@ type RangeSpec struct {
 
 // DigestOfRows returns a text that differs if two definitions have other rows. A reader makes its own definition from its own
 // rules, and a worker may have another configuration than the source's task for a moment.
-func DigestOfRows(d *tablestream.Definition) string { return rules.Digest(d.Epoch, d.Columns, d.Key) }
+func DigestOfRows(d *tablestream.Definition) string {
+	columns := slices.Clone(d.Columns)
+	for i, c := range columns { // an edit of rename leaves the rows as they are
+		columns[i].Name, columns[i].RenamedFrom = c.NameInRules(), ""
+	}
+	return rules.Digest(d.Epoch, columns, d.Key)
+}
 
 // RangeNotes is what a reader tells the source's task about a range.
 type RangeNotes struct {

@@ -215,6 +215,11 @@ func (t *Table) Failures() (conditions []connectapi.Condition) {
 	}
 
 	for column, count := range t.projection.Failures {
+		if c, isExtracted := t.settings.rules.DescribeOtherTypes(t.Name, column, count); isExtracted {
+			conditions = append(conditions, c)
+			continue
+		}
+
 		c := t.conditionf("expression-failed", column, "has null in the column %s where its expression has failed", column)
 		if column == "" {
 			c = t.conditionf(c.Code, "", "lacks the rows on which the expression in where has failed")

@@ -90,7 +90,7 @@ func (t *Table) Open(s *Settings, report func(connectapi.Condition)) {
 	}
 
 	// The key of a message often repeats one of its fields, which may be hidden.
-	t.keepsKey = len(t.rule.Mask)+len(t.rule.Exclude) == 0 || t.isKey(keyColumn) || s.rules.HidesName(t.Name, keyColumn)
+	t.keepsKey = !t.rule.HidesColumns() || t.isKey(keyColumn) || s.rules.HidesName(t.Name, keyColumn)
 	if !t.HasEvents && len(t.Columns) == 0 {
 		for i, name := range placeNames {
 			t.Columns = append(t.Columns, newColumn(name, placeSchemas[i]))
@@ -328,8 +328,13 @@ func exactColumn(columns []rules.Column, indexes []int, integers *connectapi.Sch
 	return -1
 }
 
-// isInExpression reports whether where or add may read a field.
+// isInExpression reports whether where, add or extract may read a field.
 func (t *Table) isInExpression(field string) bool {
+	for _, e := range t.rule.Extract {
+		if strings.EqualFold(e.From, field) {
+			return true
+		}
+	}
 	for _, expression := range t.rule.Add {
 		if strings.Contains(expression, field) {
 			return true
@@ -401,7 +406,7 @@ func (g *growth) checkHidden(row *connectapi.Schema) error {
 	accept := func() { t.FieldSets = append(t.FieldSets[max(len(t.FieldSets)+1-maxFieldSets, 0):], digest) }
 	for i := t.firstField(); i < len(t.Columns); i++ {
 		field := fieldOf(&t.Columns[i])
-		if t.settings.rules.Hides(&t.Table, i) && !slices.Contains(names, field) {
+		if t.settings.rules.HidesByName(&t.Table, i) && !slices.Contains(names, field) {
 			return obstaclef(accept, "it lacks the column %s, which a rule hides, and may have its values under another name. "+
 				"Add that name to the rule if so, and resume the table", field)
 		}

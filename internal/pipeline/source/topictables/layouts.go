@@ -110,10 +110,10 @@ func (t *Table) setCell(l *layout, field, column int) *cell {
 	return c
 }
 
-// isSent reports whether the targets get the values of a column, or their hashes.
+// isSent reports whether the targets get the values of a column, their hashes, or fields within them.
 func (t *Table) isSent(column int) bool {
 	mask := t.settings.rules.MaskOf(&t.Table, column)
-	return mask == "" || mask == "hash"
+	return mask == "" || mask == "hash" || t.settings.rules.ExtractsFrom(&t.Table, column)
 }
 
 var noFields = connectapi.NewValue(connectapi.NewStruct("").MustBuild(), []byte{})

@@ -111,7 +111,9 @@ func TestRandomJSONGivesWellFormedRowsWithoutHiddenValues(t *testing.T) {
 
 	rows := 0
 	for round := range testenv.Rounds(200, 20_000) {
-		rules := `[{"match":"*","mask":{"pin":"hash"}` + pick("", `,"key":["id"]`) + "}]"
+		hiding := pick(`"mask":{"pin":"hash"}`, `"mask":{"pin":"hash"},"rename":{"pin":"code","id":"nr"}`,
+			`"columns":["_key","id","a"],"extract":{"b":{"from":"A","path":"b","type":"int"}}`)
+		rules := `[{"match":"*",` + hiding + pick("", `,"key":["id"]`) + "}]"
 		settings, _ := NewSettings(topicspec.Config{Rules: rules, Secret: "s", MaxColumns: 8})
 		own := &Table{HasEvents: round%2 == 0}
 		own.Name = NameOfTopic("t")

@@ -39,6 +39,7 @@ func NewSettings(cfg topicspec.Config) (*Settings, error) {
 	if err != nil {
 		return nil, connectapi.ConfigError("table.exclude.list", err)
 	}
+	set.SplitsFields = true
 	set.Lists = func(name string) bool {
 		isExcluded, err := excluded.Match(name)
 		return !isExcluded && err == nil // a pattern that takes too long may be meant for this table

@@ -42,7 +42,7 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 
 	ruleIDs, isEdited := map[string]string{}, false
 	for _, t := range s.Tables {
-		ruleIDs[t.Topic] = rules.Digest(t.rule.Where, t.rule.Add, t.rule.Exclude, t.rule.Mask)
+		ruleIDs[t.Topic] = digestOf(t.rule, result)
 		isEdited = isEdited || s.RuleIDs[t.Topic] != "" && s.RuleIDs[t.Topic] != ruleIDs[t.Topic]
 	}
 
@@ -77,6 +77,19 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 	return whyLoad, nil
 }
 
+// digestOf returns a text that changes when an edit of a rule gives its table other rows. A key that the rule lacks does
+// not count, so that the stored digests of earlier releases stay valid.
+func digestOf(r tablestream.Rule, result *rules.Result) string {
+	parts := []any{r.Where, r.Add, r.Exclude, r.Mask}
+	if len(r.Columns)+len(r.Extract) > 0 {
+		parts = append(parts, slices.Sorted(slices.Values(r.Columns)), r.Extract)
+	}
+	if len(r.Rename) > 0 && result.IsMerged {
+		parts = append(parts, r.Rename)
+	}
+	return rules.Digest(parts...)
+}
+
 // ShowWarnings brings the warnings about the expressions of the stream's rules up to date in a status.
 func (s *Stream) ShowWarnings(status *connectapi.Status) {
 	var warnings []connectapi.Condition
@@ -105,6 +118,8 @@ func whyRebuild(old, d *tablestream.Definition) string {
 		switch i := slices.IndexFunc(d.Columns, func(c tablestream.Column) bool { return c.ID == was.ID }); {
 		case i < 0 && len(d.Key) == 0:
 			return "it has no key, and loses the column " + was.Name
+		case i < 0 && d.Columns[0].ID == "_shard" && rules.IndexInRules(d.Columns, was.NameInRules()) >= 0:
+			return "it merges topics, and renames the column " + was.Name
 		case i >= 0 && !widensInPlace(was.Schema.Schema, d.Columns[i].Schema.Schema):
 			return fmt.Sprintf("its column %s changes from %s to %s",
 				was.Name, table.TypeOf(was.Schema.Schema), table.TypeOf(d.Columns[i].Schema.Schema))
@@ -116,9 +131,9 @@ func whyRebuild(old, d *tablestream.Definition) string {
 // Plan describes the stream for the plan of a pipeline.
 func (s *Stream) Plan(settings *Settings) tablescan.PlannedTable {
 	planned := tablescan.PlannedTable{Name: s.Name}
-	add := func(c tablestream.Column, rule string) {
-		if !slices.ContainsFunc(planned.Columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name }) {
-			column := tablescan.PlannedColumn{Name: c.Name, Type: table.TypeOf(c.Schema.Schema).String(), Rule: rule}
+	add := func(c tablestream.Column, column tablescan.PlannedColumn) {
+		if !slices.ContainsFunc(planned.Columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.NameInRules() }) {
+			column.Type = table.TypeOf(c.Schema.Schema).String()
 			planned.Columns = append(planned.Columns, column)
 		}
 	}
@@ -126,12 +141,12 @@ func (s *Stream) Plan(settings *Settings) tablescan.PlannedTable {
 	for _, t := range s.Tables {
 		planned.Sources, planned.IsFiltered = append(planned.Sources, t.Name.String()), planned.IsFiltered || t.rule.Where != ""
 		for i, c := range t.Columns {
-			add(c.Column, settings.rules.MaskOf(&t.Table, i))
+			add(c.Column, settings.rules.PlanColumn(&t.Table, i))
 		}
 	}
-	if planned.Definition = s.Definition; s.Definition != nil {
+	if planned.Definition = s.Definition; s.Definition != nil && len(s.Tables) > 0 {
 		for _, c := range s.Definition.Columns {
-			add(c, "add")
+			add(c, settings.rules.PlanNewColumn(&s.Tables[0].Table, c))
 		}
 	}
 	return planned

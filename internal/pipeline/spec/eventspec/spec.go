@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/avroname"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 )
 
 const (
@@ -36,6 +37,8 @@ type Spec struct {
 
 	// Follower is the sink connector that delivers the events. They then go into queues, which are topics of the pipeline.
 	Follower string `json:"follower,omitempty"`
+
+	Names namestyle.Style `json:"names,omitempty"` // of the tables in topics, and of the fields
 
 	SendsRows        bool `json:"rows,omitempty"` // without an envelope
 	HasOldValues     bool `json:"old_values,omitempty"`
@@ -79,7 +82,7 @@ func CheckTopic(text string) error {
 
 // NameOf returns the topic of a table as consumers see it.
 func (s Spec) NameOf(table tablestream.Name) string {
-	topic := s.Topic
+	topic, table := s.Topic, s.Names.ApplyToTable(table)
 	if table.Namespace == "" {
 		topic = strings.ReplaceAll(topic, "{namespace}.", "")
 	}

@@ -42,6 +42,7 @@ type Config struct {
 	Prefix       string              `connect:"topic.prefix,required,group=Replica,importance=low" doc:"Text with which the pipeline's own topics begin."`
 	IsEnabled    bool                `connect:"replica.enabled,default=false,group=Replica,importance=low" doc:"Whether the source writes table streams. Pipelines set it."`
 	Rules        string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array with the rules for tables."`
+	RulesVersion int                 `connect:"replica.rules.version,default=1,min=1,max=2,group=Replica,importance=low" doc:"2 if rules have columns, rename or extract. Pipelines set it."`
 	Secret       connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
 	ChecksSecret bool                `connect:"replica.secret.check,default=false,group=Replica,importance=low" doc:"Whether a secret is refused that is easy to guess."`
 	HidingID     string              `connect:"replica.hiding.id,default=,group=Replica,importance=low" doc:"Text that tells the records of these rules from older ones."`

@@ -55,6 +55,12 @@ var keyEntries = []keyEntry{
 	{name: "tables.mask", rule: "mask: {document: hash}", effect: selects("min(document NOT LIKE '%secret%') FROM people")},
 	{name: "tables.add", rule: "add: {n: '40 + 2'}", effect: selects("n = 42 FROM people")},
 	{
+		name: "tables.columns", top: "tables: [{match: loose, columns: [ROWKEY]}]",
+		effect: selects("min(name != 'document') FROM pragma_table_info('loose')"),
+	},
+	{name: "tables.rename", rule: "rename: {document: body}", effect: selects("body LIKE '%secret%' FROM people")},
+	{name: "tables.extract", rule: "extract: {n: {from: document, path: nothing, type: int}}", effect: selects("n IS NULL FROM people")},
+	{
 		name: "tables.key", top: "tables: [{match: loose, key: [document]}]",
 		effect: selects("pk > 0 FROM pragma_table_info('loose') WHERE name = 'document'"),
 	},
@@ -121,6 +127,7 @@ var keyEntries = []keyEntry{
 		name: "targets.types", target: "types: [{column: people.document, to: 'varchar(777)'}, {from: datetime, to: timestamptz, zone: UTC}]",
 		url: "POSTGRES", effect: selects("character_maximum_length = 777 FROM information_schema.columns WHERE table_name = 'people' AND column_name = 'document'"),
 	},
+	{name: "targets.names", rule: "add: {MyNumber: '42'}", target: "names: snake_case", effect: selects("my_number = 42 FROM people")},
 	{name: "targets.synced_at", target: "synced_at: true", effect: selects("_synced_at IS NOT NULL FROM people")},
 	{name: "targets.keep", target: "mode: soft_delete, keep: 1d", effect: selects("_synced_at IS NOT NULL FROM people")},
 

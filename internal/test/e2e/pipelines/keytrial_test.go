@@ -97,6 +97,12 @@ func (tr *trial) expand(text string) string {
 		"NAME":   func() string { return tr.file.Name },
 		"FOLDER": func() string { return tr.folder },
 		"MODEL":  func() string { return startModel(tr.t).URL },
+		"ROWKEY": func() string {
+			if tr.plugin == mongoDB {
+				return "_id"
+			}
+			return "id"
+		},
 		"HOOK": func() string {
 			tr.hook = startHook(tr.t)
 			return tr.hook.target.URL

@@ -23,7 +23,7 @@ func (t *table) follow(r *tablestream.Record) error {
 		return nil
 	}
 
-	fields := s.Fields.afterChange(old, next)
+	fields := s.Fields.afterChange(&t.task.Spec, old, next)
 	if !keepsKeys(old, next) && s.Sequence != 0 {
 		// The deletes need the old schemas, which may not have been used yet.
 		if err := t.task.prepareEvents(old, s.Fields); err != nil {

@@ -85,7 +85,7 @@ func newEnvelope(spec *eventspec.Spec, d *tablestream.Definition, fields fieldNa
 	}
 	e.origin = connectapi.AppendString(appendOptional(connectapi.AppendString(nil, database), []byte(namespace)), d.Name.Table)
 
-	return e, e.makeSchemas(fields.extendedTo(d))
+	return e, e.makeSchemas(fields.extendedTo(spec, d))
 }
 
 func (e *envelope) makeSchemas(fields fieldNames) (err error) {
@@ -103,7 +103,7 @@ func (e *envelope) makeSchemas(fields fieldNames) (err error) {
 		}
 
 		field := c.Name
-		if e.spec.NeedsAvroNames {
+		if e.spec.NeedsAvroNames || e.spec.Names != "" {
 			field = fields[c.Name]
 		}
 		row.Field(field, schema)

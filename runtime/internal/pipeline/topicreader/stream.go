@@ -385,7 +385,11 @@ func (s *stream) forgetLosses() {
 func (s *stream) reportFailures() {
 	for _, t := range s.Tables {
 		for _, c := range t.Failures() {
-			s.noteLoss(c)
+			if c.Severity == connectapi.SeverityDataLoss {
+				s.noteLoss(c)
+			} else {
+				s.task.status.Add(c)
+			}
 		}
 	}
 }

@@ -63,7 +63,15 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 			return plan, fmt.Errorf("reading what the source of pipeline %s has stored: %w", file.Name, err)
 		}
 	}
+
+	resolved := e.resolve(file)
+	for _, server := range pipelinefile.Servers(file) {
+		request := stored[server]
+		request.WantsSamples = !resolved.IsCopy() // that prints no plan, and may be able to read its source only once
+		stored[server] = request
+	}
 	forecast := e.forecast(ctx, after, stored, &plan)
+	forecast.Resolved = resolved
 	e.planObjects(ctx, after, forecast, &plan)
 	forecast.Complete(&plan)
 	if !exists {

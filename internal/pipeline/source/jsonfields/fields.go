@@ -1,0 +1,170 @@
+// Package jsonfields reads typed fields from JSON for the key extract, and proposes such fields from a sample. It knows
+// the objects in which MongoDB's Extended JSON has ids, dates, decimals and bytes.
+package jsonfields
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/tidwall/gjson"
+
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
+)
+
+// Field is a place in a document, with the type that its values should have.
+type Field struct {
+	Type *columntypes.Type
+
+	steps []string
+	query string // the steps for gjson
+}
+
+var (
+	// A step is a name, in which a backslash protects the next character, or an index in brackets.
+	firstStep = regexp.MustCompile(`(?s)^(?:\.((?:[^.\[\\]|\\.)+)|\.?\[(\d+)\])`)
+	escape    = regexp.MustCompile(`(?s)\\(.)`)
+)
+
+// New returns the field with a path such as address.city, items.0.price or $.items[0].price.
+func New(path, typeName string) (_ *Field, err error) {
+	f := &Field{}
+	for rest := "." + strings.TrimPrefix(path, "$."); rest != ""; {
+		found := firstStep.FindStringSubmatch(rest)
+		if found == nil {
+			return nil, fmt.Errorf("its path is %.100q, but must lead to one field, like address.city or items.0.price", path)
+		}
+
+		step := escape.ReplaceAllString(found[1]+found[2], "$1")
+		f.steps, f.query, rest = append(f.steps, step), f.query+"."+gjson.Escape(step), rest[len(found[0]):]
+	}
+
+	f.query = f.query[1:]
+	f.Type, err = columntypes.Parse(typeName)
+	return f, err
+}
+
+// Overlaps reports whether two fields are the same, or one is within the other.
+func (f *Field) Overlaps(other *Field) bool {
+	shared := min(len(f.steps), len(other.steps))
+	return slices.Equal(f.steps[:shared], other.steps[:shared])
+}
+
+// Append appends the field's encoded value in a valid document to dst, which must not be nil. It returns nil if the
+// field is missing or null, and also if the type does not hold its value, in which case fits is false.
+func (f *Field) Append(dst, document []byte) (_ []byte, fits bool) {
+	start := slices.IndexFunc(document, func(b byte) bool { return b > ' ' })
+	if start < 0 || document[start] != '{' && document[start] != '[' { // gjson would search within a string
+		return nil, true
+	}
+	found := gjson.GetBytes(document, f.query)
+	if found.Type == gjson.Null {
+		return nil, true
+	}
+
+	text, fits := f.textOf(found)
+	if !fits {
+		return nil, false
+	}
+	dst, err := f.Type.AppendValue(dst, text)
+	if err != nil {
+		return nil, false
+	}
+	return dst, true
+}
+
+// textOf returns the text of a value for the field's type, and reports whether the value is of that kind.
+func (f *Field) textOf(value gjson.Result) (_ string, fits bool) {
+	wanted := f.Type.Kind
+	if wanted == table.JSON {
+		return value.Raw, true
+	}
+
+	switch kind, text := classify(value); {
+	case kind == table.Float64 && wanted == table.Float64: // some programs print more digits than a double has
+		nearest, err := strconv.ParseFloat(text, 64)
+		return strconv.FormatFloat(nearest, 'g', -1, 64), err == nil
+	case kind.IsNumber():
+		return text, wanted.IsNumber()
+	case kind == table.String: // JSON has no other form for times and UUIDs
+		return text, !wanted.IsNumber() && wanted != table.Bool && wanted != table.Bytes
+	case kind == table.Instant:
+		return text, wanted.HasDate()
+	default:
+		return text, wanted == kind || kind == table.UUID && wanted == table.String
+	}
+}
+
+// classify returns the kind of a value that is not null, with its text. An array or a plain object has the kind JSON.
+func classify(value gjson.Result) (table.Kind, string) {
+	switch {
+	case value.Type == gjson.String:
+		return table.String, value.Str
+	case value.IsBool():
+		return table.Bool, value.Raw
+	case value.Type == gjson.Number && strings.ContainsAny(value.Raw, ".eE"):
+		return table.Float64, value.Raw
+	case value.Type == gjson.Number:
+		return table.Int64, value.Raw
+	}
+
+	var name, inner gjson.Result
+	for name, inner = range value.ForEach {
+		break
+	}
+	switch kind, isWrapper := wrappedTexts[name.Str]; {
+	case isWrapper && inner.Type == gjson.String:
+		return kind, inner.Str
+	case name.Str == "$date":
+		return classifyMillis(inner)
+	case name.Str == "$binary" && inner.IsObject():
+		return classifyBinary(inner.Get("base64").Str, inner.Get("subType").Str)
+	case name.Str == "$binary":
+		return classifyBinary(inner.Str, value.Get("$type").Str)
+	}
+	return table.JSON, ""
+}
+
+// wrappedTexts has the kinds of the objects of Extended JSON whose only member is a text.
+var wrappedTexts = map[string]table.Kind{
+	"$oid":           table.String,
+	"$uuid":          table.UUID,
+	"$date":          table.Instant,
+	"$numberInt":     table.Int64,
+	"$numberLong":    table.Int64,
+	"$numberDouble":  table.Float64,
+	"$numberDecimal": table.Decimal,
+}
+
+func classifyMillis(value gjson.Result) (table.Kind, string) {
+	text := value.Raw
+	if value.IsObject() {
+		text = value.Get("$numberLong").Str
+	}
+
+	millis, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return table.JSON, ""
+	}
+	return table.Instant, string(table.AppendTimestamp(nil, time.UnixMilli(millis).UTC())) + "Z"
+}
+
+func classifyBinary(encoded, subtype string) (table.Kind, string) {
+	const uuidSubtype = "04"
+	data, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
+		return table.JSON, ""
+	}
+
+	if id, err := uuid.FromBytes(data); err == nil && subtype == uuidSubtype {
+		return table.UUID, id.String()
+	}
+	return table.Bytes, hex.EncodeToString(data)
+}

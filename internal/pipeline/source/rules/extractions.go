@@ -1,0 +1,239 @@
+package rules
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
+)
+
+// CodeOtherType is the code of the condition which counts the values that an extracted column does not hold.
+const CodeOtherType = "extract-mismatch"
+
+// extractedPrefix begins the ID of an extracted column.
+const extractedPrefix = "extract:"
+
+func (r *rule) extracts(name string) bool {
+	_, exists := r.Extract[name]
+	return exists
+}
+
+func (r *rule) compileExtractions() (err error) {
+	r.fields = map[string]*jsonfields.Field{}
+	for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
+		switch e := r.Extract[name]; {
+		case name == "" || e.From == "" || e.Path == "" || e.Type == "":
+			err = errors.New("it needs a name, from, path and type, as in city: {from: details, path: address.city, type: text}")
+		case r.Add[name] != "":
+			err = errors.New("add makes a column of this name too. Choose another")
+		case strings.EqualFold(name, e.From):
+			err = errors.New("the column with the JSON has this name. Choose another")
+		case slices.Contains(r.Key, name):
+			err = errors.New("it may be null, so it can't be in the key. Name other columns there")
+		default:
+			r.fields[name], err = jsonfields.New(e.Path, e.Type)
+		}
+		if err != nil {
+			return fmt.Errorf("extract: column %s: %w", name, err)
+		}
+	}
+
+	return r.checkExtractedMasks(func(name string) hiding {
+		if !r.extracts(name) && !r.listsName(name) {
+			return excluded
+		}
+		return r.hidingOf(name)
+	})
+}
+
+func (h hiding) isMask() bool { return h == hashed || h == nulled }
+
+// checkExtractedMasks returns an error if the targets would get the same value both masked and in the clear.
+func (r *rule) checkExtractedMasks(hidingOf func(name string) hiding) error {
+	names := slices.Sorted(maps.Keys(r.Extract))
+	for _, name := range names {
+		from, own := r.Extract[name].From, hidingOf(name)
+		switch {
+		case own == shown && hidingOf(from).isMask():
+			return fmt.Errorf("extract: column %s comes from the masked column %s. Mask it too, or exclude %[2]s instead", name, from)
+		case !own.isMask():
+			continue
+		case hidingOf(from) == shown:
+			return fmt.Errorf("extract: column %s has a mask, but %s still has its clear value. Exclude or mask %[2]s", name, from)
+		}
+
+		for _, other := range names {
+			if strings.EqualFold(r.Extract[other].From, from) && r.fields[other].Overlaps(r.fields[name]) && hidingOf(other) == shown {
+				return fmt.Errorf("extract: column %s has a mask, but %s still has its clear value. Remove or mask %[2]s", name, other)
+			}
+		}
+	}
+	return nil
+}
+
+// extractor makes the values of an extracted column.
+type extractor struct {
+	*jsonfields.Field
+	name   string
+	hidden hiding
+
+	source int // -1 if the table lacks the column with the JSON
+	from   *table.Type
+
+	// failures is that of the projection. Only the first of an extractor's users has it, so that a value counts once.
+	failures map[string]int64
+
+	text, value, field []byte // reused
+}
+
+// forUser returns a copy of the extractor for an expression or an output.
+func (e *extractor) forUser() *extractor {
+	own := *e
+	own.value, e.failures = []byte{}, nil
+	return &own
+}
+
+// fieldIn returns the encoded field for a row. It is valid until the next call.
+func (e *extractor) fieldIn(row *Row) []byte {
+	value, fits := e.valueIn(row)
+	if !fits && e.failures != nil {
+		e.failures[e.name]++
+	}
+	if value == nil {
+		return null
+	}
+
+	e.value = value
+	e.field, _ = connectapi.AppendNested(e.field[:0], connectapi.NewValue(e.Type.Schema, value)) // only null could fail
+	return e.field
+}
+
+func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
+	if e.source < 0 || slices.Contains(row.Unavailable, e.source) {
+		return nil, true
+	}
+	in := connectapi.NewReader(row.Value(e.source))
+	document := in.Value(e.from.Schema)
+	if document.IsNull() {
+		return nil, true
+	}
+
+	text := document.Encoded()
+	if !e.from.IsText() && e.from.Kind != table.Bytes { // such as a struct of Avro or Parquet
+		var err error
+		if e.text, err = e.from.AppendText(e.text[:0], document); err != nil {
+			return nil, false
+		}
+		text = e.text
+	}
+	if e.from.Kind != table.JSON && !json.Valid(text) {
+		return nil, false
+	}
+	return e.Append(e.value[:0], text)
+}
+
+// extendedTable is a table as expressions see it. Its last columns are the extracted ones.
+type extendedTable struct {
+	*Table
+	extractors []*extractor
+}
+
+// extractorOf returns nil for a column of the source.
+func (t extendedTable) extractorOf(column int) *extractor {
+	if i := column - len(t.Columns) + len(t.extractors); i >= 0 {
+		return t.extractors[i]
+	}
+	return nil
+}
+
+// extend returns a table with the columns that its rule extracts. They take the place of the source's columns with their names.
+func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable {
+	r := s.ruleFor(t.Name)
+	if len(r.Extract) == 0 {
+		return extendedTable{Table: t}
+	}
+
+	hidingOf := func(name string) hiding {
+		if r.extracts(name) {
+			return s.hidingOf(t, &Column{Column: tablestream.Column{Name: name}})
+		} else if i := t.Find(name); i >= 0 {
+			return s.hidingAt(t, i)
+		}
+		return excluded
+	}
+	if err := r.checkExtractedMasks(hidingOf); err != nil { // the masks of former names count now
+		p.note(fmt.Errorf("table %s: %w", t.Name, err))
+	}
+
+	extended := extendedTable{Table: &Table{Name: t.Name, Columns: slices.Clone(t.Columns)}}
+	for i, c := range t.Columns {
+		if r.extracts(c.Name) {
+			extended.Columns[i].Name = ""
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
+		given := r.Extract[name]
+		e := &extractor{Field: r.fields[name], name: name, hidden: hidingOf(name)}
+		e.source, e.failures = t.Find(given.From), projection.Failures
+		p.identity = append(p.identity, name, given.Path, given.Type, e.hidden)
+		if e.source >= 0 {
+			e.from = table.TypeOf(t.Columns[e.source].Schema.Schema)
+			p.identity = append(p.identity, t.Columns[e.source].ID, textForm(e.from))
+		}
+
+		c := tablestream.Column{ID: extractedPrefix + name, Name: name, ExtractedFrom: given.From, IsBackfilled: true}
+		c.Schema.Schema = e.Type.Schema
+		extended.Columns, extended.extractors = append(extended.Columns, Column{Column: c}), append(extended.extractors, e)
+	}
+	return extended
+}
+
+// addExtracted adds the outputs for the extracted columns of a table.
+func (p *Result) addExtracted(projection *Projection, t extendedTable) {
+	for i := range t.Columns {
+		e := t.extractorOf(i)
+		switch {
+		case e == nil || e.hidden == excluded:
+		case projection.indexOf(e.name) >= 0:
+			p.note(fmt.Errorf("table %s has a column %s, so its rule can't extract one. Use another name", t.Name, e.name))
+		default:
+			o := outputFor(t.Table, i, e.hidden)
+			o.source = e.source
+			if !o.isNulled {
+				o.extracted = e.forUser()
+			}
+			p.noteHash(projection, o)
+			projection.outputs = append(projection.outputs, o)
+		}
+	}
+}
+
+// ExtractsFrom reports whether the rule of a table reads JSON in a column.
+func (s *Set) ExtractsFrom(t *Table, column int) bool {
+	for _, e := range s.ruleFor(t.Name).Extract {
+		if t.Find(e.From) == column {
+			return true
+		}
+	}
+	return false
+}
+
+// DescribeOtherTypes returns the warning for an entry of [Projection.Failures], if its column is an extracted one.
+func (s *Set) DescribeOtherTypes(name tablestream.Name, column string, count int64) (_ connectapi.Condition, isExtracted bool) {
+	e, isExtracted := s.ruleFor(name).Extract[column]
+	return connectapi.Condition{
+		Code:     CodeOtherType,
+		Subject:  connectapi.Subject{Table: name.String(), Column: column},
+		Severity: connectapi.SeverityWarning,
+		Message: fmt.Sprintf("table %s: column %s is null where %s has a value at %s that the type %s does not hold. "+
+			"Choose another type in extract; json holds all values", name, column, e.From, e.Path, e.Type),
+		Count: count,
+	}, isExtracted
+}

@@ -1,0 +1,117 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A rule's key columns excludes each column that it does not list. An entry stands for the one column that [Table.Find]
+// returns, so a listed column stays in the targets when the source renames it.
+//
+// An excluded column may also get a listed name. That may be the last step of a harmless migration, or it may reveal values
+// which were meant to stay in the source. So the column is marked with WasUnlisted, and its table waits for a user.
+
+// listsName reports whether the rule has no list, or one with a name.
+func (r *rule) listsName(name string) bool {
+	return len(r.Columns) == 0 || containsFold(r.Columns, name)
+}
+
+// lists is like listsName for a column of a table.
+func (s *Set) lists(r *rule, t *Table, column int) bool {
+	if len(r.Columns) == 0 {
+		return true
+	}
+
+	names := t.Columns[column].names()
+	return slices.ContainsFunc(r.Columns, func(entry string) bool {
+		return containsFold(names, entry) && !r.adds(entry) && (s.SplitsFields || t.Find(entry) == column)
+	})
+}
+
+// listedNames returns the columns of the source that the rule lists.
+func (r *rule) listedNames() []string { return slices.DeleteFunc(slices.Clone(r.Columns), r.adds) }
+
+func (s *Set) isListed(t *Table, column int) bool {
+	return !slices.ContainsFunc(s.rulesOf(t), func(r *rule) bool { return !s.lists(r, t, column) })
+}
+
+// hidingAt returns what the rules do to the column with an index.
+func (s *Set) hidingAt(t *Table, column int) hiding {
+	if !s.isListed(t, column) {
+		return excluded
+	}
+	return s.hidingOf(t, &t.Columns[column])
+}
+
+// describeLists returns what the epoch of a table has of its lists. An unlisted column may come and go without a resync.
+func (s *Set) describeLists(t *Table) (identity []any) {
+	for _, r := range s.rulesOf(t) {
+		if len(r.Columns) > 0 {
+			identity = append(identity, "columns", slices.Sorted(slices.Values(r.Columns)))
+		}
+	}
+	return identity
+}
+
+// noteNewlyListed sets WasUnlisted in the next columns of a table. If their IDs are guessed, a new column may be any
+// that has vanished.
+func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
+	if s.describeLists(t) == nil {
+		return
+	}
+
+	next := &Table{Name: t.Name, FormerNames: t.FormerNames, Columns: columns}
+	for at, old := range t.Columns {
+		if s.isListed(t, at) && !old.WasUnlisted {
+			continue
+		}
+
+		mayBeRenamed := isGuessed && !next.hasID(old.ID)
+		for i, c := range columns {
+			if c.ID == old.ID || mayBeRenamed && !t.hasID(c.ID) {
+				columns[i].WasUnlisted = s.isListed(next, i)
+			}
+		}
+	}
+}
+
+func (t *Table) hasID(id string) bool {
+	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.ID == id })
+}
+
+// checkLists returns an error if a table may show values that a list has excluded.
+func (s *Set) checkLists(t *Table) error {
+	for i, c := range t.Columns {
+		if c.WasUnlisted && s.hidingAt(t, i) != excluded && s.describeLists(t) != nil {
+			return fmt.Errorf("table %s may have the values of an unlisted column in %s, which its rule lists in columns",
+				t.Name, c.Name)
+		}
+	}
+	if !t.MayBeCopy || !s.ruleFor(t.Name).isCatchAll() {
+		return nil
+	}
+
+	for _, r := range s.rules {
+		if column := s.findShownBeyondList(r, t); column != "" {
+			return fmt.Errorf("the new table %s may be a copy, since it has the columns %s, which the rule for %q lists, and "+
+				"also %s", t.Name, strings.Join(r.listedNames(), ", "), r.Match, column)
+		}
+	}
+	return nil
+}
+
+// findShownBeyondList returns a column that a table shows and a rule's list would exclude, provided that the table has
+// all listed columns. Otherwise it returns "".
+func (s *Set) findShownBeyondList(r *rule, t *Table) string {
+	if slices.ContainsFunc(r.listedNames(), func(name string) bool { return t.Find(name) < 0 }) {
+		return ""
+	}
+
+	for i, c := range t.Columns {
+		if !s.lists(r, t, i) && !s.Hides(t, i) {
+			return c.Name
+		}
+	}
+	return ""
+}

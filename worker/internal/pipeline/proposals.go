@@ -1,0 +1,126 @@
+package pipeline
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
+	"github.com/penstockio/penstock/internal/pipeline/features"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// addProposals proposes entries of types for the numbers that would become text, and of extract for collections.
+func (f Forecast) addProposals(plan *api.PipelinePlan) {
+	if f.Resolved == nil {
+		return
+	}
+
+	for _, target := range f.Resolved.Targets {
+		if entries := f.proposeTypes(target); len(entries) > 0 {
+			plan.Proposals = append(plan.Proposals, api.PlanProposal{
+				Key:     "types",
+				Subject: target.Name,
+				Message: "Target " + target.Name + " would store some numbers as text. These entries make them decimals. " +
+					"A value with more digits would then stop its table, since nothing is rounded",
+				Entries: entries,
+			})
+		}
+	}
+
+	for _, t := range f.Source.Tables {
+		if entries := proposeExtractions(t); len(entries) > 0 {
+			plan.Proposals = append(plan.Proposals, api.PlanProposal{
+				Key:     "extract",
+				Subject: t.Name.String(),
+				Message: fmt.Sprintf("In the rule for %s, these entries make columns of the usual fields in its first %d documents",
+					t.Name, t.Values.Rows),
+				Entries: entries,
+			})
+		}
+	}
+}
+
+func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
+	lacksDecimals := target.Can().CutsOver && !slices.Contains(target.Parts(), "host") // a database in a file stores them as floats
+	if !target.HasSetting(tablestream.TypesKey) || lacksDecimals || f.Resolved.HasServers {
+		return nil
+	}
+
+	for _, t := range f.Source.Tables {
+		if t.Definition == nil {
+			continue
+		}
+		for _, c := range t.Definition.Columns {
+			isChosen := func(r api.TypeRule) bool { return columntypes.Matches(tablestream.TypeRule(r), t.Name, c) }
+			if becomesText(c, f.Targets[target.Name][t.Topic]) && !slices.ContainsFunc(target.Target.Types, isChosen) {
+				entries = append(entries, proposeDecimal(t, c))
+			}
+		}
+	}
+	return entries
+}
+
+var nativeText = regexp.MustCompile(`(?i)text|string|char`)
+
+// becomesText reports whether a column has numbers that a target has no decimal for. Files have no types of their own,
+// so their plan repeats that of the column.
+func becomesText(c tablestream.Column, replica tablescan.PlannedReplica) bool {
+	t := table.TypeOf(c.Schema.Schema)
+	return columntypes.IsWideDecimal(t) && slices.ContainsFunc(replica.Columns, func(planned tablescan.ReplicaColumn) bool {
+		return planned.Source == c.Name && (nativeText.MatchString(planned.Type) || planned.Type == t.String())
+	})
+}
+
+func proposeDecimal(t tablescan.PlannedTable, c tablestream.Column) string {
+	sample, column := cmp.Or(t.Values, &tablescan.ValueSample{}), inYAML(t.Name.String()+"."+c.NameInRules())
+	digits, isSampled := sample.Digits[c.Name]
+	basis := "a guess, since no value was sampled"
+	if isSampled {
+		basis = fmt.Sprintf("%d rows have up to %d digits before the point, and %d after it", sample.Rows, digits.Whole, digits.Fraction)
+	}
+
+	if to, exists := columntypes.DecimalFor(digits); exists {
+		return fmt.Sprintf("- {column: %s, to: %q} # %s", column, to, basis)
+	}
+	return fmt.Sprintf("# %s needs more than %d digits: %s", column, columntypes.LakeDigits, basis)
+}
+
+func proposeExtractions(t tablescan.PlannedTable) (entries []string) {
+	if t.Values == nil {
+		return nil
+	}
+
+	isTaken := map[string]bool{}
+	for _, c := range t.Columns {
+		isTaken[c.Name], isTaken[c.To] = true, true
+	}
+	for _, field := range t.Values.Fields {
+		if field.Path == "_id" {
+			continue
+		}
+
+		name := namestyle.SnakeCase.Apply(field.Path)
+		for isTaken[name] {
+			name += "_"
+		}
+		isTaken[name] = true
+		entries = append(entries, fmt.Sprintf("%s: {from: document, path: %s, type: %s}", inYAML(name), inYAML(field.Path), inYAML(field.Type)))
+	}
+	return entries
+}
+
+var plainInYAML, nullInYAML = regexp.MustCompile(`^[A-Za-z_][\w.]*$`), regexp.MustCompile(`(?i)^null$`)
+
+func inYAML(text string) string {
+	if plainInYAML.MatchString(text) && !nullInYAML.MatchString(text) {
+		return text
+	}
+	return strconv.Quote(text)
+}
