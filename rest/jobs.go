@@ -7,6 +7,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -23,7 +24,7 @@ type jobHandler func(context.Context, jobWorker, *gin.Context) (response, error)
 // routeJobs adds the requests for jobs. The worker that runs the source's task responds to them.
 func (s *Server) routeJobs(root *gin.RouterGroup) {
 	route := func(repeats repetition, handle jobHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toSourceTask, repeats, func(c *gin.Context) (response, error) {
+		return respond(s.forward(s.toFirstSource, repeats, func(c *gin.Context) (response, error) {
 			worker, runsJobs := s.worker.(jobWorker)
 			if !runsJobs {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
@@ -38,6 +39,15 @@ func (s *Server) routeJobs(root *gin.RouterGroup) {
 	root.POST("/:name/forget", route(onlyOnce, startJob(jobWorker.ForgetKeys)))
 	root.POST("/:name/expire", route(repeatable, expireRows))
 	root.GET("/:name/jobs/:id", route(repeatable, getJob))
+}
+
+// toFirstSource finds the worker that runs the task of a pipeline's source, or that of its first server.
+func (s *Server) toFirstSource(ctx context.Context, c *gin.Context) (workerURL string, err error) {
+	var file api.Pipeline
+	if worker, hasPipelines := s.worker.(pipelineWorker); hasPipelines {
+		file, _ = worker.Pipeline(ctx, pathParam(c, "name")) // the handler says what is wrong
+	}
+	return s.ownerOfServer(ctx, pathParam(c, "name"), pipelinefile.Servers(file)[0])
 }
 
 func startJob[Request any](start func(jobWorker, context.Context, string, Request) (api.PipelineJob, error)) jobHandler {

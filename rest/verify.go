@@ -62,7 +62,11 @@ func byID(do func(verifyingWorker, context.Context, string, string) (api.Verific
 // toSourceTask is the route to the worker that runs the source of the pipeline in the path.
 func (s *Server) toSourceTask(ctx context.Context, c *gin.Context) (workerURL string, err error) {
 	_, server, _ := strings.Cut(c.Query("id"), "@") // the id of a verification ends with its server
-	source := pipelinefile.ConnectorName(pathParam(c, "name"), pipelinefile.SourcePart(cmp.Or(server, c.Query("server"))))
+	return s.ownerOfServer(ctx, pathParam(c, "name"), cmp.Or(server, c.Query("server")))
+}
+
+func (s *Server) ownerOfServer(ctx context.Context, pipeline, server string) (workerURL string, err error) {
+	source := pipelinefile.ConnectorName(pipeline, pipelinefile.SourcePart(server))
 	if tasks, err := s.worker.Tasks(source); err != nil || len(tasks) == 0 {
 		return "", nil // this worker's handler says what is wrong
 	}

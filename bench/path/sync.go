@@ -44,6 +44,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-transactions": transactionsSection,
 	"sync-scale":        scaleSection,
 	"sync-servers":      serversSection,
+	"sync-server-loads": serverLoadsSection,
 	"sync-scopes":       scopesSection,
 	"sync-outage":       outageSection,
 	"sync-cascades":     cascadesSection,

@@ -75,9 +75,14 @@ func mergeServers(urls []string, rowsOfEach int) (costs [2]cost, _ error) {
 		}
 	}
 
-	result, err := testenv.DuckDB(fmt.Sprintf("SELECT count(*) FROM iceberg_scan('%s/lake/all/orders')", run.dir))
-	if want := strconv.Itoa(rowsOfEach * len(urls)); err == nil && result.Rows[0][0] != want {
+	return costs, checkLakeRows(run.dir+"/lake/all/orders", rowsOfEach*len(urls))
+}
+
+// checkLakeRows returns an error unless DuckDB counts so many rows in the Iceberg table in a folder.
+func checkLakeRows(folder string, rows int) error {
+	result, err := testenv.DuckDB(fmt.Sprintf("SELECT count(*) FROM iceberg_scan('%s')", folder))
+	if want := strconv.Itoa(rows); err == nil && result.Rows[0][0] != want {
 		err = fmt.Errorf("the table has %s rows instead of %s", result.Rows[0][0], want)
 	}
-	return costs, err
+	return err
 }

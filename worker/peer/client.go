@@ -88,6 +88,7 @@ func (c *Client) PutTasks(
 type LoadMessage struct {
 	PipelineID string `json:"pipeline_id,omitempty"` // since the signature covers only the body
 	Message    []byte `json:"message"`
+	Server     string `json:"server,omitempty"` // if the pipeline has several
 }
 
 // CallScheduler sends a message about the loads of a pipeline to the worker that runs its source, and returns the response.

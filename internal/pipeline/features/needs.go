@@ -1,6 +1,7 @@
 package features
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -127,7 +128,8 @@ var (
 	}
 	ranges = need{
 		isMet: func(p *Pipeline, _ *Part) bool { return p.loadsRanges() },
-		cause: "is only for loads in ranges, which --consistent, topics: debezium and replica.loads: blocks turn off",
+		cause: "is only for loads in ranges, which --consistent, topics: debezium and replica.loads: blocks turn off, " +
+			"as does _synced_at with several servers",
 	}
 	throttle = need{
 		isMet: func(p *Pipeline, s *Part) bool { return p.loadsRanges() || p.Polls() && s.HasSetting(pollspec.Key) },
@@ -138,8 +140,29 @@ var (
 func hasCursor(r api.TableRule) bool { return r.Cursor != "" }
 
 func (p *Pipeline) loadsRanges() bool {
-	chosen := strings.TrimSpace(p.File.Source.Config[tablestream.LoadsKey])
-	return strings.EqualFold(chosen, tablestream.InRanges) || chosen == "" && !p.IsConsistent && p.File.Topics == ""
+	chosen := strings.TrimSpace(pipelinefile.FirstSource(p.File).Config[tablestream.LoadsKey])
+	needsBlocks := p.IsConsistent || p.File.Topics != "" || StampsSharedTables(p.File)
+	return strings.EqualFold(chosen, tablestream.InRanges) || chosen == "" && !needsBlocks
+}
+
+// HasSyncedAt reports whether the tables of a target get the column _synced_at. The key keep needs it for the time of a delete.
+func HasSyncedAt(t api.PipelineTarget) bool {
+	return t.HasSyncedAt || t.Keep != "" && t.Mode == "soft_delete"
+}
+
+// StampsSharedTables reports whether several servers write into tables with the column _synced_at. Only the sink's task can
+// keep their rows in its order, so their loads pass through topics.
+func StampsSharedTables(file api.Pipeline) bool {
+	return pipelinefile.HasServers(file) && slices.ContainsFunc(slices.Collect(maps.Values(file.Targets)), HasSyncedAt)
+}
+
+// partOptions is needed by the options that earlier plugins only have for tables with one source.
+var partOptions = need{
+	side:     ofTarget,
+	isMet:    func(p *Pipeline, t *Part) bool { return !p.HasServers || t.Can().LoadsParts },
+	ofPlugin: true,
+	cause:    "is not supported by {part} with several servers",
+	instead:  "upgrade the plugin {plugin}",
 }
 
 // These are needed from targets.

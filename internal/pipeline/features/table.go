@@ -30,7 +30,6 @@ const (
 const (
 	eventsOfOneServer = "change events can't say that only one server was truncated or resynced"
 	noSingleSchema    = "a merged table has no single schema"
-	noRanges          = "merged servers are not loaded in ranges"
 	useWait           = "use penstock pipeline wait"
 )
 
@@ -79,7 +78,7 @@ var (
 	Forget = &Feature{
 		Name: "penstock pipeline forget", Page: "pipelines/erasure.md", isCommand: true,
 		needs: []need{
-			pipeline, tables.or("remove past rows with keep"), oneServer("it asks one source whether it still has the keys"),
+			pipeline, tables.or("remove past rows with keep"), partOptions,
 		},
 		wants: []need{removals}, // its report names the other targets
 	}
@@ -153,15 +152,15 @@ var All = []*Feature{
 	// Loads.
 	{
 		Name: "loads.readers", Page: "pipelines/loads.md", in: topKey("loads.readers"),
-		needs: []need{oneServer(noRanges)}, wants: []need{tables, ranges},
+		wants: []need{tables, ranges},
 	},
 	{
 		Name: "loads.rows_per_second", Page: "pipelines/loads.md", in: topKey("loads.rows_per_second"),
-		needs: []need{oneServer(noRanges)}, wants: []need{tables, throttle},
+		wants: []need{tables, throttle},
 	},
 	{
 		Name: "loads.max_range_time", Page: "pipelines/loads.md", in: topKey("loads.max_range_time"),
-		needs: []need{oneServer(noRanges)}, wants: []need{tables, ranges, scatteredKeys},
+		wants: []need{tables, ranges, scatteredKeys},
 	},
 
 	// What becomes of the rows.
@@ -249,7 +248,7 @@ var All = []*Feature{
 	},
 	{
 		Name: "types", Page: "pipelines/column-types.md", in: targetKey("types"),
-		needs: []need{replicas, oneServer("the servers' types may differ"), setting(ofTarget, tablestream.TypesKey)},
+		needs: []need{replicas, partOptions, setting(ofTarget, tablestream.TypesKey)},
 	},
 	{
 		Name: "freshness", Page: "pipelines/layouts.md", in: targetKey("freshness"),
@@ -258,14 +257,14 @@ var All = []*Feature{
 	{
 		Name: "synced_at", Page: "pipelines/dbt.md", in: targetKey("synced_at"),
 		needs: []need{
-			replicas, oneServer("the servers' rows would not appear in the order of that column"), setting(ofTarget, SyncedAtKey),
+			replicas, partOptions, setting(ofTarget, SyncedAtKey),
 		},
 		wants: []need{ownColumns},
 	},
 	{
 		Name: "keep", Page: "pipelines/erasure.md", in: targetKey("keep"),
 		needs: []need{
-			replicas, pipeline, oneServer("past rows expire only in tables with one source"),
+			replicas, pipeline, partOptions,
 			removals, setting(ofTarget, SyncedAtKey),
 		},
 	},

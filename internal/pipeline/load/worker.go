@@ -44,7 +44,6 @@ type Worker struct {
 
 // Run loads the ranges that the scheduler hands out, until ctx ends.
 func (w *Worker) Run(ctx context.Context) {
-	w.jobs = map[int64]*job{}
 
 	var running sync.WaitGroup
 	for index := range cmp.Or(w.Settings.Readers, copiersOfTinyTables) {
@@ -59,6 +58,13 @@ func (w *Worker) Run(ctx context.Context) {
 		w.renew(ctx)
 	}
 	running.Wait()
+}
+
+// HasRanges reports whether a copier is loading a range.
+func (w *Worker) HasRanges() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.jobs) > 0
 }
 
 // renew extends the leases of all copiers, and cancels the jobs whose leases are lost. If the scheduler does not respond, it
@@ -108,7 +114,7 @@ func (w *Worker) add(j *job) {
 	defer w.mu.Unlock()
 
 	if len(w.jobs) == 0 {
-		w.renewedAt = time.Now()
+		w.jobs, w.renewedAt = map[int64]*job{}, time.Now()
 	}
 	w.jobs[j.Lease] = j
 }

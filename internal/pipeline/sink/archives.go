@@ -14,7 +14,7 @@ const maxDroppedArchives = 8
 // findOurs returns the table that the connector has written for a topic, or nil.
 func (c *catalog) findOurs(ctx context.Context, topic string, source contract.Name) (*storedTable, error) {
 	for _, name := range c.designer.TableNames(source) {
-		t, err := c.inspect(ctx, name)
+		t, err := c.inspect(ctx, c.shared.NameOf(name, topic))
 		if err != nil {
 			return nil, err
 		}
@@ -35,8 +35,14 @@ func (c *catalog) findWithArchives(
 	}
 	if t != nil {
 		found = append(found, t)
-	} else if t, err = c.inspect(ctx, c.designer.TableNames(source)[0]); err != nil || t.exists { // the name is another table's
-		return nil, err
+	}
+	if c.shared != nil { // a part is never archived
+		return found, nil
+	}
+	if t == nil {
+		if t, err = c.inspect(ctx, c.designer.TableNames(source)[0]); err != nil || t.exists { // the name is another table's
+			return nil, err
+		}
 	}
 
 	for number, misses := 1, 0; c.cfg.Mode != contract.Mirror && misses <= maxDroppedArchives; number++ {

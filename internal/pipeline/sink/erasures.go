@@ -27,6 +27,8 @@ func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasur
 		return nil, errors.New("its kind of target can't be read. Check it yourself")
 	case t.state.Live == nil, !isArchived && !isStreaming(&t.state):
 		return nil, errNotStreaming
+	case s.shared != nil:
+		return s.shared.Erasable(ctx, t.name, isArchived)
 	}
 
 	encoder, err := t.newEncoder(t.name, t.state.Live, false)

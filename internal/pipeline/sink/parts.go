@@ -39,7 +39,7 @@ func newParts(cfg contract.Config, target *abilities.Target) *parts {
 	var shared *merged.Target
 	if len(cfg.Servers) > 0 {
 		shared = merged.New(cfg, target)
-		target = abilities.Of(shared)
+		target = shared.Abilities()
 	}
 
 	traits := target.Traits()

@@ -37,7 +37,7 @@ func (ld *loader) noteForReplay(r *tablestream.Record) {
 
 // beginRanges prepares the table for the writers, who wait for the state that it stores.
 func (ld *loader) beginRanges(ctx context.Context, offset int64, r *tablestream.Record) error {
-	wasCurrent := ld.table.state.IsCurrent()
+	wasCurrent := ld.table.state.IsCurrent() && ld.catalog.shared == nil // a part has no old table beside its load
 	hasSameEpoch := ld.table.state.KeepsPastRows() && ld.table.state.Live.Epoch == r.Definition.Epoch
 	next, err := ld.prepareLoad(ctx, r)
 	if err != nil {
@@ -80,21 +80,17 @@ func (ld *loader) beginRanges(ctx context.Context, offset int64, r *tablestream.
 // The modes soft_delete and history must not miss the changes that have waited, since those are their past rows. So for them it
 // returns errRewound, and the record that has caused it comes again after those changes.
 func (w *tableWriter) abandonRanges(cause string) error {
-	s, l := &w.table.state, w.table.state.Load
-	if !s.TakesRanges() {
+	if !w.table.state.TakesRanges() {
 		return nil
 	}
 	if w.buffer.HasReceipts() {
 		w.dropBuffer()
 	}
 
-	s.ForgetRanges(cause)
-	w.isDirty = true
-	if !s.KeepsPastRows() || s.Staged != nil || !l.HasChanges {
-		return nil
+	if w.isDirty = true; w.table.state.AbandonRanges(cause) {
+		return errRewound
 	}
-	s.Offset, s.Position = l.Start, l.From
-	return errRewound
+	return nil
 }
 
 // takeRanges notes that some ranges are stored. If the target has to commit them, their receipt waits in the buffer.
@@ -192,7 +188,8 @@ func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestre
 func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	l := ld.table.state.Load
 	indexer := ld.target.Indexer
-	sweeps := isLast && (ld.table.state.Mode == contract.SoftDelete && l.MayOverlap || ld.table.lacksStamps())
+	replacesPart := ld.catalog.shared != nil && ld.table.state.Staged != nil
+	sweeps := isLast && (ld.table.state.Mode == contract.SoftDelete && l.MayOverlap || replacesPart || ld.table.lacksStamps())
 
 	// The receipts of a small first load can wait for the barrier that follows, which saves a commit for each table.
 	if indexer != nil || sweeps || l.HasChanges || ld.table.state.Staged != nil || !isLast {

@@ -96,7 +96,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 // findLoad returns the table of a load, or the failure that says why it takes no ranges.
 func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*storedTable, error) {
 	for _, name := range s.designer.TableNames(d.Name) {
-		t, err := s.catalog.inspect(ctx, name)
+		t, err := s.catalog.inspect(ctx, s.catalog.shared.NameOf(name, d.Topic))
 		switch state := &t.state; {
 		case err != nil:
 			return nil, t.failureOf(err)

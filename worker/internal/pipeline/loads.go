@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -21,8 +22,8 @@ type CapabilitiesFunc func(config map[string]string) *connectapi.Capabilities
 // whyBlocks returns why a pipeline can't load its tables in ranges, or "" if it can.
 func whyBlocks(file api.Pipeline, configs map[string]map[string]string, capabilitiesOf CapabilitiesFunc) string {
 	kind := pipelinefile.KindOf(file)
-	if kind.HasServers {
-		return "several servers share the tables"
+	if features.StampsSharedTables(file) {
+		return "the rows of several servers have to appear in the order of _synced_at"
 	}
 	if kind.IsConsistent {
 		return "the source's task has to read all rows itself"
@@ -32,7 +33,7 @@ func whyBlocks(file api.Pipeline, configs map[string]map[string]string, capabili
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(withoutFollowers(configs))) {
-		if can := capabilitiesOf(configs[name]); can == nil || !can.LoadsRanges {
+		if can := capabilitiesOf(configs[name]); can == nil || !can.LoadsRanges || kind.HasServers && !can.LoadsParts {
 			return fmt.Sprintf("the plugin %s can't load tables in ranges", configs[name]["connector.class"])
 		}
 	}
@@ -42,7 +43,8 @@ func whyBlocks(file api.Pipeline, configs map[string]map[string]string, capabili
 // WithLoads returns the configuration of a pipeline's source, with the way of loading that the plugins of all its connectors
 // allow. A user who has set that way keeps it.
 func WithLoads(file api.Pipeline, source map[string]string, all map[string]map[string]string, can CapabilitiesFunc) map[string]string {
-	if _, isChosen := file.Source.Config[tablestream.LoadsKey]; isChosen {
+	own := pipelinefile.ForServer(file, source[tablestream.ServerKey]).Source
+	if _, isChosen := own.Config[tablestream.LoadsKey]; isChosen {
 		return source
 	}
 
@@ -85,7 +87,7 @@ func IsLoading(source Side) bool {
 
 // BlockLoads returns a condition while a pipeline loads tables in blocks, since that holds up its other tables.
 func BlockLoads(f Flow, file api.Pipeline, configs map[string]map[string]string, can CapabilitiesFunc) []api.ConditionGroup {
-	hasNoChoice := pipelinefile.KindOf(file).IsCopy() || f.ReadsTopics || f.HasServers
+	hasNoChoice := pipelinefile.KindOf(file).IsCopy() || f.ReadsTopics
 	if LoadsRanges(configs[f.Source.Connector]) || !IsLoading(f.Source) || hasNoChoice {
 		return nil
 	}

@@ -52,7 +52,7 @@ func addOptions(fixed map[string]string, t api.PipelineTarget) {
 		encoded, _ := json.Marshal(t.Types) // texts always can be
 		fixed[tablestream.TypesKey] = string(encoded)
 	}
-	if needsTimeOfDelete := t.Keep != "" && t.Mode == "soft_delete"; t.HasSyncedAt || needsTimeOfDelete {
+	if features.HasSyncedAt(t) {
 		fixed[features.SyncedAtKey] = "true"
 	}
 }

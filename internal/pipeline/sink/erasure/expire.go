@@ -46,8 +46,10 @@ func (t *Table) chooseDeleted(ctx context.Context, before time.Time) (isExpired 
 			"If it is an archive, rename or drop it")
 	}
 
-	mark, syncedAt := t.useRole(contract.RoleDeleted), t.useRole(contract.RoleSyncedAt)
-	isExpired = func(row *tablescan.Row) bool { return isTrue(row.Text(mark)) && isBefore(row.Text(syncedAt), before) }
+	mark, syncedAt, isOwn := t.useRole(contract.RoleDeleted), t.useRole(contract.RoleSyncedAt), t.ownRows()
+	isExpired = func(row *tablescan.Row) bool {
+		return isOwn(row) && isTrue(row.Text(mark)) && isBefore(row.Text(syncedAt), before)
+	}
 	err = t.scan(ctx, func(row *tablescan.Row) {
 		if isExpired(row) {
 			count++

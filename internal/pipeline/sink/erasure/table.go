@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -24,6 +25,9 @@ type Table struct {
 	Mode       string
 	IsArchived bool  // no task writes it
 	LastNumber int64 // of a history. The task may still be writing the rows after it
+
+	// Server is set if only the rows of one of several servers count. The first column is then _shard.
+	Server string
 
 	scanned []contract.Column // those of the table's key are first, in the order of the table
 	filter  *tablescan.Filter // may leave out rows that are of no interest
@@ -58,9 +62,21 @@ func (t *Table) useAll(columns []int) (positions []int) {
 	return positions
 }
 
+// ownRows selects the rows that count.
+func (t *Table) ownRows() predicate {
+	if t.Server == "" {
+		return func(*tablescan.Row) bool { return true }
+	}
+	shard, prefix := t.use(0), []byte(tablestream.ShardPrefix(t.Server))
+	return func(row *tablescan.Row) bool { return bytes.HasPrefix(row.Text(shard), prefix) }
+}
+
 func (t *Table) scan(ctx context.Context, visit func(*tablescan.Row)) error {
+	isOwn := t.ownRows()
 	return t.Target.Scanner.Scan(ctx, t.Table, t.scanned, t.filter, func(row *tablescan.Row) error {
-		visit(row)
+		if isOwn(row) {
+			visit(row)
+		}
 		return nil
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
-	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // refusal records why the target has not taken a server's columns in place.
@@ -34,7 +33,7 @@ func keyNames(d *tablestream.Definition) (names []string) {
 	return names
 }
 
-// join returns the columns of a table, which may be nil, together with those of a server. Each has the wider of its types.
+// join returns the columns of a table, which may be nil, together with those of a server. Each has room for both.
 func (e *environment) join(present, added *tablestream.Definition) (*tablestream.Definition, error) {
 	present = cmp.Or(present, added)
 	joined := &tablestream.Definition{Columns: slices.Clone(present.Columns), Key: present.Key}
@@ -50,23 +49,32 @@ func (e *environment) join(present, added *tablestream.Definition) (*tablestream
 		}
 
 		known := &joined.Columns[at].Schema
-		fits, isWider := shapes.Holds(*known, c.Schema), shapes.Holds(c.Schema, *known)
-		switch {
-		case isWider && !fits:
-			*known = c.Schema
-		case !fits, isWider && e.describeType(*known) != e.describeType(c.Schema):
+		common, exists := e.commonType(*known, c.Schema)
+		if !exists {
 			return nil, fmt.Errorf("its column %s has the type %s on this server, and %s in the merged table",
 				c.Name, e.describeType(c.Schema), e.describeType(*known))
 		}
+		*known = common
 	}
 	return joined, nil
+}
+
+// commonType returns the type for a column that has one, and gets the values of another. It reports whether there is one.
+func (e *environment) commonType(known, added tablestream.Schema) (_ tablestream.Schema, exists bool) {
+	switch isWider := fits(added, known); {
+	case fits(known, added):
+		return known, !isWider || e.describeType(known) == e.describeType(added)
+	case isWider:
+		return added, true
+	}
+	return commonNumber(known, added)
 }
 
 // describeType names a type, and what the target makes of it.
 func (e *environment) describeType(s tablestream.Schema) string {
 	t := table.TypeOf(s.Schema)
 	native, _ := e.real.ColumnType(contract.Column{Type: t})
-	return fmt.Sprintf("%s (%s)", t, native)
+	return fmt.Sprintf("%s (%s)", t, cmp.Or(conversionIn(s.Schema).To, native))
 }
 
 // holds reports whether a table, which may be nil, has columns for all values of a part.
@@ -76,9 +84,9 @@ func holds(whole, of *shapes.Shape) bool {
 	}
 
 	d := whole.Definition()
-	return !slices.ContainsFunc(of.SourceColumns(), func(c shapes.Column) bool {
-		at := indexOf(d, c.Source)
-		return at < 0 || !shapes.Holds(d.Columns[at].Schema, c.Schema)
+	return !slices.ContainsFunc(definitionOf(of).Columns, func(c tablestream.Column) bool {
+		at := indexOf(d, c.Name)
+		return at < 0 || !fits(d.Columns[at].Schema, c.Schema)
 	})
 }
 
@@ -134,7 +142,8 @@ func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes
 		}
 
 		var err error
-		if joined, err = t.join(joined, cmp.Or(latest[other], p.State.Current().Definition())); err != nil {
+		loaded, _ := p.State.Loaded()
+		if joined, err = t.join(joined, cmp.Or(latest[other], definitionOf(loaded))); err != nil {
 			return nil, fmt.Errorf("%w. It goes on when all servers have columns that fit together", cause)
 		}
 	}
@@ -166,13 +175,13 @@ func (t *sharedTable) adviseRename() string {
 	return fmt.Sprintf("Rename table %s in the target to keep its rows, and a new one is loaded", t.name)
 }
 
-// obstacleOf returns why a load of a server with some columns would be refused, or nil. It calls no target.
+// obstacleOf returns why a load of a server with its latest definition would be refused, or nil. It calls no target.
 func (t *sharedTable) obstacleOf(s *state, server string, d *tablestream.Definition) error {
 	t.mu.Lock()
-	refused := t.refusals[server]
+	refused, latest := t.refusals[server], t.latest[server]
 	t.mu.Unlock()
 
-	_, err := t.planInPlace(s, d)
+	_, err := t.planInPlace(s, latest)
 	if refused.shape != nil && refused.shape.HasColumnsOf(d) {
 		err = refused.cause
 	}
@@ -190,14 +199,15 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 		return err
 	}
 
-	s, own := t.stored.Load(), step.state.Current()
-	t.noteLatest(step.server, own.Definition())
+	s, own := t.stored.Load(), step.shape()
+	t.noteLatest(step.server, definitionOf(own))
 	t.noteRefusal(step.server, refusal{})
+	t.amended.Delete(step.server)
 	if !s.exists || t.isForeign(s) {
 		return t.create(ctx, step, s.exists)
 	}
 
-	next, cause := t.planInPlace(s, own.Definition())
+	next, cause := t.planInPlace(s, definitionOf(own))
 	if cause == nil {
 		if cause = t.admitInPlace(ctx, step, next); cause == nil {
 			return t.commitTogether(ctx, []*partStep{step})
@@ -209,6 +219,10 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 	}
 
 	switch next, err := t.planRebuild(t.stored.Load(), step.server, cause); {
+	case step.beginsLoad && step.state.LoadScope() != nil: // a rebuild needs all its rows
+		edited := t.stored.Load().clone()
+		edited.needLoad(step.server, cause.Error())
+		return cmp.Or(t.write(ctx, edited, partStep{}), contract.ErrConflict)
 	case t.cfg.Mode == contract.Mirror && !step.beginsLoad:
 		return fmt.Errorf("%w: %w", contract.ErrNeedsLoad, cause)
 	case err != nil && step.beginsLoad: // the engine skips the load, and so reaches later definitions
@@ -230,12 +244,12 @@ func (t *sharedTable) compactLike(own, next *shapes.Shape) *shapes.Shape {
 
 // create creates the table for its first part, or a staging table that will replace a foreign one.
 func (t *sharedTable) create(ctx context.Context, step *partStep, replaces bool) error {
-	next, own := &state{Parts: map[string]part{}}, step.state.Current()
+	next, own := &state{Parts: map[string]part{}}, step.shape()
 	next.take(step)
 	t.identity = ""
 	t.forgetRefusals()
 
-	shape := t.compactLike(own, t.designer.Evolve(nil, own.Definition()).Next)
+	shape := t.compactLike(own, t.designer.Evolve(nil, definitionOf(own)).Next)
 	if replaces {
 		next.Staged = shape
 		return t.store(ctx, next, contract.Step{}, t.real.Stage)
@@ -263,13 +277,15 @@ func (t *sharedTable) admitInPlace(ctx context.Context, step *partStep, shape *s
 	}
 
 	switch next := s.clone(); {
-	case holds(s.Current(), step.state.Current()):
+	case holds(s.Current(), step.shape()) && s.Current().HasSyncedAt() == shape.HasSyncedAt():
 		return nil
 	case s.IsStaging():
 		next.Staged = shape
 		return t.write(ctx, next, partStep{})
+	case t.cfg.Copy != "" && len(s.copying()) > 0: // a copy has no sweep, so it would have to load all servers again
+		return errclass.Reclassify(errclass.Waiting, errors.New("it has other columns, and waits for the loads of other servers"))
 	default:
-		return t.alter(ctx, next, t.compactLike(step.state.Current(), shape))
+		return t.alter(ctx, next, t.compactLike(step.shape(), shape))
 	}
 }
 
@@ -290,6 +306,9 @@ func (t *sharedTable) alter(ctx context.Context, next *state, shape *shapes.Shap
 		return t.write(ctx, next, partStep{})
 	}
 
+	for _, server := range next.copying() { // I5
+		next.needLoad(server, "the merged table was altered during its load")
+	}
 	next.Altering = shape
 	if err := t.write(ctx, next, partStep{}); err != nil {
 		return err
@@ -325,6 +344,9 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == contract.KeepColumns || s.Live == t.unprunable {
 		return nil
 	}
+	if len(s.copying()) > 0 { // their loads would begin again
+		return nil
+	}
 
 	isUsed := map[string]bool{}
 	for _, p := range s.Parts {
@@ -354,9 +376,7 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 // rebuild has all servers loaded again, into a staging table with a shape. A table with past rows gets the shape itself.
 func (t *sharedTable) rebuild(ctx context.Context, step *partStep, shape *shapes.Shape) error {
 	next := t.stored.Load().clone()
-	next.editParts("", func(s *tablestate.State) {
-		s.NeedLoad("the merged table is rebuilt for a change on server " + step.server)
-	})
+	next.needLoads("", "the merged table is rebuilt for a change on server "+step.server)
 	t.forgetRefusals()
 
 	if next.KeepsPastRows() { // the engine then repeats the step
@@ -390,7 +410,7 @@ func (t *sharedTable) guardStaging(ctx context.Context, server string) error {
 func (t *sharedTable) abandonStaging(ctx context.Context, server, cause string) error {
 	next := t.stored.Load().clone()
 	next.Damage = cause
-	next.editParts(server, func(s *tablestate.State) { s.NeedLoad(cause) })
+	next.needLoads(server, cause)
 	return t.write(ctx, next, partStep{})
 }
 

@@ -2,18 +2,16 @@ package merged
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// forwarded has the optional interfaces that [Target] passes on. If the real target lacks one, its methods here have no effect.
+// forwarded has the optional interfaces that [Target] passes on. If the real target lacks one, its methods here have no
+// effect, or [Target.Abilities] hides them.
 type forwarded interface {
 	contract.Scanner
 	contract.Adopter
@@ -24,29 +22,30 @@ type forwarded interface {
 	contract.Identifier
 	contract.OriginalKeeper
 	contract.Replacer
+	contract.ScopeScanner
+
+	contract.Converter
+	contract.Indexer
+	contract.Loader
+	contract.RangeCommitter
 }
 
 // declined has the optional interfaces that [Target] lacks, even if the real target has them.
 type declined interface {
 	// These write rows without the steps of a part, which give them the table's columns and keep the other parts' states.
 	contract.Grouper
-	contract.Indexer
-	contract.Loader
-	contract.RangeCommitter
 	contract.Spooler
 	contract.Transactor
 
-	// These would remove or tag the rows of other servers too.
+	// These would remove or tag the rows of other servers too. See [Target.Erasable].
 	contract.Purger
 	contract.Remover
 	contract.Rewriter
-	contract.ScopeScanner
 	contract.Tagger
 	contract.TagWarner
 
 	// These check or change the definition of a whole table, which no single part decides.
 	contract.Auditor
-	contract.Converter
 	contract.Furnisher
 	abilities.InPlaceStager
 
@@ -62,6 +61,24 @@ type declined interface {
 
 var _ forwarded = (*Target)(nil)
 
+// Abilities returns what the engine may ask of the parts.
+func (g *Target) Abilities() *abilities.Target {
+	can := abilities.Of(g)
+	if g.real.Converter == nil {
+		can.Converter = nil
+	}
+	if g.real.Indexer == nil {
+		can.Indexer = nil
+	}
+	if g.real.Loader == nil {
+		can.Loader = nil
+	}
+	if g.real.RangeCommitter == nil {
+		can.RangeCommitter = nil
+	}
+	return can
+}
+
 // Unwrap returns the real target.
 func (g *Target) Unwrap() *abilities.Target { return g.real }
 
@@ -73,6 +90,11 @@ func (g *Target) ColumnName(source string) string { return g.real.ColumnName(sou
 
 // ColumnType asks the real target.
 func (g *Target) ColumnType(c contract.Column) (string, table.Limits) { return g.real.ColumnType(c) }
+
+// ConversionOf asks the real target.
+func (g *Target) ConversionOf(name tablestream.ColumnName, t *table.Type, l contract.Lineage) contract.Conversion {
+	return g.real.Converter.ConversionOf(name, t, l)
+}
 
 // Close closes the real target.
 func (g *Target) Close(ctx context.Context) error { return g.real.Close(ctx) }
@@ -165,66 +187,4 @@ func (g *Target) FormsOf(t *contract.Table, c contract.Column) tablestream.Forms
 		return keeper.FormsOf(t, c)
 	}
 	return ""
-}
-
-// CompareExactly asks the real target about the columns that have the same type in the part and in its table.
-func (g *Target) CompareExactly(ctx context.Context, t *contract.Table, d *tablestream.Definition, own []contract.Column) error {
-	keeper := g.real.OriginalKeeper
-	whole, columns, err := g.forScan(t, own)
-	if err != nil || keeper == nil {
-		return err
-	}
-
-	err = keeper.CompareExactly(ctx, whole, d, columns)
-	for i, c := range columns {
-		if c.Native == own[i].Native {
-			own[i].Forms = c.Forms
-		}
-	}
-	return err
-}
-
-// CheckColumns checks those of a part in its table.
-func (g *Target) CheckColumns(ctx context.Context, t *contract.Table, own []contract.Column) error {
-	isDropped := func(c contract.Column) bool { return c.Source == "" && c.Role == "" }
-	whole, columns, err := g.forScan(t, slices.DeleteFunc(slices.Clone(own), isDropped))
-	if err != nil {
-		return err
-	}
-	return g.real.Scanner.CheckColumns(ctx, whole, columns)
-}
-
-// Scan reads the rows of a part.
-func (g *Target) Scan(
-	ctx context.Context, t *contract.Table, own []contract.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
-) error {
-	whole, columns, err := g.forScan(t, own)
-	if err != nil {
-		return err
-	}
-	_, server := g.tableOf(t.Name)
-	return g.real.Scanner.Scan(ctx, whole, columns, f, ofServer(server, emit))
-}
-
-// forScan returns the table of a part, and its columns for some of the part's.
-func (g *Target) forScan(of *contract.Table, own []contract.Column) (*contract.Table, []contract.Column, error) {
-	if g.real.Scanner == nil {
-		return nil, nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
-	}
-	t, _ := g.tableOf(of.Name)
-	whole, err := t.current()
-	if err != nil {
-		return nil, nil, err
-	}
-
-	columns := make([]contract.Column, len(own))
-	for i, c := range own {
-		at := counterpart(whole.Columns, c)
-		if at < 0 || whole.IsStaged {
-			return nil, nil, tablescan.ErrChanged
-		}
-		columns[i] = whole.Columns[at]
-		columns[i].Forms = c.Forms
-	}
-	return whole, columns, nil
 }

@@ -3,7 +3,6 @@ package merged
 import (
 	"encoding/binary"
 	"fmt"
-	"math/big"
 	"slices"
 	"strings"
 
@@ -60,9 +59,6 @@ func (t *sharedTable) convert(s *state, server string, from *contract.Batch) (*c
 	if op == contract.Append && p.HasOlderRows && p.State.IsStaging() {
 		op = contract.Upsert
 	}
-	if !holds(s.Current(), p.State.Current()) { // another server has changed the table since the part was admitted
-		return nil, contract.ErrConflict
-	}
 
 	to, err := t.newBatch(s, op, func(c contract.Column) bool {
 		isWhole := op == contract.Append || op == contract.Upsert
@@ -74,7 +70,7 @@ func (t *sharedTable) convert(s *state, server string, from *contract.Batch) (*c
 
 	fields := make([]fieldFunc, len(to.Columns))
 	for i, c := range to.Columns {
-		fields[i] = p.fieldFor(server, from.Columns, c)
+		fields[i] = s.fieldFor(server, from.Columns, c)
 	}
 
 	size := 0
@@ -106,9 +102,12 @@ func (t *sharedTable) convert(s *state, server string, from *contract.Batch) (*c
 // fieldFunc returns the encoded value of a table's column, given those of a part's row. It is valid until the next call.
 type fieldFunc func(values [][]byte) []byte
 
-func (p *part) fieldFor(server string, columns []contract.Column, c contract.Column) fieldFunc {
-	at := counterpart(columns, c)
+func (s *state) fieldFor(server string, columns []contract.Column, c contract.Column) fieldFunc {
+	p, at := s.Parts[server], counterpart(columns, c)
 	switch {
+	case c.Role == contract.RoleSyncedAt:
+		stamp := s.Clock.Last.Text()
+		return func([][]byte) []byte { return stamp }
 	case c.Role == contract.RoleGeneration:
 		generation := connectapi.AppendInt(nil, p.State.Generation)
 		return func([][]byte) []byte { return generation }
@@ -120,7 +119,10 @@ func (p *part) fieldFor(server string, columns []contract.Column, c contract.Col
 	if c.Source == tablestream.ShardColumn { // a truncation in a history is about one server
 		null = []byte(tablestream.ShardPrefix(server))
 	}
-	widen := p.widening(columns[at].Type, c)
+	widen := widening(columns[at].Type, c.Type)
+	if c.Role == contract.RoleID {
+		widen = func(dst, value []byte) []byte { return connectapi.AppendInt(dst, p.numberInTable(integerIn(value))) }
+	}
 
 	return func(values [][]byte) []byte {
 		switch v := values[at]; {
@@ -133,27 +135,4 @@ func (p *part) fieldFor(server string, columns []contract.Column, c contract.Col
 			return memory
 		}
 	}
-}
-
-// widening returns the function that appends a part's value as one of a column, or nil if both are encoded alike.
-func (p *part) widening(from *table.Type, c contract.Column) func(dst, value []byte) []byte {
-	linear := func(factor, offset int64) func(dst, value []byte) []byte {
-		return func(dst, value []byte) []byte {
-			n, _ := binary.Varint(value)
-			return connectapi.AppendInt(dst, n*factor+offset)
-		}
-	}
-
-	switch to := c.Type; {
-	case c.Role == contract.RoleID:
-		return linear(1, p.RowBase)
-	case to.Unit != from.Unit:
-		return linear(int64(from.Unit/to.Unit), 0)
-	case to.Scale != from.Scale:
-		factor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(to.Scale-from.Scale)), nil)
-		return func(dst, value []byte) []byte {
-			return connectapi.AppendUnscaled(dst, new(big.Int).Mul(connectapi.ParseUnscaled(value), factor))
-		}
-	}
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
@@ -13,12 +14,11 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
-// rowsPerPart is how many values of the column with [contract.RoleID] each part has for itself.
-const rowsPerPart = 1 << 44
-
 // state is what is stored with a shared table (docs/internals/formats/replica-state.md). It is not changed once others can see it.
 type state struct {
-	tablestate.State // the owner and the shapes of the table itself. LastID is the RowBase of the next new part
+	// State has the owner, the shapes and the clock of the table itself. LastID is the RowBase of the next new part, and
+	// Generation is the highest Load.
+	tablestate.State
 
 	Parts    map[string]part `json:"parts,omitempty"`    // by server; nil if the table is not shared
 	Altering *shapes.Shape   `json:"altering,omitempty"` // the result of an alteration that may have begun
@@ -32,10 +32,13 @@ type state struct {
 type part struct {
 	State    tablestate.State `json:"state"`
 	Revision int64            `json:"revision"`
-	RowBase  int64            `json:"row_base,omitempty"` // is added to the numbers of its rows
+	RowBase  int64            `json:"row_base,omitempty"` // see numbers.go
+
+	// Load is the generation under which the target knows the ranges of the part's load. Two servers may give theirs the same.
+	Load int64 `json:"load,omitempty"`
 
 	HasRows      bool `json:"has_rows,omitempty"`       // a load has begun in the table that is being written
-	HasOlderRows bool `json:"has_older_rows,omitempty"` // that was so before its last load
+	HasOlderRows bool `json:"has_older_rows,omitempty"` // that was so before its last load, and they are not swept yet
 
 	ColumnLists []int `json:"column_lists,omitempty"` // for its shapes, see storedState
 }
@@ -54,12 +57,22 @@ func (p *part) shapes() []**shapes.Shape {
 	})
 }
 
+// fitsFirstFormat reports whether a plugin that loads parts only in blocks can go on with the part.
+func (p *part) fitsFirstFormat() bool {
+	hasOptions := func(s **shapes.Shape) bool { return (*s).HasSyncedAt() || (*s).HasConversions() }
+	s := &p.State
+	return s.Load == nil && s.Stale == nil && s.LastID < rowsPerPart && !slices.ContainsFunc(p.shapes(), hasOptions)
+}
+
 func (s *state) encode() ([]byte, error) {
 	stored := storedState{state: *s.clone()}
 	stored.Version = tablestate.SharedVersion
 
 	for _, server := range s.servers() {
 		p := s.Parts[server]
+		if !p.fitsFirstFormat() {
+			stored.Version = tablestate.SharedRangesVersion
+		}
 		for _, place := range p.shapes() {
 			shape := **place
 			list, err := json.Marshal(shape.Columns)
@@ -134,10 +147,25 @@ func (s *state) take(step *partStep) {
 	if !exists {
 		p.RowBase, s.LastID = s.LastID, s.LastID+rowsPerPart
 	}
+	switch {
+	case step.state.Load == nil:
+		p.Load = 0
+	case p.Load == 0 || step.beginsLoad || step.state.Generation != p.State.Generation:
+		s.Generation = max(s.Generation+1, step.state.Generation)
+		p.Load = s.Generation
+	}
+	p.HasOlderRows = p.HasOlderRows && !step.hasSwept
 	if p.State, p.Revision = step.state, step.revision; step.beginsLoad {
 		p.HasRows, p.HasOlderRows = true, p.HasRows
 	}
 	s.Parts[step.server] = p
+}
+
+// tick chooses the _synced_at of the rows in the next write. All parts share one clock, so their rows appear in its order.
+func (s *state) tick() {
+	if s.Current().HasSyncedAt() {
+		s.Clock.Tick(time.Now())
+	}
 }
 
 func copyOwner(to, from *tablestate.State) {
@@ -145,21 +173,39 @@ func copyOwner(to, from *tablestate.State) {
 	to.CreatedMillis, to.Copy = from.CreatedMillis, from.Copy
 }
 
-// editParts changes the states of all parts (I4). The part of one server, which may be empty, keeps its revision: its
-// step is under way, and tells the engine the same.
-func (s *state) editParts(stepping string, edit func(*tablestate.State)) {
+// needLoads makes all parts wait for a load. One server, which may be empty, has a step under way whose result tells the
+// engine the same. So its part keeps its revision, unless it takes ranges, which that result would not end.
+func (s *state) needLoads(stepping, cause string) {
 	for server, p := range s.Parts {
-		if edit(&p.State); server != stepping {
-			p.Revision++
+		if server != stepping || p.State.TakesRanges() {
+			s.needLoad(server, cause)
+		} else {
+			p.State.NeedLoad(cause)
+			s.Parts[server] = p
 		}
-		s.Parts[server] = p
 	}
 }
 
+// needLoad ends the load of a part, if it has one, and makes it wait for another (I4).
+func (s *state) needLoad(server, cause string) {
+	p := s.Parts[server]
+	if p.State.TakesRanges() {
+		p.State.AbandonRanges(cause)
+	}
+	p.State.NeedLoad(cause)
+	p.Revision++
+	s.Parts[server] = p
+}
+
+// serversThat returns the servers whose states meet a condition.
+func (s *state) serversThat(meets func(*tablestate.State) bool) []string {
+	return slices.DeleteFunc(s.servers(), func(server string) bool { return !meets(new(s.Parts[server].State)) })
+}
+
+// copying returns the servers whose ranges writers are storing.
+func (s *state) copying() []string { return s.serversThat((*tablestate.State).TakesRanges) }
+
 // unloaded returns the servers that need a load, or are in one.
 func (s *state) unloaded() []string {
-	return slices.DeleteFunc(s.servers(), func(server string) bool {
-		p := s.Parts[server]
-		return p.State.Phase() == follow.Streaming
-	})
+	return s.serversThat(func(p *tablestate.State) bool { return p.Phase() != follow.Streaming })
 }

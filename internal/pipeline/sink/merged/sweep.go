@@ -1,7 +1,6 @@
 package merged
 
 import (
-	"bytes"
 	"context"
 	"encoding/gob"
 	"errors"
@@ -18,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// Targets can only empty or replace a whole table. So the rows that a server no longer has are found by a scan, and are
+// A load overwrites the rows of a part in place. So the rows that a server no longer has are found by a scan, and are
 // deleted by their keys. Other servers go on writing meanwhile. The keys wait in a file, since there may be any number of
 // them, and since some targets take no write during a scan. The part's state stays as it is until the end, so an
 // interrupted sweep is repeated.
@@ -29,8 +28,16 @@ const sweepBytes = 4 << 20
 // canSweep reports whether mirrors have generations. Those of a copy do not, since the column would stay in its files.
 func (e *environment) canSweep() bool { return e.real.Scanner != nil && e.cfg.Copy == "" }
 
-// sweep removes the rows of a server whose generation is not the given one, or marks them as deleted.
-func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int64) error {
+// olderRows selects the rows of a server that have another generation.
+type olderRows struct {
+	server     string
+	generation int64
+	part       *contract.Table
+	scope      *contract.Scope // in the part; nil: all rows
+}
+
+// sweep removes older rows, or marks them as deleted.
+func (t *sharedTable) sweep(ctx context.Context, step *partStep, older olderRows) error {
 	file, err := os.CreateTemp("", "penstock-keys-")
 	if err != nil {
 		return fmt.Errorf("making a file for the keys of deleted rows: %w. Set TMPDIR to a folder that can be written", err)
@@ -40,14 +47,14 @@ func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int6
 
 	out := gob.NewEncoder(file)
 	save := func(keys [][]byte) error { return out.Encode(keys) }
-	if err := t.findOlderRows(ctx, step.server, generation, save); err != nil {
+	if err := t.findOlderRows(ctx, older, save); err != nil {
 		return fmt.Errorf("finding the rows that the server no longer has: %w", err)
 	}
 
 	for in := gob.NewDecoder(io.NewSectionReader(file, 0, math.MaxInt64)); ; {
 		var keys [][]byte
 		if err := in.Decode(&keys); errors.Is(err, io.EOF) {
-			return t.checkSwept(ctx, step.server, generation)
+			return t.checkSwept(ctx, older)
 		} else if err != nil {
 			return fmt.Errorf("reading the keys of deleted rows: %w", err)
 		}
@@ -58,23 +65,26 @@ func (t *sharedTable) sweep(ctx context.Context, step *partStep, generation int6
 }
 
 // checkSwept returns an error if deletes have missed their rows. It scans only a table whose key makes that possible.
-func (t *sharedTable) checkSwept(ctx context.Context, server string, generation int64) error {
+func (t *sharedTable) checkSwept(ctx context.Context, older olderRows) error {
 	whole, err := t.current()
 	if err != nil || !slices.ContainsFunc(whole.Columns, hasSpellings) {
 		return err
 	}
-	return t.findOlderRows(ctx, server, generation, func([][]byte) error {
-		return errUndeletable(whole, server, generation)
+	return t.findOlderRows(ctx, older, func([][]byte) error {
+		return errUndeletable(whole, older)
 	})
 }
 
-func errUndeletable(t *contract.Table, server string, generation int64) error {
-	return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows "+
-		"of server %s whose %s is not %d", t.Name, server, t.ColumnWith(contract.RoleGeneration).Name, generation)}
+func errUndeletable(t *contract.Table, older olderRows) error {
+	if older.scope != nil { // the advice below would also hit the rows outside it
+		return fmt.Errorf("%w: a row can't be deleted by its key", contract.ErrNeedsLoad)
+	}
+	return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows of server %s "+
+		"whose %s is not %d", t.Name, older.server, t.ColumnWith(contract.RoleGeneration).Name, older.generation)}
 }
 
 // findOlderRows passes on the encoded keys of the rows for sweep, some at a time.
-func (t *sharedTable) findOlderRows(ctx context.Context, server string, generation int64, emit func([][]byte) error) error {
+func (t *sharedTable) findOlderRows(ctx context.Context, older olderRows, emit func([][]byte) error) error {
 	whole, err := t.current()
 	if err != nil {
 		return err
@@ -96,10 +106,11 @@ func (t *sharedTable) findOlderRows(ctx context.Context, server string, generati
 
 	generationAt := counterpart(columns, contract.Column{Role: contract.RoleGeneration})
 	deletedAt := counterpart(columns, contract.Column{Role: contract.RoleDeleted})
-	current, size := strconv.FormatInt(generation, 10), 0
+	current, size := strconv.FormatInt(older.generation, 10), 0
 	var keys [][]byte
 
-	err = t.real.Scanner.Scan(ctx, whole, columns, nil, ofServer(server, func(row *tablescan.Row) error {
+	scan := partScan{server: older.server, whole: whole, part: older.part, columns: columns, scope: older.scope}
+	err = t.scan(ctx, scan, func(row *tablescan.Row) error {
 		if string(row.Text(generationAt)) == current || deletedAt >= 0 && string(row.Text(deletedAt)) == "true" {
 			return nil
 		}
@@ -111,7 +122,7 @@ func (t *sharedTable) findOlderRows(ctx context.Context, server string, generati
 			}
 		}
 		if !isValid {
-			return errUndeletable(whole, server, generation)
+			return errUndeletable(whole, older)
 		}
 
 		if keys, size = append(keys, key), size+len(key); size < sweepBytes {
@@ -119,22 +130,11 @@ func (t *sharedTable) findOlderRows(ctx context.Context, server string, generati
 		}
 		defer func() { keys, size = keys[:0], 0 }()
 		return emit(keys)
-	}))
+	})
 	if err != nil || len(keys) == 0 {
 		return err
 	}
 	return emit(keys)
-}
-
-// ofServer returns a function that passes on only the rows of one server. Their first column must be the shard.
-func ofServer(server string, emit func(*tablescan.Row) error) func(*tablescan.Row) error {
-	prefix := []byte(tablestream.ShardPrefix(server))
-	return func(row *tablescan.Row) error {
-		if !bytes.HasPrefix(row.Text(0), prefix) {
-			return nil
-		}
-		return emit(row)
-	}
 }
 
 // remove deletes the rows with some keys, or marks them. It does not store the step.
@@ -148,12 +148,18 @@ func (t *sharedTable) remove(ctx context.Context, step *partStep, keys [][]byte)
 	s, op := t.stored.Load().clone(), contract.Delete
 	if s.Mode == contract.SoftDelete {
 		op = contract.Patch
+		marks := connectapi.AppendBool(connectapi.AppendNotNull(nil), true)
+		if s.tick(); s.Current().HasSyncedAt() {
+			marks = connectapi.AppendBytes(connectapi.AppendNotNull(marks), s.Clock.Last.Text())
+		}
 		for i := range keys {
-			keys[i] = connectapi.AppendBool(connectapi.AppendNotNull(keys[i]), true)
+			keys[i] = append(keys[i], marks...)
 		}
 	}
 
-	b, err := t.newBatch(s, op, func(c contract.Column) bool { return c.IsKey || c.Role == contract.RoleDeleted })
+	b, err := t.newBatch(s, op, func(c contract.Column) bool {
+		return c.IsKey || op == contract.Patch && (c.Role == contract.RoleDeleted || c.Role == contract.RoleSyncedAt)
+	})
 	if err != nil {
 		return err
 	}

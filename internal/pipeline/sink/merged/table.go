@@ -23,6 +23,7 @@ type sharedTable struct {
 	*environment
 	name    contract.Name
 	planned *tablestream.Definition // belongs to Target.Plan
+	amended sync.Map                // has the definition that Target.Amend has got last for each server
 
 	stored     atomic.Pointer[state] // as it was last read or written; never nil
 	isDefining atomic.Bool           // a step is under way that may take hours
@@ -39,7 +40,7 @@ type sharedTable struct {
 	// mu is never held during a call, and protects these.
 	mu       sync.Mutex
 	waiting  []*partStep                        // writes
-	latest   map[string]*tablestream.Definition // by server, also if the table could not take it
+	latest   map[string]*tablestream.Definition // by server, also if the table could not take it; see definitionOf
 	refusals map[string]refusal                 // by server
 }
 
@@ -50,11 +51,21 @@ type partStep struct {
 	state      tablestate.State
 	isAwaited  bool
 	beginsLoad bool
+	hasSwept   bool
 	batches    []*contract.Batch
+	run        stepFunc // is called instead of Write, or nil
 
 	// These are the result of a write, and are protected by sharedTable.stepping.
 	isDone bool
 	err    error
+}
+
+// shape returns the columns for which the table needs room after the step.
+func (step *partStep) shape() *shapes.Shape {
+	if loaded, _ := step.state.Loaded(); step.beginsLoad {
+		return loaded
+	}
+	return step.state.Current()
 }
 
 type stepFunc = func(context.Context, *contract.Step) error
@@ -170,7 +181,7 @@ func (t *sharedTable) current() (*contract.Table, error) {
 // store runs a step of the real target after which the table has a state (I1).
 func (t *sharedTable) store(ctx context.Context, next *state, step contract.Step, run stepFunc) error {
 	e, err := t.describe(next)
-	if err != nil {
+	if err = cmp.Or(err, t.checkNumbers(next)); err != nil {
 		return err
 	}
 	data, err := next.encode()
@@ -180,6 +191,7 @@ func (t *sharedTable) store(ctx context.Context, next *state, step contract.Step
 
 	next.exists, next.revision = true, t.stored.Load().revision+1
 	step.Table, step.State = e.Table, contract.State{Revision: next.revision, Data: data}
+	describeLoads(&step, t.stored.Load(), next)
 	err = run(ctx, &step)
 	if t.isKnown = err == nil; t.isKnown {
 		t.stored.Store(next)
@@ -208,7 +220,13 @@ func (t *sharedTable) redefine(ctx context.Context, next *state, run stepFunc) e
 // was rolled back or altered, it says so only once. So all parts are told here.
 func (t *sharedTable) write(ctx context.Context, next *state, step partStep) error {
 	run := func(ctx context.Context, s *contract.Step) error { return t.real.Write(ctx, s, step.batches) }
-	err := t.store(ctx, next, contract.Step{IsAwaited: step.isAwaited}, run)
+	if step.run == nil {
+		step.run = run
+	}
+	if err := t.storeClock(ctx, next); err != nil {
+		return err
+	}
+	err := t.store(ctx, next, contract.Step{IsAwaited: step.isAwaited}, step.run)
 	if !errclass.Is(err, errclass.NeedsLoad) {
 		return err
 	}
@@ -217,14 +235,28 @@ func (t *sharedTable) write(ctx context.Context, next *state, step partStep) err
 	if next = t.stored.Load().clone(); next.IsStaging() {
 		next.Damage = cause
 	}
-	next.editParts(step.server, func(s *tablestate.State) {
-		if s.NeedLoad(cause); s.KeepsPastRows() {
-			s.AddGap(cause)
+	next.needLoads(step.server, cause)
+	for server, p := range next.Parts {
+		if p.State.KeepsPastRows() {
+			p.State.AddGap(cause)
+			next.Parts[server] = p
 		}
-	})
+	}
 
 	step.batches = nil
 	return cmp.Or(t.store(ctx, next, contract.Step{}, run), err)
+}
+
+// storeClock precedes a write with a new stamp. A target without atomic writes may show its rows and then lose its state.
+func (t *sharedTable) storeClock(ctx context.Context, next *state) error {
+	if next.Clock == t.stored.Load().Clock || t.real.Traits().HasAtomicWrites {
+		return nil
+	}
+
+	ahead := t.stored.Load().clone()
+	ahead.Clock = next.Clock
+	t.stored.Store(ahead)
+	return t.write(ctx, ahead.clone(), partStep{})
 }
 
 // commit writes a step. The steps of other servers that have waited for the table go into the same commit, so that a lake
@@ -264,12 +296,18 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 
 	next, all := t.stored.Load().clone(), partStep{}
 	if len(steps) == 1 {
-		all.server = steps[0].server
+		all.server, all.run = steps[0].server, steps[0].run
+	}
+	if slices.ContainsFunc(steps, func(step *partStep) bool { return len(step.batches) > 0 }) {
+		next.tick()
 	}
 	for _, step := range steps {
 		next.take(step)
 		all.isAwaited = all.isAwaited || step.isAwaited
 
+		if len(step.batches) > 0 && !holds(next.Current(), step.shape()) { // another server has changed the table meanwhile
+			return contract.ErrConflict
+		}
 		for _, b := range step.batches {
 			converted, err := t.convert(next, step.server, b)
 			if err != nil {
@@ -281,7 +319,7 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 
 	// A swap stores the state that completes a rebuild, so that the step is repeated if the swap fails.
 	endsRebuild := next.IsStaging() && next.Damage == "" && len(next.unloaded()) == 0
-	if !endsRebuild || len(all.batches) > 0 {
+	if !endsRebuild || len(all.batches) > 0 || all.run != nil {
 		if err := t.write(ctx, next, all); err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ import (
 )
 
 // Target is a [contract.Target] whose tables are the parts of another target's tables.
-// [Target.NameOf] names them. It is no [contract.Loader], so loaded rows reach it through the topics.
+// [Target.NameOf] names them.
 type Target struct {
 	environment
 
@@ -31,13 +31,17 @@ type Target struct {
 type environment struct {
 	cfg      contract.Config
 	real     *abilities.Target
-	designer *shapes.Designer
+	designer *shapes.Designer // of the tables
+	ofParts  *shapes.Designer
 }
 
 // New returns a target that closes the real one with itself.
 func New(cfg contract.Config, target *abilities.Target) *Target {
-	e := environment{cfg: cfg, real: target, designer: shapes.NewDesigner(cfg, target, target.Traits())}
-	if e.canSweep() {
+	carrying := *target
+	carrying.Converter = carriedConversions{}
+
+	e := environment{cfg: cfg, real: target, ofParts: shapes.NewDesigner(cfg, target, target.Traits())}
+	if e.designer = shapes.NewDesigner(cfg, &carrying, target.Traits()); e.canSweep() {
 		e.designer = e.designer.WithGenerations()
 	}
 	return &Target{environment: e, tables: map[contract.Name]*sharedTable{}}
@@ -80,7 +84,8 @@ func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
 // Traits returns those of the real target, except that each step on a part can be repeated, and that none fills a column.
 func (g *Target) Traits() contract.Traits {
 	traits := g.real.Traits()
-	traits.HasAtomicDDL, traits.FillsColumns, traits.HasScopes = true, false, false
+	traits.HasAtomicDDL, traits.FillsColumns, traits.Stamping = true, false, contract.StampsMarkedRows
+	traits.HasScopes = traits.HasScopes && g.canSweep()
 	return traits
 }
 
@@ -153,27 +158,25 @@ func (g *Target) Write(ctx context.Context, s *contract.Step, batches []*contrac
 	return t.commit(ctx, step)
 }
 
-// Swap ends a load of a part, and removes the rows that the load has not replaced.
+// Swap ends a load of a part. After one in blocks, it removes the rows that the load has not replaced.
 func (g *Target) Swap(ctx context.Context, s *contract.Step) error {
-	t, step, err := g.stepOf(s)
-	if err == nil && t.stored.Load().Parts[step.server].HasOlderRows {
-		err = t.sweep(ctx, step, step.state.Generation)
-	}
+	_, step, err := g.stepOf(s)
 	if err != nil {
 		return err
 	}
-	return t.commit(ctx, step)
+	return g.Sweep(ctx, s, step.state.Generation)
 }
 
-// Sweep marks rows of a part as deleted.
+// Sweep removes the rows of a part that have another generation, or marks them as deleted.
 func (g *Target) Sweep(ctx context.Context, s *contract.Step, generation int64) error {
 	t, step, err := g.stepOf(s)
-	if err == nil {
-		err = t.sweep(ctx, step, generation)
+	if err == nil && (g.cfg.Mode != contract.Mirror || t.stored.Load().Parts[step.server].HasOlderRows) {
+		err = t.sweep(ctx, step, olderRows{server: step.server, generation: generation, part: s.Table, scope: s.Scope})
 	}
 	if err != nil {
 		return err
 	}
+	step.hasSwept = true
 	return t.commit(ctx, step)
 }
 
@@ -204,9 +207,10 @@ func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string
 	defer t.stepping.Unlock()
 
 	found, err := g.real.Find(ctx, whole, wanted)
+	p := t.stored.Load().Parts[server]
 	for _, ids := range found {
 		for i := range ids {
-			ids[i] -= t.stored.Load().Parts[server].RowBase
+			ids[i] = p.ownNumber(ids[i])
 		}
 	}
 	return found, err
@@ -221,7 +225,7 @@ func (g *Target) IsTaken(name contract.Name, topic string) bool {
 // Plan returns a [contract.BlockedError] if a part does not fit those for which Plan was called before.
 func (g *Target) Plan(name contract.Name, d *tablestream.Definition) error {
 	t, _ := g.tableOf(name)
-	joined, err := g.join(t.planned, d)
+	joined, err := g.join(t.planned, definitionOf(g.ofParts.Evolve(nil, d).Next))
 	if err != nil {
 		return &contract.BlockedError{Err: err}
 	}
@@ -239,7 +243,9 @@ func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *co
 	if d == nil || !s.exists || t.isForeign(s) {
 		return
 	}
-	t.noteLatest(server, d)
+	if last, _ := t.amended.Swap(server, d); last != d {
+		t.noteLatest(server, definitionOf(g.ofParts.Evolve(nil, d).Next))
+	}
 
 	if own := s.Parts[server].State; own.NeedsLoad && status.State == connectapi.TableStreaming {
 		status.State, status.NeedsLoad, status.Cause = connectapi.TableResyncing, true, own.Cause

@@ -187,17 +187,24 @@ func (s *State) PostponeSwap(cause string) {
 // ForgetRanges drops the load of a table that takes ranges. Writers may have stored rows that were not published, so
 // later rows get numbers above all that those can have. After the load of a scope, only that scope needs another.
 func (s *State) ForgetRanges(cause string) {
-	if l := s.Load; s.Staged == nil {
-		s.LastID = max(s.LastID, l.FirstID+(l.Done.Count()+load.MaxOpenRanges)*IDsPerRange)
-	}
-
 	scope := s.Load.Scope
+	s.LastID = max(s.LastID, s.Load.FirstID+(s.Load.Done.Count()+load.MaxOpenRanges)*IDsPerRange)
 	s.setProgress(s.Progress().AbandonLoad())
 	if scope == nil {
 		s.NeedLoad(cause)
 	} else {
 		s.Stale, s.Staged = s.Stale.Union(scope), nil
 	}
+}
+
+// AbandonRanges is like ForgetRanges. A table with past rows also goes back to the changes that have waited for the ranges.
+func (s *State) AbandonRanges(cause string) (isRewound bool) {
+	l := s.Load
+	s.ForgetRanges(cause)
+	if isRewound = s.KeepsPastRows() && s.Staged == nil && l.HasChanges; isRewound {
+		s.Offset, s.Position = l.Start, l.From
+	}
+	return isRewound
 }
 
 // NeedLoad notes that the table which gets the changes needs a load. The first cause stays. It ends the present load, unless

@@ -13,8 +13,8 @@ import (
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
 const FirstVersion, loadsVersion, gapsVersion, stampsVersion, latestVersion = 1, 2, 3, 4, 5
 
-// SharedVersion is the version of a table that several servers share. Its state has further members, see package merged.
-const SharedVersion = 4
+// These are the versions of a table that several servers share. Its state has further members, see package merged.
+const SharedVersion, SharedRangesVersion = 4, 5
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
 type State struct {

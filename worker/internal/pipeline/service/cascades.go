@@ -5,13 +5,16 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/internal/pipeline/verify"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// runsSourceOf reports whether this worker has the task of a pipeline's source.
-func (v *verifier) runsSourceOf(p topics.Pipeline) bool { return v.runsServer(p, "") }
+// runsSourceOf reports whether this worker has the task of a pipeline's source, or that of its first server.
+func (v *verifier) runsSourceOf(p topics.Pipeline) bool {
+	return v.runsServer(p, pipelinefile.Servers(p.File)[0])
+}
 
 func (v *verifier) runsServer(p topics.Pipeline, server string) bool {
 	task, _ := v.statuses.Task(sourceOn(p.File.Name, server), 0)

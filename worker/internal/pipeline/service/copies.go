@@ -65,7 +65,7 @@ func (c *cutover) handCopyOver(ctx context.Context) error {
 		if err := c.validate(ctx); err != nil {
 			return err
 		}
-		if err := c.setSequences(ctx, tablescan.Client{Scanner: sourceTask{c.loads, c.pipeline}}); err != nil {
+		if err := c.setSequences(ctx, tablescan.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}); err != nil {
 			return err
 		}
 	}

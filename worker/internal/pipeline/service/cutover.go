@@ -230,7 +230,7 @@ func (c *cutover) prepare(ctx context.Context) error {
 
 	objects := c.pipelines.objectsOf(c.pipeline)
 	withObjects := slices.Concat(objects.fullTargets(), wholeTargets(c.pipeline))
-	source := tablescan.Client{Scanner: sourceTask{c.loads, c.pipeline}}
+	source := tablescan.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}
 	var first tablescan.Activity
 
 	// A barrier also makes the source look for new tables and read their structures, so each look at it follows one.
@@ -527,10 +527,11 @@ func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []
 type sourceTask struct {
 	loads    *loader
 	pipeline topics.Pipeline
+	server   string
 }
 
 func (s sourceTask) Scan(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
-	return s.loads.callTask(ctx, s.pipeline, request)
+	return s.loads.callTask(ctx, s.pipeline, s.server, request)
 }
 
 func (sourceTask) Close(context.Context) error { return nil }

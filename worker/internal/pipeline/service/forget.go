@@ -8,14 +8,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
@@ -28,8 +31,9 @@ type forgetPlan struct {
 	WithinMillis int64            `json:"within_ms"`
 	RemovesTags  bool             `json:"remove_tags,omitempty"`
 
-	// keyCount is not stored, since a resumed job would miss the keys that it has removed itself.
-	keyCount int
+	// numbers has those of the user's keys that each topic may have. It is not stored, since a resumed job would miss the
+	// keys that it has removed itself.
+	numbers map[string][]int
 }
 
 // ForgetKeys starts a job that removes the past of some keys from all targets, or that only reports what it would remove.
@@ -57,15 +61,12 @@ func (r *jobRunner) ForgetKeys(ctx context.Context, name string, request api.For
 func (j *job) forget(ctx context.Context, request api.ForgetRequest, within time.Duration) error {
 	asking, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	located, err := askSource(asking, j, erasures.Locate, erasures.Keys{Table: request.Table, Keys: request.Keys})
-	if errors.Is(err, erasures.ErrRefused) {
+	plan, err := j.locate(asking, request)
+	if err != nil {
 		return refusedError{err}
-	} else if err != nil {
-		return refusef("the source can't be asked whether it still has the keys: %w", err)
 	}
 
-	plan := forgetPlan{Places: located.Places, WithinMillis: within.Milliseconds(), RemovesTags: request.RemovesTags}
-	plan.keyCount = len(request.Keys)
+	plan.WithinMillis, plan.RemovesTags = within.Milliseconds(), request.RemovesTags
 	if !request.IsConfirmed {
 		return j.report(ctx, plan, j.survey(ctx, plan))
 	}
@@ -75,10 +76,58 @@ func (j *job) forget(ctx context.Context, request api.ForgetRequest, within time
 	return j.removeKeys(ctx, plan)
 }
 
+// locate asks the server of each key where the targets may have it.
+func (j *job) locate(ctx context.Context, request api.ForgetRequest) (forgetPlan, error) {
+	plan, servers := forgetPlan{numbers: map[string][]int{}}, pipelinefile.Servers(j.pipeline.File)
+	keys, numbers := map[string][]map[string]string{}, map[string][]int{} // by server
+	for i, key := range request.Keys {
+		at := slices.IndexFunc(servers, func(server string) bool {
+			return server == "" || strings.HasPrefix(key[tablestream.ShardColumn], tablestream.ShardPrefix(server))
+		})
+		if at < 0 {
+			return plan, fmt.Errorf("key number %d needs a _shard that begins with one of the pipeline's servers. "+
+				"Give it as the targets have it", i+1)
+		}
+		keys[servers[at]], numbers[servers[at]] = append(keys[servers[at]], key), append(numbers[servers[at]], i+1)
+	}
+
+	for _, server := range slices.Sorted(maps.Keys(keys)) {
+		located, err := j.locateOn(ctx, server, erasures.Keys{Table: request.Table, Keys: keys[server]})
+		if errors.Is(err, erasures.ErrRefused) {
+			return plan, err
+		} else if err != nil {
+			return plan, fmt.Errorf("the source can't be asked whether it still has the keys: %w", err)
+		}
+		for _, place := range located.Places {
+			plan.Places, plan.numbers[place.Topic] = append(plan.Places, place), numbers[server]
+		}
+	}
+	return plan, nil
+}
+
+func (j *job) locateOn(ctx context.Context, server string, keys erasures.Keys) (erasures.Places, error) {
+	if server == "" {
+		return askSource(ctx, j, erasures.Locate, keys)
+	}
+
+	flows := j.local.pipelines.flows
+	for flows.observe(j.local.members.on(server)).Source.Tables == nil { // its task may still be starting
+		if !wait.Sleep(ctx, 100*time.Millisecond) {
+			return erasures.Places{}, fmt.Errorf("server %s has not listed its tables", server)
+		}
+	}
+	located, err := erasures.Locate.Call(ctx, sourceTask{j.runner.loads, j.pipeline, server}, keys)
+	if err != nil {
+		err = fmt.Errorf("among the keys of server %s: %w", server, err)
+	}
+	return located, err
+}
+
 // placeInTarget is what a job forgets at a time.
 type placeInTarget struct {
 	erasures.Place
 	target   string
+	numbers  []int // see forgetPlan
 	findings []erasures.Finding
 	err      error // why the job has given it up
 }
@@ -138,8 +187,8 @@ func (j *job) survey(ctx context.Context, plan forgetPlan) (places []*placeInTar
 
 		// A target that no longer takes a table may still have it.
 		for _, place := range plan.Places {
-			place.KeyCount = plan.keyCount
-			p := &placeInTarget{Place: place, target: target, err: err}
+			place.KeyCount = len(plan.numbers[place.Topic])
+			p := &placeInTarget{Place: place, target: target, numbers: plan.numbers[place.Topic], err: err}
 			if p.IsAbandoned = !keepsTable(flow, target, place.Topic, place.Name); err == nil {
 				var found erasures.Findings
 				found, p.err = askTarget(ctx, j, target, erasures.Survey, p.Place)
@@ -236,18 +285,18 @@ func (j *job) report(ctx context.Context, plan forgetPlan, places []*placeInTarg
 
 // keysFoundNowhere returns the numbers of the keys that no table has. It returns none unless all tables could be searched.
 func keysFoundNowhere(places []*placeInTarget) []int {
-	tables, lacking := 0, map[int]int{} // how many tables lack each key
+	isFound := map[int]bool{}
 	for _, p := range places {
 		for _, f := range p.findings {
-			tables++
-			for _, number := range f.Unseen {
-				lacking[number]++
+			for i, number := range p.numbers {
+				_, isUnseen := slices.BinarySearch(f.Unseen, i+1)
+				isFound[number] = isFound[number] || !isUnseen
 			}
 		}
 	}
 
-	maps.DeleteFunc(lacking, func(_, count int) bool { return count < tables })
-	return slices.Sorted(maps.Keys(lacking))
+	maps.DeleteFunc(isFound, func(_ int, is bool) bool { return is })
+	return slices.Sorted(maps.Keys(isFound))
 }
 
 func (j *job) outOfReach() (places []string) {

@@ -28,6 +28,7 @@ import (
 type jobRunner struct {
 	*environment
 	verifier *verifier
+	loads    *loader
 
 	jobsMu   sync.Mutex                    // held while the stored jobs are changed
 	cancels  map[string]context.CancelFunc // of the jobs that run here, by their ids

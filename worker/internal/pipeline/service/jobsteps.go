@@ -81,7 +81,7 @@ func (j *job) awaitBarrier(ctx context.Context, goal pipeline.Goal) error {
 		flow, _ := j.local.Observe()
 		if now.Sub(sentAt) > resendInterval {
 			_, signal := pipeline.Request(pipeline.State{}, flow, now)
-			if err := j.local.pipelines.flows.send(ctx, j.pipeline.Connectors[sourceOf(j.Pipeline)], signal); err != nil {
+			if err := j.local.pipelines.flows.signal(ctx, j.pipeline, signal); err != nil {
 				return fmt.Errorf("sending a barrier: %w", err)
 			}
 			if sentAt = now; goal.Barrier == 0 {

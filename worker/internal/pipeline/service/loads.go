@@ -16,7 +16,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -35,7 +37,10 @@ type loader struct {
 	recorder   *recorder
 	vectors    *embedders
 	loadedRows *prometheus.CounterVec
-	counted    map[string]bool // the pipelines that may have a series in loadedRows; it belongs to followLoads
+
+	// lastServers has the server whose copiers were started last, for each pipeline that may have a series in loadedRows.
+	// It belongs to followLoads.
+	lastServers map[string]string
 }
 
 func newLoadedRows() *prometheus.CounterVec {
@@ -48,12 +53,19 @@ func newLoadedRows() *prometheus.CounterVec {
 // copiersLinger is how long the copiers of a pipeline wait for another load.
 const copiersLinger = 5 * time.Second
 
-// copiers are those of one pipeline on this worker.
+// The servers of a pipeline take turns on a worker, which bounds its memory and its connections to the targets. A server
+// whose copiers have had no range for idleTurn, as when it is down, makes room for one that waits.
+const maxLoadingServers, idleTurn = 4, 2 * time.Second
+
+// copiers are those of one server of a pipeline on this worker.
 type copiers struct {
 	*loader
 	pipeline topics.Pipeline
+	server   string
+	worker   *load.Worker
 	stop     context.CancelFunc
 	neededAt time.Time
+	busyAt   time.Time
 
 	mu        sync.Mutex
 	processes map[string]*runtime.SinkReader // for the connectors whose plugins do not run here anyway
@@ -64,7 +76,7 @@ func (l *loader) followLoads(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 
-	all := map[string]*copiers{}
+	all := map[string]*copiers{} // by their source connectors
 	for {
 		changed, began := l.statuses.Changed(), time.Now()
 		if l.released == nil || wait.IsClosed(l.released) {
@@ -83,32 +95,60 @@ func (l *loader) followLoads(ctx context.Context) {
 
 func (l *loader) updateCopiers(ctx context.Context, all map[string]*copiers, running *sync.WaitGroup) {
 	version := l.configs.Offset()
-	for name, own := range all {
-		if p, _ := l.configs.Pipeline(name); !reflect.DeepEqual(p, own.pipeline) || !own.areNeeded() {
+	for source, own := range all {
+		if p, _ := l.configs.Pipeline(own.pipeline.File.Name); !reflect.DeepEqual(p, own.pipeline) || !own.areNeeded() {
 			own.stop()
-			delete(all, name)
+			delete(all, source)
 		}
 	}
 
-	for name := range l.counted {
+	for name := range l.lastServers {
 		if _, exists := l.configs.Pipeline(name); !exists {
 			l.loadedRows.DeleteLabelValues(name)
-			delete(l.counted, name)
+			delete(l.lastServers, name)
 		}
 	}
 
 	for _, name := range l.configs.PipelineNames() {
-		if p, _ := l.configs.Pipeline(name); all[name] == nil && l.isLoading(p) {
+		p, _ := l.configs.Pipeline(name)
+		servers := pipelinefile.Servers(p.File)
+		next := slices.Index(servers, l.lastServers[name]) + 1
+		for _, server := range slices.Concat(servers[next:], servers[:next]) {
+			if all[sourceOn(name, server)] != nil || !l.isLoading(p, server) {
+				continue
+			}
+			if !l.makeRoom(all, p) {
+				break
+			}
+
 			copiersCtx, stop := context.WithCancel(ctx)
-			own := &copiers{loader: l, pipeline: p, stop: stop, neededAt: time.Now(), processes: map[string]*runtime.SinkReader{}}
-			all[name], l.counted[name] = own, true
-			running.Go(func() { own.run(copiersCtx, version) })
+			own := &copiers{loader: l, pipeline: p, server: server, stop: stop, neededAt: time.Now(), busyAt: time.Now()}
+			own.worker, own.processes = own.newWorker(version), map[string]*runtime.SinkReader{}
+			all[sourceOn(name, server)], l.lastServers[name] = own, server
+			running.Go(func() { own.run(copiersCtx) })
 		}
 	}
 }
 
-func (l *loader) isLoading(p topics.Pipeline) bool {
-	name := sourceOf(p.File.Name)
+// makeRoom reports whether another server of a pipeline can get copiers. It stops idle ones for that.
+func (l *loader) makeRoom(all map[string]*copiers, p topics.Pipeline) bool {
+	active := slices.DeleteFunc(sourcesOf(p), func(source string) bool { return all[source] == nil })
+	if len(active) < maxLoadingServers {
+		return true
+	}
+
+	for _, source := range active {
+		if own := all[source]; time.Since(own.busyAt) > idleTurn || !l.isLoading(p, own.server) {
+			own.stop()
+			delete(all, source)
+			return true
+		}
+	}
+	return false
+}
+
+func (l *loader) isLoading(p topics.Pipeline, server string) bool {
+	name := sourceOn(p.File.Name, server)
 	if p.IsPaused || p.IsDeleting || !pipeline.LoadsRanges(p.Connectors[name]) || l.lease() != nil {
 		return false
 	}
@@ -118,17 +158,21 @@ func (l *loader) isLoading(p topics.Pipeline) bool {
 }
 
 func (c *copiers) areNeeded() bool {
-	if time.Since(c.neededAt) > time.Second && c.isLoading(c.pipeline) {
+	if c.worker.HasRanges() {
+		c.busyAt = time.Now()
+	}
+	if time.Since(c.neededAt) > time.Second && c.isLoading(c.pipeline, c.server) {
 		c.neededAt = time.Now()
 	}
 	return time.Since(c.neededAt) < copiersLinger
 }
 
-func (c *copiers) run(ctx context.Context, version int64) {
+func (c *copiers) newWorker(version int64) *load.Worker {
 	name := c.pipeline.File.Name
+	source := sourceOn(name, c.server)
 	w := &load.Worker{
 		ID:        c.workerID,
-		Settings:  pipeline.LoadSettings(c.pipeline.File, c.pipeline.Connectors[sourceOf(name)], c.backlogLimits),
+		Settings:  pipeline.LoadSettings(c.pipeline.File, c.pipeline.Connectors[source], c.backlogLimits),
 		Log:       c.log.With("pipeline", name),
 		Scheduler: c.callScheduler,
 		Fill:      c.vectors.fillerOf(c.pipeline).FillRange,
@@ -137,14 +181,17 @@ func (c *copiers) run(ctx context.Context, version int64) {
 			c.recorder.countLoadedRows(c.pipeline, rows)
 		},
 
-		OpenSource: func(ctx context.Context) (connectapi.Scanner, error) { return c.openSession(ctx, sourceOf(name)) },
+		OpenSource: func(ctx context.Context) (connectapi.Scanner, error) { return c.openSession(ctx, source) },
 		OpenTarget: func(ctx context.Context, target string) (connectapi.Scanner, error) {
 			return c.openSession(ctx, sinkOf(name, target))
 		},
 	}
 	w.Settings.Version = version
-	w.Run(ctx)
+	return w
+}
 
+func (c *copiers) run(ctx context.Context) {
+	c.worker.Run(ctx)
 	for process := range maps.Values(c.processes) {
 		process.Stop()
 	}
@@ -196,20 +243,22 @@ func (c *copiers) openSession(ctx context.Context, connector string) (_ connecta
 
 // callScheduler implements [load.Call].
 func (c *copiers) callScheduler(ctx context.Context, request []byte) ([]byte, error) {
-	return c.callTask(ctx, c.pipeline, request)
+	return c.callTask(ctx, c.pipeline, c.server, request)
 }
 
-// callTask passes a message to the task of a pipeline's source, on whichever worker that runs.
-func (l *loader) callTask(ctx context.Context, p topics.Pipeline, request []byte) ([]byte, error) {
+// callTask passes a message to the task of one of a pipeline's servers, on whichever worker that runs.
+func (l *loader) callTask(ctx context.Context, p topics.Pipeline, server string, request []byte) ([]byte, error) {
 	name := p.File.Name
-	workerURL, err := l.findSource(ctx, sourceOf(name))
+	workerURL, err := l.findSource(ctx, sourceOn(name, server))
 	switch {
 	case err != nil:
 		return nil, err
 	case workerURL == "":
-		return l.runtime.callSource(ctx, name, request)
+		return l.runtime.callSource(ctx, sourceOn(name, server), request)
 	}
-	return l.peers.CallScheduler(ctx, workerURL, l.herder.Signer(), name, peer.LoadMessage{PipelineID: p.ID, Message: request})
+
+	message := peer.LoadMessage{PipelineID: p.ID, Server: server, Message: request}
+	return l.peers.CallScheduler(ctx, workerURL, l.herder.Signer(), name, message)
 }
 
 // findSource returns the URL of the worker that runs the task of a source, or "" if that is this one.
@@ -248,7 +297,7 @@ func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.Signed
 	} else if embedding.IsMessage(request.Message) {
 		result.Message, err = l.vectors.serve(ctx, p, request.Message)
 	} else {
-		result.Message, err = l.runtime.callSource(ctx, name, request.Message)
+		result.Message, err = l.runtime.callSource(ctx, sourceOn(name, request.Server), request.Message)
 	}
 	if err != nil {
 		return result, errs.Errorf(errs.NotReady, "%v", err)
@@ -257,6 +306,6 @@ func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.Signed
 }
 
 func mayComeFromPeer(message []byte) bool {
-	forSource := []calls.Name{calls.Loads, cutovercalls.ReadActivity.Name, cutovercalls.ReadSequences.Name}
+	forSource := []calls.Name{calls.Loads, cutovercalls.ReadActivity.Name, cutovercalls.ReadSequences.Name, erasures.Locate.Name}
 	return slices.Contains(forSource, calls.NameOf(message)) || embedding.IsMessage(message) || runtime.EventConnectorOf(message) != ""
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -185,6 +186,12 @@ func (e *editor) findToDelete(ctx context.Context, name string) (topics.Pipeline
 func (e *editor) finishDeletion(ctx context.Context, p topics.Pipeline) (warnings []string, err error) {
 	if warnings, err = e.removeParts(ctx, p); err != nil {
 		return warnings, err
+	}
+
+	if pipelinefile.HasServers(p.File) { // its jobs are stored under this name, which no connector has
+		if err := e.statuses.DeleteConnector(ctx, sourceOf(p.File.Name)); err != nil {
+			return warnings, err
+		}
 	}
 
 	err = e.herder.WriteAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {

@@ -37,7 +37,7 @@ type connectorRuntime interface {
 	hurryOffsets(name string)
 
 	// callSource passes a message to the task of a pipeline's source on this worker.
-	callSource(ctx context.Context, name string, request []byte) ([]byte, error)
+	callSource(ctx context.Context, connector string, request []byte) ([]byte, error)
 }
 
 // pluginRegistry is what the service needs of a [plugins.Registry].
@@ -95,8 +95,8 @@ func (r processRuntime) hurryOffsets(name string) {
 	}
 }
 
-func (r processRuntime) callSource(ctx context.Context, name string, request []byte) ([]byte, error) {
-	runner := r.group.RunnerOf(sourceOf(name))
+func (r processRuntime) callSource(ctx context.Context, connector string, request []byte) ([]byte, error) {
+	runner := r.group.RunnerOf(connector)
 	if runner == nil {
 		return nil, errors.New("the source's task does not run on this worker")
 	}

@@ -189,7 +189,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		flows:       flows,
 		recorder:    &s.recorder,
 		loadedRows:  newLoadedRows(),
-		counted:     map[string]bool{},
+		lastServers: map[string]string{},
 		vectors:     &s.vectors,
 	}
 	s.vectors = embedders{
@@ -207,7 +207,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		byName:      map[string]*cutover{},
 		followers:   map[string]*objectFollower{},
 	}
-	s.jobRunner = jobRunner{environment: env, verifier: &s.verifier, cancels: map[string]context.CancelFunc{}}
+	s.jobRunner = jobRunner{environment: env, verifier: &s.verifier, loads: &s.loader, cancels: map[string]context.CancelFunc{}}
 	s.isOpen.Store(true)
 }
 

@@ -243,7 +243,7 @@ func (h *host) WriteSignal(_ context.Context, _ settings, value []byte) error {
 
 func (h *host) callSource(ctx context.Context, name string, request []byte) ([]byte, error) {
 	if tablescan.IsCutoverRequest(request) {
-		return session{h, sourceOf(name)}.Scan(ctx, request, nil)
+		return session{h, name}.Scan(ctx, request, nil)
 	}
 	h.w.locked(func() { h.w.askedForRangesAt = time.Now() })
 	return nil, errors.New("the model has no ranges")
