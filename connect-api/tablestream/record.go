@@ -84,6 +84,9 @@ type Header struct {
 	// DROP PARTITION, has given the table other rows.
 	IsRewrite bool `json:"rewrite,omitempty"`
 
+	// IsOptional says of an Invalid that it only explains a new epoch. A sink that skips the loads for those may ignore it.
+	IsOptional bool `json:"optional,omitempty"`
+
 	// Scope limits an Invalid, or the load of a [StepBeginScope], to some rows. All other rows are the same in the epoch of an
 	// Invalid's definition as in the epoch FormerEpoch. A sink that ignores these two asks for all rows.
 	Scope       *Scope `json:"scope,omitempty"`

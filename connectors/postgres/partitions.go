@@ -10,6 +10,7 @@ import (
 // open at that look.
 func (t *task) rewritePartitions(table *lookedTable, change cdc.PartitionChange, open []uint32) {
 	id, oid := table.Table.ID, table.Table.OID
+	change.IsOptional = !change.HasGap
 	t.replicas.RewritePartitions(id, oid, change)
 	if table.Leaves == nil || !t.loadsRanges() {
 		return

@@ -100,8 +100,8 @@ func (s *Scheduler) beginAgain(l *load, now time.Time) {
 	again := &load{progress: progress{Topic: l.Topic, Request: l.Request}, table: l.table, problem: l.problem, restarts: l.restarts + 1}
 	again.problem.since, again.losses, again.lossText = now, l.losses, l.lossText
 	again.largeRows, again.avoidsSharing = l.largeRows, l.avoidsSharing || l.problem.Kind == SnapshotLost
-	if l.problem.Kind == TargetLost || l.problem.Kind == TargetBehind { // its sink may need all rows, or know no scopes
-		again.Scope = nil
+	if l.problem.Kind == TargetLost || l.problem.Kind == TargetBehind && l.restarts >= maxScopeRestarts {
+		again.widen("its target has not taken the scope")
 	}
 	if l.problem.Kind == TargetLost {
 		if l.problem.Message != l.lossText {

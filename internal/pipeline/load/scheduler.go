@@ -410,7 +410,7 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 func (s *Scheduler) describe(l *load, stream Stream) (d *Description, err error) {
 	s.mu.unlocked(func() { d, err = stream.Describe(l.Topic, l.Scope) })
 	if errors.Is(err, ErrNoScope) {
-		l.Scope = nil
+		l.widen(err.Error())
 		s.restart(l)
 		return nil, nil
 	}

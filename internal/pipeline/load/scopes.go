@@ -11,6 +11,16 @@ import (
 // ErrNoScope is an error of [Stream.Describe], after which all rows are loaded.
 var ErrNoScope = errors.New("the table can't be read within a scope")
 
+// maxScopeRestarts is how often a sink may miss the beginning of a scope before it counts as one that knows no scopes.
+const maxScopeRestarts = 3
+
+// widen makes a load that has a scope read all rows, and adds the cause to its reason.
+func (l *load) widen(cause string) {
+	if l.Scope != nil {
+		l.Scope, l.Reason = nil, l.Reason+", and the whole table is resynced since "+cause
+	}
+}
+
 // queueScope queues a load of a scope for those targets that have no load. The others ask again when theirs has ended.
 // For the same reason the queue of such loads is not stored.
 func (s *Scheduler) queueScope(t *table, r Request) {

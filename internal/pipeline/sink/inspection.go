@@ -91,7 +91,7 @@ const causeReplaced = "somebody has restored or replaced the target's table"
 func (t *storedTable) isReplaced(identity string) bool {
 	topic := t.state.Topic
 	t.catalog.identities[topic] = cmp.Or(t.catalog.identities[topic], identity)
-	isStreaming := t.state.Phase() == follow.Streaming && !t.state.IsDropped
+	isStreaming := (t.state.Phase() == follow.Streaming || t.state.NeedsScope()) && !t.state.IsDropped
 	return isStreaming && identity != "" && identity != t.catalog.identities[topic]
 }
 

@@ -165,7 +165,7 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 		p.Action, p.Cause = tablescan.ActionResync, stream.LoadReason
 	case s.HasLoad():
 		p.Action, p.Cause = tablescan.ActionKeep, "its load goes on"
-	case s.NeedsLoad || live == nil:
+	case s.NeedsLoad || s.NeedsScope() || live == nil:
 		p.Action, p.Cause = tablescan.ActionResync, s.Cause
 	case len((&contract.Step{From: live.Table(), Table: e.Next.Table()}).Alterations()) > 0:
 		p.Action, p.Cause = tablescan.ActionAlter, "the table gets other columns"

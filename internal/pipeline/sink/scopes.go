@@ -157,9 +157,12 @@ func (ld *loader) beginScope(ctx context.Context, offset int64, r *tablestream.R
 	if err := ld.table.useShape(); err != nil {
 		return err
 	}
-	if err := ld.schema.follow(ctx, r); err != nil {
+	if isRepeat := r.Position.Compare(s.Position) < 0; isRepeat && s.Live != nil && !s.Live.IsFor(r.Definition) {
+		s.NeedLoad("the source was restarted before its last schema change") // following it back would lose values
+	} else if err := ld.schema.follow(ctx, r); err != nil {
 		return err
 	}
+	ld.table.checkIdentity(ctx)
 	if err := ld.writer.flushRows(ctx); err != nil {
 		return err
 	}

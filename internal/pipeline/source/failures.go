@@ -68,7 +68,7 @@ func (set *Streams) sendInvalid(t *sourceTable, h tablestream.Header) {
 		return
 	}
 
-	s.isInvalid, s.hasGap = true, !h.IsRewrite
+	s.isInvalid, s.hasGap = !h.IsOptional, !h.IsRewrite
 	h.Kind, h.Position = tablestream.Invalid, set.out.position(invalidSlot)
 	set.out.send(s, h, nil)
 	set.tables.changeEpoch(t) // a sink may take the record for a repeat

@@ -242,6 +242,9 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 
 	switch h.Ranges.Step {
 	case tablestream.StepBegin, tablestream.StepBeginScope:
+		if h.Scope == nil { // it may have been asked for with one
+			s.streams.noteWholeLoad(stream, h.Targets)
+		}
 		stream.isInvalid, stream.hasGap = false, false
 		stream.noteChange(nil)
 		s.cascades.NoteReplaced(stream.cascadeID())

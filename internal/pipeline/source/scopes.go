@@ -25,15 +25,17 @@ type PartitionChange struct {
 	Bounds tablestream.Scope
 	Reason string // for users
 
-	HasGap bool // the log lacks inserts, updates or deletes, which a history would have kept
+	HasGap     bool // the log lacks inserts, updates or deletes, which a history would have kept
+	IsOptional bool // see [tablestream.Header]
 }
 
 // rescoping is a change of a stream's epoch that concerns only some rows.
 type rescoping struct {
-	scope   *tablestream.Scope
-	reason  string
-	hasGap  bool
-	awaited []*sourceTable // a snapshot must define them before a load
+	scope      *tablestream.Scope
+	reason     string
+	hasGap     bool
+	isOptional bool
+	awaited    []*sourceTable // a snapshot must define them before a load
 }
 
 // shardVersion is all of a source table that its rows in a merged table depend on.
@@ -64,9 +66,9 @@ func (set *Streams) RewritePartitions(name tablestream.Name, number uint32, c Pa
 	}
 
 	if scope == nil {
-		set.sendInvalid(t, tablestream.Header{Reason: c.Reason, IsRewrite: !c.HasGap})
+		set.sendInvalid(t, tablestream.Header{Reason: c.Reason, IsRewrite: !c.HasGap, IsOptional: c.IsOptional})
 	} else {
-		set.rescope(t, rescoping{scope: scope, reason: c.Reason, hasGap: c.HasGap})
+		set.rescope(t, rescoping{scope: scope, reason: c.Reason, hasGap: c.HasGap, isOptional: c.IsOptional})
 	}
 }
 
@@ -188,6 +190,7 @@ func (s *tableStream) compareShards(before map[string]shardVersion) *rescoping {
 		return nil
 	}
 
+	r.isOptional = len(r.awaited) == 0
 	shards := slices.Sorted(maps.Keys(events))
 	r.scope, r.reason = (&tablestream.Scope{Shards: shards}).Union(nil), "the shard "+shards[0]+" "+events[shards[0]]
 	return r
@@ -212,6 +215,7 @@ func (set *Streams) announce(s *tableStream, r *rescoping, before *tablestream.D
 		Position:    set.out.position(invalidSlot),
 		Reason:      r.reason,
 		IsRewrite:   !r.hasGap,
+		IsOptional:  r.isOptional,
 		Scope:       r.scope,
 		FormerEpoch: before.Epoch,
 	}, nil)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 func TestAScopeDoesNotRestartTheLoadOfItsTable(t *testing.T) {
@@ -120,5 +121,27 @@ func TestReleasedProgramsAnswerAScopeWithAllRows(t *testing.T) {
 				t.Errorf("with the released program %q, %d rows of table %s were read", program, rows, c.name)
 			}
 		}
+	}
+}
+
+func TestAScopeSendsNoRowsToConsumersWithoutALoad(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, hook := newDatabase(t, postgres), startHook(t)
+	db.exec(strings.ReplaceAll(mergedScopeCases(db)[0].setUp, "@", "a"),
+		`CREATE TABLE b (id text PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE b_x PARTITION OF b FOR VALUES IN ('x');
+		CREATE TABLE b_y PARTITION OF b DEFAULT; INSERT INTO b VALUES ('x'), ('y')`)
+	s := startEventServer(db)
+	hook.target.InitialLoad = new(false)
+	s.file.Targets["hook"], s.file.Tables = hook.target, []api.TableRule{{Match: "a_*", To: "a"}, {Match: "b"}}
+	s.apply()
+	s.awaitBarrier()
+
+	db.exec("ALTER TABLE a_2 ADD w INT DEFAULT 7; DROP TABLE b_x")
+	s.awaitBarrier()
+	db.exec("INSERT INTO a_2 VALUES (99); INSERT INTO b VALUES ('z')")
+	s.awaitBarrier()
+
+	if a, b := len(hook.eventsOf("a")), len(hook.eventsOf("b")); a != 1 || b != 1 {
+		t.Errorf("there are %d and %d events, want one for each table", a, b)
 	}
 }

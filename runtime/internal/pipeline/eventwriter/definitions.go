@@ -58,9 +58,17 @@ func (t *table) follow(r *tablestream.Record) error {
 	return nil
 }
 
+// ignores reports whether a record asks for rows that the consumers have chosen not to get.
+func (t *table) ignores(r *tablestream.Record) bool {
+	return r.IsOptional && t.task.Spec.SkipsInitialLoad && t.state.Load.Phase == noLoad
+}
+
 // rescope takes a record which says that only some rows differ in the next epoch.
 func (t *table) rescope(r *tablestream.Record) {
 	s := &t.state
+	if t.ignores(r) {
+		return
+	}
 	if s.Definition.Epoch != r.FormerEpoch {
 		if r.Position.Compare(s.Position) > 0 && s.Definition.Epoch != r.Definition.Epoch {
 			s.needLoad(r.Reason)

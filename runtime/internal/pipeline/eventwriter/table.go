@@ -152,8 +152,9 @@ func (t *table) carryOut(action follow.Action, r *tablestream.Record) error {
 		s.Position = action.Position
 		t.noteGap(action.Cause)
 	case follow.AskForLoad:
-		s.Position = action.Position
-		s.needLoad(action.Cause)
+		if s.Position = action.Position; !t.ignores(r) {
+			s.needLoad(action.Cause)
+		}
 	case follow.NoteScope:
 		t.rescope(r)
 	case follow.Apply, follow.AddBlock:
@@ -218,7 +219,9 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 		s.Position = reached
 	}
 	s.Barrier, s.Rows = 0, 0 // the source sends the barrier again after the load
-	s.NeedsLoad, s.Gap, s.DroppedColumns = false, "", nil
+	if s.NeedsLoad, s.Gap = false, ""; r.Scope == nil {
+		s.DroppedColumns = nil
+	}
 
 	if hadRows && !hasKey {
 		if err := t.removeAllRows(r.Millis); err != nil {
