@@ -105,14 +105,15 @@ func (t *target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWr
 		return err
 	}
 	return replica.RangeWriterFunc(func(ctx context.Context, b *replica.Batch) error {
-		return t.writeBatch(ctx, &permit{comment: t.commentOf(ofRanges, l.Table.Name), check: checkLoad}, l.Table, b)
+		comment := t.commentOf(ofRanges+l.Server, l.Table.Name)
+		return t.writeBatch(ctx, &permit{comment: comment, check: checkLoad}, l.Table, b)
 	}), nil
 }
 
 // EndRanges implements [replica.Indexer]. It makes sure that all ranges are in one collection, and that none comes after the
 // replay.
 func (t *target) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
-	if err := t.awaitWrites(ctx, ofRanges, s.Table.Name); err != nil {
+	if err := t.awaitWrites(ctx, ofRanges+s.Server, s.Table.Name); err != nil {
 		return err
 	}
 	stored, err := t.checkRevision(ctx, s.Table.Name, s)

@@ -44,7 +44,6 @@ type Worker struct {
 
 // Run loads the ranges that the scheduler hands out, until ctx ends.
 func (w *Worker) Run(ctx context.Context) {
-
 	var running sync.WaitGroup
 	for index := range cmp.Or(w.Settings.Readers, copiersOfTinyTables) {
 		running.Go(func() { newCopier(w, index).run(ctx) })

@@ -27,6 +27,9 @@ type Load struct {
 	Table      *Table
 	Generation int64 // tells the load from all others of the table, and grows
 
+	// Server is set if several servers share the table. Each may have a load at the same time, with keys of its own.
+	Server string
+
 	// MayOverlap says that the table may have rows with the keys of the ranges. The batches then have the Op Upsert.
 	MayOverlap bool
 

@@ -167,6 +167,7 @@ type Step struct {
 	// Generation and PublishedRanges are for [Indexer.EndRanges]. A target that records its ranges should return ErrNeedsLoad if it
 	// has fewer of that load, since it has then lost its last writes.
 	Generation, PublishedRanges int64
+	Server                      string // see [Load]
 
 	// EndsRanges says that the table's last load in ranges has ended or was given up, so that no record of its ranges is needed.
 	EndsRanges bool

@@ -151,7 +151,9 @@ func (t *Table) readEvents(
 	op, unavailable, identity := t.useRole(contract.RoleOp), t.useRole(contract.RoleUnavailable), t.useAll(t.Shape.SourceKey)
 	hasKey := len(identity) > 0
 	for i := 0; !hasKey && i < len(t.Shape.SourceColumns()); i++ {
-		identity = append(identity, t.use(i))
+		if !slices.Contains(t.Lacked, i) {
+			identity = append(identity, t.use(i))
+		}
 	}
 
 	var events []event

@@ -28,6 +28,7 @@ type Table struct {
 
 	// Server is set if only the rows of one of several servers count. The first column is then _shard.
 	Server string
+	Lacked []int // the columns that only other servers have
 
 	scanned []contract.Column // those of the table's key are first, in the order of the table
 	filter  *tablescan.Filter // may leave out rows that are of no interest

@@ -249,13 +249,26 @@ func (t *sharedTable) create(ctx context.Context, step *partStep, replaces bool)
 	t.identity = ""
 	t.forgetRefusals()
 
-	shape := t.compactLike(own, t.designer.Evolve(nil, definitionOf(own)).Next)
+	shape := t.compactLike(own, t.designer.Evolve(nil, t.widenForOthers(definitionOf(own))).Next)
 	if replaces {
 		next.Staged = shape
 		return t.store(ctx, next, contract.Step{}, t.real.Stage)
 	}
 	next.Live = shape
 	return t.store(ctx, next, contract.Step{}, t.real.Create)
+}
+
+// widenForOthers returns the columns of a server with types that also hold the known values of the other servers.
+func (t *sharedTable) widenForOthers(d *tablestream.Definition) *tablestream.Definition {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for _, server := range slices.Sorted(maps.Keys(t.latest)) {
+		if joined, err := t.join(d, t.latest[server]); err == nil {
+			d.Columns = joined.Columns[:len(d.Columns)]
+		}
+	}
+	return d
 }
 
 func (t *sharedTable) forgetRefusals() {
@@ -282,8 +295,6 @@ func (t *sharedTable) admitInPlace(ctx context.Context, step *partStep, shape *s
 	case s.IsStaging():
 		next.Staged = shape
 		return t.write(ctx, next, partStep{})
-	case t.cfg.Copy != "" && len(s.copying()) > 0: // a copy has no sweep, so it would have to load all servers again
-		return errclass.Reclassify(errclass.Waiting, errors.New("it has other columns, and waits for the loads of other servers"))
 	default:
 		return t.alter(ctx, next, t.compactLike(step.shape(), shape))
 	}
@@ -306,9 +317,6 @@ func (t *sharedTable) alter(ctx context.Context, next *state, shape *shapes.Shap
 		return t.write(ctx, next, partStep{})
 	}
 
-	for _, server := range next.copying() { // I5
-		next.needLoad(server, "the merged table was altered during its load")
-	}
 	next.Altering = shape
 	if err := t.write(ctx, next, partStep{}); err != nil {
 		return err
@@ -320,6 +328,9 @@ func (t *sharedTable) alter(ctx context.Context, next *state, shape *shapes.Shap
 func (t *sharedTable) finishAlter(ctx context.Context) error {
 	before, after := t.stored.Load().clone(), t.stored.Load().clone()
 	after.Live, after.Altering, before.Altering = before.Altering, nil, nil
+	for _, server := range after.copying() { // I5
+		after.needLoad(server, "the merged table was altered during its load")
+	}
 
 	err := t.redefine(ctx, after, t.real.Alter)
 	if err == nil || errclass.Is(err, errclass.Away|errclass.Conflict) {

@@ -32,6 +32,14 @@ func (g *Target) Erasable(ctx context.Context, name contract.Name, isArchived bo
 	s := t.stored.Load()
 	p := s.Parts[server]
 	shape := p.viewOf(s.Live)
+	own := p.State.Live.Definition()
+	var lacked []int
+	for i, c := range shape.SourceColumns() {
+		if indexOf(own, c.Source) < 0 {
+			lacked = append(lacked, i)
+		}
+	}
+
 	casts, err := shape.NewCasts()
 	return &erasure.Table{
 		Table:      whole,
@@ -42,6 +50,7 @@ func (g *Target) Erasable(ctx context.Context, name contract.Name, isArchived bo
 		IsArchived: isArchived,
 		LastNumber: p.numberInTable(p.State.LastID),
 		Server:     server,
+		Lacked:     lacked,
 	}, err
 }
 

@@ -22,6 +22,11 @@ func describeLoads(step *contract.Step, before, after *state) {
 	step.AwaitsRanges = len(copying) > 0
 	step.EndsRanges = len(before.serversThat(hasRanges)) > 0 && len(after.serversThat(hasRanges)) == 0
 	step.IsLoading = step.AwaitsRanges && (after.IsStaging() || len(after.serversThat(isIdle)) == 0)
+
+	// A new table gets its indexes at once. To build them later, the first server would have to lock out the others.
+	if !before.exists || before.Staged != after.Staged {
+		return
+	}
 	for _, server := range copying {
 		step.ExpectedRows += after.Parts[server].State.ExpectedRows
 	}
@@ -46,17 +51,21 @@ func (g *Target) OpenRanges(ctx context.Context, l *contract.Load) (contract.Ran
 
 	w := &partWriter{table: t, state: t.stored.Load(), server: server}
 	p := w.state.Parts[server]
+	if loaded, _ := p.State.Loaded(); w.state.Altering != nil || !holds(w.state.Current(), loaded) {
+		return nil, contract.ErrPending
+	}
+
 	w.mayOverlap = l.MayOverlap || p.overlaps()
 	isCurrent := func(stored contract.State) bool {
 		now, err := decodeState(stored.Data)
-		if err != nil || now.Parts[server].Load != p.Load {
+		if err != nil || now.Altering != nil || now.Parts[server].Load != p.Load {
 			return false
 		}
 		stored.Data, err = tablestate.Encode(now.Parts[server].State)
 		return err == nil && l.IsCurrent(stored)
 	}
 
-	inTable := &contract.Load{Table: whole, Generation: p.Load, MayOverlap: w.mayOverlap, IsCurrent: isCurrent}
+	inTable := &contract.Load{Table: whole, Generation: p.Load, Server: server, MayOverlap: w.mayOverlap, IsCurrent: isCurrent}
 	if w.RangeWriter, err = g.real.Loader.OpenRanges(ctx, inTable); err != nil {
 		return nil, err
 	}
@@ -69,7 +78,12 @@ func (g *Target) OpenRanges(ctx context.Context, l *contract.Load) (contract.Ran
 // CommitRanges adds the rows of a part's receipts.
 func (g *Target) CommitRanges(ctx context.Context, s *contract.Step, receipts [][]byte, mayOverlap bool) error {
 	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *contract.Step, p part) error {
-		return g.real.RangeCommitter.CommitRanges(ctx, inTable, receipts, mayOverlap || p.overlaps())
+		if mayOverlap = mayOverlap || p.overlaps(); mayOverlap { // it has to find each key, so no other table may wait for it
+			t, _ := g.tableOf(s.Table.Name)
+			t.isDefining.Store(true)
+			defer t.isDefining.Store(false)
+		}
+		return g.real.RangeCommitter.CommitRanges(ctx, inTable, receipts, mayOverlap)
 	})
 }
 
@@ -77,6 +91,7 @@ func (g *Target) CommitRanges(ctx context.Context, s *contract.Step, receipts []
 func (g *Target) EndRanges(ctx context.Context, s *contract.Step, isLast bool) error {
 	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *contract.Step, p part) error {
 		inTable.Generation, inTable.PublishedRanges = p.Load, s.PublishedRanges
+		_, inTable.Server = g.tableOf(s.Table.Name)
 		return g.real.Indexer.EndRanges(ctx, inTable, isLast)
 	})
 }

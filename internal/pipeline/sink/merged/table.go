@@ -114,7 +114,7 @@ func (t *sharedTable) prepare(ctx context.Context, step *partStep) error {
 	if err := t.finishAlter(ctx); t.stored.Load().Altering != nil {
 		return err
 	}
-	return nil
+	return t.check(t.stored.Load(), step) // that may have ended its load
 }
 
 func (t *sharedTable) check(s *state, step *partStep) error {
@@ -295,6 +295,11 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 	}
 
 	next, all := t.stored.Load().clone(), partStep{}
+	for server, p := range next.Parts {
+		if p.State.Load != nil && !slices.Contains(t.cfg.Servers, server) { // the target would wait for its end
+			next.needLoad(server, "the server was removed during its load")
+		}
+	}
 	if len(steps) == 1 {
 		all.server, all.run = steps[0].server, steps[0].run
 	}

@@ -142,17 +142,18 @@ func (g *Target) Alter(ctx context.Context, s *contract.Step) error {
 }
 
 // errDefining makes a part wait in its topic, where it holds up no other table.
-var errDefining = errclass.Reclassify(errclass.Waiting, errors.New("it waits while the merged table is altered"))
+var errDefining = errclass.Reclassify(errclass.Waiting, errors.New("it waits while the merged table is altered or rewritten"))
 
 // Write writes rows of a part.
 func (g *Target) Write(ctx context.Context, s *contract.Step, batches []*contract.Batch) error {
 	t, step, err := g.stepOf(s)
+	getsRows := len(batches) > 0 || step.state.TakesRanges() && step.state.Staged == nil
 	switch step.batches = batches; {
 	case err != nil:
 		return err
 	case t.isDefining.Load():
 		return errDefining
-	case len(batches) > 0 && !holds(t.stored.Load().Current(), step.state.Current()):
+	case getsRows && !holds(t.stored.Load().Current(), step.state.Current()):
 		return t.admit(ctx, step) // the engine calls Alter only if a native type changes
 	}
 	return t.commit(ctx, step)
@@ -240,11 +241,14 @@ func (g *Target) Plan(name contract.Name, d *tablestream.Definition) error {
 func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *connectapi.TableStatus) {
 	t, server := g.tableOf(name)
 	s := t.stored.Load()
-	if d == nil || !s.exists || t.isForeign(s) {
+	if d == nil {
 		return
 	}
 	if last, _ := t.amended.Swap(server, d); last != d {
 		t.noteLatest(server, definitionOf(g.ofParts.Evolve(nil, d).Next))
+	}
+	if !s.exists || t.isForeign(s) {
+		return
 	}
 
 	if own := s.Parts[server].State; own.NeedsLoad && status.State == connectapi.TableStreaming {

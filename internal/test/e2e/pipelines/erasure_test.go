@@ -261,12 +261,6 @@ func TestKeepIsRefusedWhereItCannotWork(t *testing.T) {
 
 	p.expectFailure("t0: a mirror has no past rows", "t1.keep is not supported by a target with parquet://", "t2.keep must be a time",
 		"t3.keep must be a time in days")
-
-	p.useFile(db, `{name: shop, sources: {eu: {url: "SOURCE"}, us: {url: "SOURCE_us"}},
-  targets: {t: {url: "TARGET0", mode: history, keep: 1d}}}`)
-	if code, printed := p.tryOnce(); code != 2 || !strings.Contains(printed, "keep can't be used with sources") {
-		t.Errorf("sync has exited with %d, want a refusal of the file:\n%s", code, printed)
-	}
 }
 
 func TestForgetTakesKeysAsDatabasesPrintThem(t *testing.T) {
