@@ -130,8 +130,8 @@ func TestThePastOfOneServerIsForgottenAndExpires(t *testing.T) {
 			f.once()
 			f.execOnAll("DELETE FROM orders WHERE id = 1")
 
-			f.expectOf("forget shop orders id=1 --yes", 2, "needs a _shard")
-			f.expectOf("forget shop orders _shard=us/public.orders id=2 --yes", 2, "server us", "still has")
+			f.expectOf("forget shop orders id=1 --yes", 4, "needs a _shard")
+			f.expectOf("forget shop orders _shard=us/public.orders id=2 --yes", 4, "server us", "still has")
 			f.expectOf("forget shop orders _shard=us/public.orders id=1 --yes --must-find", 0, "and checked")
 			expectRows(t, target, keys, c.afterForget)
 
