@@ -39,6 +39,7 @@ type Column struct {
 
 	RenamedFrom   string `json:"renamed_from,omitempty"`   // its name in the source, if a rule renames it
 	ExtractedFrom string `json:"extracted_from,omitempty"` // the column of the source from whose JSON a rule makes it
+	ExtractedPath string `json:"extracted_path,omitempty"`
 
 	// Schema should have the type in the source's database, in the parameters __debezium.source.column.type, .length and .scale.
 	Schema Schema `json:"schema"`
@@ -168,6 +169,10 @@ type Definition struct {
 
 	// SecretID is the same for the same secret of the mask "hash", and does not reveal it. It is empty if no column is hashed.
 	SecretID string `json:"hash_key_id,omitempty"`
+
+	// Lists has the names in Columns and Extract of the rules that have made the rows, by their Match. A rule without
+	// Columns has no names, and the map is empty if no rule has any.
+	Lists map[string][]string `json:"lists,omitempty"`
 
 	// Mapping, by the names of columns, and IndexSettings are those of the table's rule. Only search indexes use them.
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"`

@@ -1,6 +1,7 @@
 package tablestream
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -32,11 +33,14 @@ type Skip struct {
 type Hiding struct {
 	ID string `json:"id"`
 
-	// Rules has only Match, To, Columns, Exclude, Mask, Rename and Extract of each rule.
+	// Rules has only Match, To, Columns, Exclude, Mask, Add, Rename and Extract of each rule.
 	Rules []Rule `json:"rules"`
 
 	// Documents names the joined documents, whose fields may come from the table of any rule.
 	Documents []string `json:"documents,omitempty"`
+
+	// Tables has the table of each document and of each embedded field, by a path such as orders.customer.
+	Tables map[string]string `json:"tables,omitempty"`
 
 	// FormerNames are those that earlier rules and documents have given to streams. Any of the present rules may be about those.
 	FormerNames []string `json:"former_names,omitempty"`
@@ -46,10 +50,10 @@ type Hiding struct {
 func (h *Hiding) RevealedIn(d *Definition) (columns []int) {
 	// In a merged table, a clear text may have the schema of a hash.
 	isMerged := slices.ContainsFunc(d.Columns, func(c Column) bool { return c.ID == "_shard" })
-	record := olderRecord{rules: h.rulesFor(d.Name), hasHashes: d.SecretID != "" && !isMerged}
+	record := olderRecord{hiding: h, definition: d, rules: h.rulesFor(d.Name), hasHashes: d.SecretID != "" && !isMerged}
 	for i, c := range d.Columns {
 		isAdded := strings.HasPrefix(c.ID, "+") // by a rule, which may give it the name of an excluded column
-		if !isAdded && record.reveals(c, !isMerged) {
+		if !isAdded && record.reveals(d.Name.Table, c, !isMerged) {
 			columns = append(columns, i)
 		}
 	}
@@ -73,41 +77,37 @@ func (h *Hiding) rulesFor(name Name) []Rule {
 
 // olderRecord compares the columns of a record with the present rules for its tables.
 type olderRecord struct {
-	rules     []Rule
-	hasHashes bool
+	hiding     *Hiding
+	definition *Definition
+	rules      []Rule
+	hasHashes  bool
 }
 
 // reveals reports whether a column, or a field of a row that is embedded in it, has values that a rule hides. isOfOneTable
 // is false for a merged column and for a field, whose RenamedFrom may lack a name that they have in the source.
-func (o olderRecord) reveals(c Column, isOfOneTable bool) bool {
+// path is that of the column's row, as in [Hiding.Tables].
+func (o olderRecord) reveals(path string, c Column, isOfOneTable bool) bool {
 	// A text of the source has its type in a parameter, and a hash has no parameter.
 	isHash := o.hasHashes && c.Schema.AsOptional().Equal(connectapi.OptionalStringSchema)
-	isOfSource := c.ExtractedFrom == "" && c.ID != ShardColumn && !strings.HasPrefix(c.ID, "~")
 
 	for _, r := range o.rules {
 		names := []string{c.NameInRules()}
 		if !isOfOneTable {
 			names = append(names, r.namesThatBecome(c.Name)...)
 		}
-		if r.hidesAny(names, isHash) || isOfSource && !r.listsAny(names) {
-			return true
-		}
-
-		from := []string{c.ExtractedFrom}
-		isNoLongerExtracted := c.ExtractedFrom != "" && r.Extract[c.Name].From != c.ExtractedFrom
-		if isNoLongerExtracted && (r.hidesAny(from, false) || !r.listsAny(from)) {
+		if r.hidesAny(names, isHash) || o.mayBeOf(r, path) && o.isLeftOut(r, c, names) {
 			return true
 		}
 	}
 
-	embedded := c.Schema.Schema
-	if embedded.Elem() != nil {
-		embedded = embedded.Elem()
-	}
+	embedded := rowIn(c)
 	return embedded.Name() == EmbeddedName && slices.ContainsFunc(embedded.Fields(), func(f connectapi.Field) bool {
-		return o.reveals(Column{Name: f.Name, Schema: Schema{f.Schema}}, false)
+		return o.reveals(path+"."+c.Name, Column{Name: f.Name, Schema: Schema{f.Schema}}, false)
 	})
 }
+
+// rowIn returns the schema of a column, or of its elements if it has some.
+func rowIn(c Column) *connectapi.Schema { return cmp.Or(c.Schema.Elem(), c.Schema.Schema) }
 
 // namesThatBecome returns a name, and those that the rule renames to it.
 func (r Rule) namesThatBecome(name string) []string {

@@ -2,6 +2,7 @@ package tablestream_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -66,5 +67,51 @@ func TestAnOlderRecordIsHiddenByTheNamesInItsSource(t *testing.T) {
 
 	if got, want := h.RevealedIn(d), []int{1, 2, 4}; !slices.Equal(got, want) {
 		t.Errorf("the record reveals the columns %v, want %v", got, want)
+	}
+}
+
+func TestAListHidesOnlyWhatItsOwnTablesHaveLost(t *testing.T) {
+	type lists = map[string][]string
+	text := connectapi.StringSchema
+	buyer := connectapi.NewStruct(tablestream.EmbeddedName).Field("name", text).MustBuild()
+	h := tablestream.Hiding{
+		Rules: []tablestream.Rule{
+			{Match: "users", Columns: []string{"id", "name"}, Extract: map[string]tablestream.Extraction{"city": {From: "doc", Path: "a"}}},
+			{Match: "a", To: "all", Columns: []string{"id", "x"}},
+			{Match: "b", To: "all", Columns: []string{"id", "y"}},
+		},
+		Documents:   []string{"search"},
+		Tables:      map[string]string{"search": "orders", "search.buyer": "public.users", "search.other": "a"},
+		FormerNames: []string{"old"},
+	}
+
+	for _, c := range []struct {
+		table, columns string
+		former         lists
+		want           []int
+	}{
+		{"search", "nr total @buyer @other", nil, []int{3}},
+		{"old", "nr total", nil, nil},
+		{"all", "id x y added", lists{"a": {"id", "x"}, "b": {"id", "y"}}, nil},
+		{"all", "id x y added", lists{"a": {"id", "x", "y"}, "b": {"id", "y"}}, []int{2}},
+		{"users", "renamed name ssn", lists{"users": {"id", "name", "ssn"}}, []int{2}},
+		{"users", "id name renamed", lists{"users": {"id", "name", "ssn"}}, []int{2}},
+		{"users", "id city:a ssn:b", lists{"users": {"id", "city", "ssn"}}, []int{2}},
+		{"users", "id city:b", lists{"users": {"id", "city"}}, []int{1}},
+	} {
+		d := &tablestream.Definition{Name: tablestream.Name{Table: c.table}, Key: []int{0}, Lists: c.former}
+		for id := range strings.FieldsSeq(c.columns) {
+			name, path, _ := strings.Cut(strings.TrimPrefix(id, "@"), ":")
+			column := tablestream.Column{ID: id, Name: name, ExtractedPath: path, Schema: tablestream.Schema{Schema: text}}
+			if path != "" {
+				column.ExtractedFrom = "doc"
+			} else if id != name {
+				column.Schema.Schema = buyer
+			}
+			d.Columns = append(d.Columns, column)
+		}
+		if got := h.RevealedIn(d); !slices.Equal(got, c.want) {
+			t.Errorf("%+v reveals the columns %v", c, got)
+		}
 	}
 }

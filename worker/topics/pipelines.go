@@ -27,6 +27,9 @@ const (
 
 	// serversVersion is that of a record with several sources. An earlier worker would ask none of them for loads.
 	serversVersion = 4
+
+	// columnsVersion is that of a record with columns, rename, extract or names. An earlier worker would drop these keys.
+	columnsVersion = 5
 )
 
 // Pipeline is what the config topic says about a pipeline.
@@ -94,7 +97,7 @@ func (c *Config) applyPipeline(name string, value []byte) {
 func decodePipeline(name string, value []byte) *Pipeline {
 	p := &Pipeline{}
 	err := json.Unmarshal(value, p)
-	if p.Version > serversVersion {
+	if p.Version > columnsVersion {
 		err = fmt.Errorf("it has version %d of the format: upgrade this worker", p.Version)
 	}
 	if err != nil {
@@ -114,6 +117,9 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 	if len(p.File.Sources) > 0 {
 		p.Version = serversVersion
 	}
+	if hasColumnRules(p.File) {
+		p.Version = columnsVersion
+	}
 	records := []table.Record{{Key: []byte(pipelinePrefix + p.File.Name), Value: encodeJSON(p)}}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Connectors)) {
@@ -127,6 +133,15 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 		records = append(records, table.Record{Key: []byte(connectorPrefix + name), Value: encodeProperties(p.Connectors[name])})
 	}
 	return w.exclusive.WriteApplied(ctx, records...)
+}
+
+func hasColumnRules(file api.Pipeline) bool {
+	for _, target := range file.Targets {
+		if target.Names != "" {
+			return true
+		}
+	}
+	return slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 })
 }
 
 // DeletePipeline deletes the record of a pipeline, but not its connectors.

@@ -36,7 +36,7 @@ func TestPipelineRecordKeepsItsFormat(t *testing.T) {
 	if got := decodePipeline("shop", encodeJSON(want)); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if later := decodePipeline("shop", []byte(`{"version": 5, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
+	if later := decodePipeline("shop", []byte(`{"version": 6, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
 		t.Errorf("a later version gives %+v", later)
 	}
 }
@@ -146,5 +146,18 @@ func TestRecordWithSeveralServersKeepsItsFormat(t *testing.T) {
 
 	if again := strings.TrimSpace(string(encodeJSON(p))); p.Problem != nil || again != record {
 		t.Errorf("the record is stored again as %s, with the problem %v", again, p.Problem)
+	}
+}
+
+func TestRecordWithColumnRulesKeepsItsFormat(t *testing.T) {
+	for _, file := range []string{
+		`{"tables":[{"match":"t","columns":["a"]}]}`,
+		`{"tables":[{"match":"t","rename":{"a":"b"}}]}`,
+		`{"tables":[{"match":"t","extract":{"a":{"from":"b","path":"c","type":"int"}}}]}`,
+		`{"targets":{"t":{"names":"lower"}}}`,
+	} {
+		if p := decodePipeline("shop", []byte(`{"version":5,"file":`+file+`}`)); p.Problem != nil || !hasColumnRules(p.File) {
+			t.Errorf("%s is read as %+v", file, p)
+		}
 	}
 }

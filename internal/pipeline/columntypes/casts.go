@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // for containers without zone files
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -120,7 +121,7 @@ func findRoute(from *table.Type, to *Type, zone *time.Location) *route {
 		return findRouteOfText(from, to)
 
 	case a.IsNumber() && b.IsNumber():
-		return &route{back: into(tablescan.AsNumber)}
+		return findRouteOfNumber(a, b)
 	case a == table.Bool && b.IsInteger():
 		return &route{forth: replacing("true", "1", "false", "0")}
 	case a.IsInteger() && b == table.Bool:

@@ -125,7 +125,7 @@ func (t *Type) appendInteger(dst []byte, text string) ([]byte, error) {
 
 // appendFloat takes a number if the nearest float prints as that number, as it does for 0.1.
 func (t *Type) appendFloat(dst []byte, text string) ([]byte, error) {
-	bits := 32 << (t.Kind - table.Float32)
+	bits := bitsOf(t.Kind)
 	f, err := strconv.ParseFloat(text, bits)
 	if errors.Is(err, strconv.ErrRange) {
 		return nil, errTooLarge

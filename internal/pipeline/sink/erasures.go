@@ -8,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 )
 
@@ -45,6 +46,7 @@ func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasur
 		Target:     s.target,
 		Shape:      t.state.Live,
 		Casts:      encoder.Casts,
+		Names:      namestyle.Style(s.cfg.Names),
 		Mode:       t.state.Mode,
 		IsArchived: isArchived,
 		LastNumber: t.state.LastID,

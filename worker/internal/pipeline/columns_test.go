@@ -55,4 +55,8 @@ func TestOnlyAnEditThatHidesConcernsWaitingChanges(t *testing.T) {
 	if !HasOlderRules(before, with(api.TableRule{Columns: []string{"a"}}), nil) {
 		t.Error("a shorter list does not count as hiding")
 	}
+	extracting := api.TableRule{Columns: []string{"a", "b"}, Extract: map[string]api.Extraction{"ssn": {From: "c"}}}
+	if !HasOlderRules(with(extracting), before, nil) {
+		t.Error("a removed extraction does not count as hiding")
+	}
 }

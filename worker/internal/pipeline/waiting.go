@@ -25,16 +25,35 @@ func hidingOf(file api.Pipeline) *tablestream.Hiding {
 
 	h := &tablestream.Hiding{Documents: slices.Sorted(maps.Keys(file.Documents))}
 	for _, r := range file.Tables {
-		h.Rules = append(h.Rules, tablestream.Rule{Match: r.Match, To: r.To, Exclude: r.Exclude, Mask: r.Mask, Columns: r.Columns})
+		h.Rules = append(h.Rules, tablestream.Rule{
+			Match: r.Match, To: r.To, Exclude: r.Exclude, Mask: r.Mask, Columns: r.Columns, Extract: sourceRule(r).Extract,
+		})
 	}
 	encoded, _ := json.Marshal(h.Rules) // texts always can be
 	sum := sha256.Sum256(encoded)
 	h.ID = hex.EncodeToString(sum[:6])
 
 	for i, r := range file.Tables { // an edit of these hides nothing, so they are no part of the ID
-		h.Rules[i].Rename, h.Rules[i].Extract = r.Rename, sourceRule(r).Extract
+		h.Rules[i].Rename = r.Rename
+		if len(r.Columns) > 0 {
+			h.Rules[i].Add = r.Add
+		}
+	}
+	if slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Columns)+len(r.Extract) > 0 }) {
+		h.Tables = map[string]string{}
+		for name, d := range file.Documents {
+			addTablesByPath(h.Tables, name, d.Root, d.Embed)
+		}
 	}
 	return h
+}
+
+// addTablesByPath adds the table of a document or of an embedded field, and those that are embedded in it.
+func addTablesByPath(tables map[string]string, path, table string, embedded map[string]api.Embedding) {
+	tables[path] = table
+	for field, e := range embedded {
+		addTablesByPath(tables, path+"."+field, e.Table, e.Embed)
+	}
 }
 
 // HasOlderRules reports whether the topics of a pipeline may have records that show what the rules of its next file

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unique"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -233,5 +234,14 @@ func TestASurveyNamesTheKeysThatItHasNotSeen(t *testing.T) {
 
 	if err != nil || !slices.Equal(found.Unseen, []int{2, 4}) {
 		t.Errorf("the survey gives %+v and %v, want the unseen keys 2 and 4", found, err)
+	}
+}
+
+func TestAnUnavailableColumnIsFoundByItsStyledFormerName(t *testing.T) {
+	columns := []shapes.Column{{Name: "id"}, {Name: "body", FormerNames: []string{"BigText"}}}
+	history := &Table{Shape: &shapes.Shape{Columns: columns}, Names: "snake_case"}
+
+	if surely, _ := history.columnsLackingIn(event{unavailable: unique.Make("big_text")}); !slices.Equal(surely, []int{1}) {
+		t.Errorf("the event lacks the columns %v", surely)
 	}
 }

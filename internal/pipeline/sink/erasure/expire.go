@@ -207,7 +207,8 @@ func (t *Table) expireVersions(events []event, expired numberSet) {
 // lacks. The two differ after renames, since an event has the names of its own time.
 func (t *Table) columnsLackingIn(e event) (surely, perhaps []int) {
 	for name := range strings.FieldsFuncSeq(e.unavailable.Value(), func(r rune) bool { return r == ',' }) {
-		named := t.columnsWhere(func(c shapes.Column) bool { return c.Name == name || slices.Contains(c.FormerNames, name) })
+		isSpelled := func(former string) bool { return t.Names.Apply(former) == name }
+		named := t.columnsWhere(func(c shapes.Column) bool { return c.Name == name || slices.ContainsFunc(c.FormerNames, isSpelled) })
 		switch len(named) {
 		case 0:
 			named = t.columnsWhere(func(shapes.Column) bool { return true })

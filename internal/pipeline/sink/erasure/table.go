@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -22,6 +23,7 @@ type Table struct {
 	Target     *abilities.Target // must be a Scanner
 	Shape      *shapes.Shape
 	Casts      []*columntypes.Cast // for each column of the shape that has one
+	Names      namestyle.Style
 	Mode       string
 	IsArchived bool  // no task writes it
 	LastNumber int64 // of a history. The task may still be writing the rows after it

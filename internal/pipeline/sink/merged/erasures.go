@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -46,6 +47,7 @@ func (g *Target) Erasable(ctx context.Context, name contract.Name, isArchived bo
 		Target:     g.real,
 		Shape:      shape,
 		Casts:      casts,
+		Names:      namestyle.Style(g.cfg.Names),
 		Mode:       s.Mode,
 		IsArchived: isArchived,
 		LastNumber: p.numberInTable(p.State.LastID),

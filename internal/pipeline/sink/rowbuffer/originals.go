@@ -3,6 +3,7 @@ package rowbuffer
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -23,6 +24,8 @@ func (rb *Builder) takeOriginals(originals tablestream.Originals) error {
 		case o.Loss == "":
 		case c.IsKey:
 			return keyError(c, o.Data)
+		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero && !slices.Contains(rb.Hidden, o.Column):
+			return enc.castError(o.Column, fmt.Errorf("its value %.40q would be replaced", o.Data))
 		default:
 			rb.NoteReplaced(conditionOfLoss(enc.Name, c, o.Loss))
 		}

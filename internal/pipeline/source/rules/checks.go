@@ -84,6 +84,13 @@ func (s *Set) Warnings(tables []*Table) []error {
 			problems = append(problems, fmt.Errorf("the key of rule %d (match: %q) has no effect, since table %s has the key %s",
 				i+1, r.Match, matched[0].Name, strings.Join(matched[0].Key, ", ")))
 		}
+
+		for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
+			if from := r.Extract[name].From; r.hidingOf(name) == excluded && r.hidingOf(from) == shown && r.listsName(from) {
+				problems = append(problems, fmt.Errorf("rule %d (match: %q) excludes %s, but %s still has its value. To hide "+
+					"the value, exclude %[4]s too", i+1, r.Match, name, from))
+			}
+		}
 	}
 	return problems
 }

@@ -99,6 +99,7 @@ func TestRulesChooseRenameAndExtractColumns(t *testing.T) {
 		onlyID + city + `, "where": "row.city == 'Bonn'", "mask": {"city": "hash"}`: "[id=1 city=HASH]",
 		onlyID + city + `, "add": {"up": "row.city + '!'"}, "exclude": ["city"]`:    "[id=1 up=Bonn!]",
 
+		onlyID + city + `, "mask": {"doc": "hash"}`:        "Mask it too",
 		city + `, "mask": {"city": "hash"}`:                "doc still has its clear value",
 		city + `, "mask": {"doc": "null"}`:                 "Mask it too",
 		city + `, "mask": {"doc": "hash", "city": "null"}`: "[id=1 a=x b=y doc=HASH city=]",
@@ -167,6 +168,7 @@ func TestAListOutlastsTheNameOfItsTable(t *testing.T) {
 	renamed, copied, row := newOrders(), newOrders(), rowOf("1", "x", "y", "z")
 	set.Rename(renamed, tablestream.Name{Table: "old"})
 	copied.Name.Table, copied.MayBeCopy = "backup", true
+	set.NoteOriginal(copied, renamed)
 
 	for source, want := range map[*Table]string{renamed: "[id=1 a=x]", copied: "may be a copy"} {
 		if got := describeRow(t, set.ApplyAlone(source), row); !strings.Contains(got, want) {
@@ -216,5 +218,56 @@ func TestRandomSchemaChangesRevealNoColumn(t *testing.T) {
 	}
 	if pauses == 0 || pauses > 1000 {
 		t.Errorf("the table has paused %d times", pauses)
+	}
+}
+
+func expectPause(t *testing.T, set *Set, source *Table, want string) {
+	t.Helper()
+	if got := fmt.Sprint(set.ApplyAlone(source).Problem); !strings.Contains(got, want) {
+		t.Errorf("table %s has the problem %s, want %s", source.Name, got, want)
+	}
+}
+
+func TestAnUnseenRenameOfAnUnlistedColumnPausesItsTable(t *testing.T) {
+	set, _ := parseRule(`"columns": ["id", "a"]`)
+	polled, swapped, successor := newOrders(), newOrders(), newOrders()
+	set.Alter(polled, textColumns("id", "a", "doc"), true)
+	set.Alter(swapped, textColumns("id", "b", "a", "doc"), true)
+	successor.Columns = textColumns("id", "a", "doc")
+	set.Succeed(successor, newOrders())
+
+	for _, source := range []*Table{polled, swapped, successor} {
+		expectPause(t, set, source, "unlisted column")
+		set.Approve(source)
+		expectPause(t, set, source, "<nil>")
+	}
+}
+
+func TestANewTableIsACopyIfItHasAnUnlistedColumn(t *testing.T) {
+	set, _ := parseRule(`"columns": ["id", "a"]`)
+	for columns, want := range map[string]string{"id b": "may be a copy", "id a other": "<nil>"} {
+		added := &Table{Name: tablestream.Name{Table: "new"}, Columns: textColumns(strings.Fields(columns)...), MayBeCopy: true}
+		set.NoteOriginal(added, newOrders())
+		expectPause(t, set, added, want)
+	}
+}
+
+func TestAFilterPausesWithoutTheJSONOfItsColumn(t *testing.T) {
+	set, _ := parseRule(city + `, "where": "row.city != 'Bonn'"`)
+	source := newOrders()
+	set.Alter(source, textColumns("id"), false)
+	expectPause(t, set, source, "lacks the column doc, which where uses")
+}
+
+func TestAHiddenExtractionIsNotShownElsewhereUnnoticed(t *testing.T) {
+	set, _ := parseRule(`"columns": ["id"], "mask": {"city": "hash"}, ` +
+		strings.Replace(city, "{", `{"all": {"from": "body", "path": "address", "type": "json"}, `, 1))
+	source := newOrders()
+	set.Alter(source, textColumns("id", "doc:body"), false)
+	expectPause(t, set, source, "all still has its clear value")
+
+	set, _ = parseRule(city + `, "exclude": ["city"]`)
+	if got := fmt.Sprint(set.Warnings([]*Table{source})); !strings.Contains(got, "exclude doc too") {
+		t.Errorf("the warnings are %s", got)
 	}
 }

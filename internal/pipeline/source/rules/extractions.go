@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,8 +46,8 @@ func (r *rule) compileExtractions() (err error) {
 		}
 	}
 
-	return r.checkExtractedMasks(func(name string) hiding {
-		if !r.extracts(name) && !r.listsName(name) {
+	return r.checkExtractedMasks(strings.EqualFold, func(name string) hiding {
+		if !r.extracts(name) && !r.listsName(name) && r.hidingOf(name) == shown {
 			return excluded
 		}
 		return r.hidingOf(name)
@@ -56,7 +57,7 @@ func (r *rule) compileExtractions() (err error) {
 func (h hiding) isMask() bool { return h == hashed || h == nulled }
 
 // checkExtractedMasks returns an error if the targets would get the same value both masked and in the clear.
-func (r *rule) checkExtractedMasks(hidingOf func(name string) hiding) error {
+func (r *rule) checkExtractedMasks(isSameColumn func(a, b string) bool, hidingOf func(name string) hiding) error {
 	names := slices.Sorted(maps.Keys(r.Extract))
 	for _, name := range names {
 		from, own := r.Extract[name].From, hidingOf(name)
@@ -70,7 +71,7 @@ func (r *rule) checkExtractedMasks(hidingOf func(name string) hiding) error {
 		}
 
 		for _, other := range names {
-			if strings.EqualFold(r.Extract[other].From, from) && r.fields[other].Overlaps(r.fields[name]) && hidingOf(other) == shown {
+			if isSameColumn(r.Extract[other].From, from) && r.fields[other].Overlaps(r.fields[name]) && hidingOf(other) == shown {
 				return fmt.Errorf("extract: column %s has a mask, but %s still has its clear value. Remove or mask %[2]s", name, other)
 			}
 		}
@@ -164,11 +165,12 @@ func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable 
 		if r.extracts(name) {
 			return s.hidingOf(t, &Column{Column: tablestream.Column{Name: name}})
 		} else if i := t.Find(name); i >= 0 {
-			return s.hidingAt(t, i)
+			return cmp.Or(s.hidingOf(t, &t.Columns[i]), s.hidingAt(t, i)) // a mask counts even if it is unlisted
 		}
 		return excluded
 	}
-	if err := r.checkExtractedMasks(hidingOf); err != nil { // the masks of former names count now
+	isSameColumn := func(a, b string) bool { return t.Find(a) >= 0 && t.Find(a) == t.Find(b) }
+	if err := r.checkExtractedMasks(isSameColumn, hidingOf); err != nil { // the masks of former names count now
 		p.note(fmt.Errorf("table %s: %w", t.Name, err))
 	}
 
@@ -189,7 +191,7 @@ func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable 
 		}
 
 		c := tablestream.Column{ID: extractedPrefix + name, Name: name, ExtractedFrom: given.From, IsBackfilled: true}
-		c.Schema.Schema = e.Type.Schema
+		c.Schema.Schema, c.ExtractedPath = e.Type.Schema, given.Path
 		extended.Columns, extended.extractors = append(extended.Columns, Column{Column: c}), append(extended.extractors, e)
 	}
 	return extended

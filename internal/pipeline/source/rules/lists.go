@@ -2,8 +2,11 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // A rule's key columns excludes each column that it does not list. An entry stands for the one column that [Table.Find]
@@ -54,8 +57,36 @@ func (s *Set) describeLists(t *Table) (identity []any) {
 	return identity
 }
 
+// listsOf returns the Lists of the definition for some tables.
+func (s *Set) listsOf(tables []*Table) map[string][]string {
+	lists, hasAny := map[string][]string{}, false
+	for _, t := range tables {
+		r := s.ruleFor(t.Name)
+		lists[r.Match] = nil
+		if len(r.Columns) > 0 {
+			lists[r.Match], hasAny = slices.AppendSeq(slices.Clone(r.Columns), maps.Keys(r.Extract)), true
+			slices.Sort(lists[r.Match])
+		}
+	}
+	if !hasAny {
+		return nil
+	}
+	return lists
+}
+
+// Ignores reports whether the rule for a table has a list, and neither lists, names nor reads a column.
+func (s *Set) Ignores(name tablestream.Name, column string) bool {
+	r := s.ruleFor(name)
+	if r.listsName(column) || containsFold(r.namedColumns(), column) {
+		return false
+	}
+
+	reads := func(e *expression) bool { return e != nil && (e.usesWholeRow || containsFold(e.columns, column)) }
+	return !reads(r.where) && !slices.ContainsFunc(slices.Collect(maps.Values(r.added)), reads)
+}
+
 // noteNewlyListed sets WasUnlisted in the next columns of a table. If their IDs are guessed, a new column may be any
-// that has vanished.
+// that has vanished, and two columns may have swapped their names.
 func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
 	if s.describeLists(t) == nil {
 		return
@@ -69,7 +100,8 @@ func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
 
 		mayBeRenamed := isGuessed && !next.hasID(old.ID)
 		for i, c := range columns {
-			if c.ID == old.ID || mayBeRenamed && !t.hasID(c.ID) {
+			mayBeSwapped := isGuessed && i == at && len(columns) == len(t.Columns)
+			if c.ID == old.ID || mayBeSwapped || mayBeRenamed && !t.hasID(c.ID) {
 				columns[i].WasUnlisted = s.isListed(next, i)
 			}
 		}
@@ -88,10 +120,26 @@ func (s *Set) checkLists(t *Table) error {
 				t.Name, c.Name)
 		}
 	}
+	for _, name := range t.Lost {
+		if t.Find(name) < 0 && slices.ContainsFunc(s.rulesOf(t), func(r *rule) bool { return !r.listsName(name) }) {
+			return fmt.Errorf("table %s lacks the unlisted column %s, and may have its values under a listed name", t.Name, name)
+		}
+	}
 	if !t.MayBeCopy || !s.ruleFor(t.Name).isCatchAll() {
 		return nil
 	}
 
+	for _, name := range t.UnlistedElsewhere {
+		if i := t.Find(name); i >= 0 && !s.Hides(t, i) {
+			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which another table's rule does not "+
+				"list in columns", t.Name, name)
+		}
+	}
+	if !s.SplitsFields {
+		return nil
+	}
+
+	// The table of a topic does not know all its unlisted fields, so a copy is recognized by the listed ones.
 	for _, r := range s.rules {
 		if column := s.findShownBeyondList(r, t); column != "" {
 			return fmt.Errorf("the new table %s may be a copy, since it has the columns %s, which the rule for %q lists, and "+

@@ -73,6 +73,7 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 	for _, o := range first.outputs {
 		p.Definition.Columns = append(p.Definition.Columns, o.Column)
 	}
+	p.Definition.Lists = s.listsOf(tables)
 	s.addMapping(p, tables)
 	return p
 }
@@ -181,6 +182,9 @@ func (p *Result) bind(projection *Projection, e *expression, t extendedTable, co
 	for i, in := range v.inputs {
 		if extracted := t.extractorOf(in.column); extracted != nil {
 			v.inputs[i].column, v.inputs[i].extracted = extracted.source, extracted.forUser()
+			if column == "" && extracted.source < 0 && slices.Contains(e.required, in.name) {
+				v.missing = t.Columns[in.column].ExtractedFrom
+			}
 		}
 	}
 
@@ -249,7 +253,7 @@ func (p *Result) merge(name tablestream.Name, tables []*Table, server string) {
 				indexes[o.Name] = len(columns)
 				columns = append(columns, tablestream.Column{
 					ID: "." + o.Name, Name: o.Name, Schema: o.Schema, Dimensions: o.Dimensions, IsPoint: o.IsPoint,
-					RenamedFrom: o.RenamedFrom, ExtractedFrom: o.ExtractedFrom,
+					RenamedFrom: o.RenamedFrom, ExtractedFrom: o.ExtractedFrom, ExtractedPath: o.ExtractedPath,
 				})
 			}
 		}

@@ -24,6 +24,9 @@ type Table struct {
 	Lost    []string `json:"lost,omitempty"`
 
 	MayBeCopy bool `json:"may_be_copy,omitempty"` // it is newer than the connector, and none of its rows was sent yet
+
+	// UnlistedElsewhere names the columns that it may have copied from a table whose list excludes them.
+	UnlistedElsewhere []string `json:"unlisted_elsewhere,omitempty"`
 }
 
 // Column is a column of a [Table].
@@ -106,6 +109,15 @@ func (s *Set) hiddenNamesOf(t *Table, c *Column) []string {
 	})
 }
 
+// lostNamesOf returns what a table notes in Lost when a column vanishes that may have been renamed.
+func (s *Set) lostNamesOf(t *Table, column int) []string {
+	names := s.hiddenNamesOf(t, &t.Columns[column])
+	if !s.isListed(t, column) {
+		return addTo(names, t.Columns[column].Name)
+	}
+	return names
+}
+
 // Rename gives a table another name. The masks of the old one still apply.
 func (s *Set) Rename(t *Table, to tablestream.Name) {
 	if s.ruleFor(t.Name).HidesColumns() {
@@ -119,15 +131,14 @@ func (s *Set) Rename(t *Table, to tablestream.Name) {
 func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 	isReshaped := false
 	for i := range columns {
-		isNew := !slices.ContainsFunc(t.Columns, func(old Column) bool { return old.ID == columns[i].ID })
-		isReshaped = isReshaped || isNew && columns[i].IsBackfilled
+		isReshaped = isReshaped || !t.hasID(columns[i].ID) && columns[i].IsBackfilled
 	}
 
-	for _, old := range t.Columns {
+	for at, old := range t.Columns {
 		i := slices.IndexFunc(columns, func(c Column) bool { return c.ID == old.ID })
 		switch {
 		case i < 0 && isGuessed:
-			t.Lost = addTo(t.Lost, s.hiddenNamesOf(t, &old)...)
+			t.Lost = addTo(t.Lost, s.lostNamesOf(t, at)...)
 		case i < 0:
 			t.Dropped = addTo(t.Dropped, s.hiddenNamesOf(t, &old)...)
 		default:
@@ -155,18 +166,18 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	t.MayBeCopy = t.MayBeCopy && predecessor.MayBeCopy
 	t.Columns = slices.Clone(t.Columns)
 	if len(t.Columns) == 0 { // Alter will compare them with its own
-		for _, old := range predecessor.Columns {
-			t.Lost = addTo(t.Lost, s.hiddenNamesOf(predecessor, &old)...)
+		for at := range predecessor.Columns {
+			t.Lost = addTo(t.Lost, s.lostNamesOf(predecessor, at)...)
 		}
 		return
 	}
 
-	for _, old := range predecessor.Columns {
+	for at, old := range predecessor.Columns {
 		if i := t.Find(old.Name); i >= 0 {
 			t.Columns[i].FormerNames = addTo(t.Columns[i].FormerNames, old.FormerNames...)
 			t.Columns[i].WasUnlisted = old.WasUnlisted
 		} else {
-			t.Lost = addTo(t.Lost, s.hiddenNamesOf(predecessor, &old)...)
+			t.Lost = addTo(t.Lost, s.lostNamesOf(predecessor, at)...)
 		}
 	}
 }
@@ -180,8 +191,12 @@ func (s *Set) NoteOriginal(t, original *Table) {
 		t.Lost = addTo(t.Lost, original.Lost...)
 	}
 
+	hasList := s.describeLists(original) != nil
 	for i := range original.Columns {
 		old := &original.Columns[i]
+		if hasList && !isLacking(*old) && (old.WasUnlisted || !s.isListed(original, i)) {
+			t.UnlistedElsewhere = addTo(t.UnlistedElsewhere, old.Name)
+		}
 		if len(old.FormerNames) == 0 {
 			continue
 		}
@@ -194,6 +209,7 @@ func (s *Set) NoteOriginal(t, original *Table) {
 // Approve notes that a user has looked at a table, and wants it sent with the masks that it has.
 func (s *Set) Approve(t *Table) {
 	t.Dropped, t.Lost, t.MayBeCopy = addTo(t.Dropped, s.missingHidden(t)...), nil, false
+	t.UnlistedElsewhere = nil
 
 	t.Columns = slices.Clone(t.Columns)
 	for i := range t.Columns {

@@ -213,8 +213,14 @@ func (t *Table) grow(e *Event, v connectapi.Value, canRebuild func() bool) (isCh
 	g := growth{Table: t, event: e, canRebuild: canRebuild, columns: slices.Clone(t.Columns)}
 	row, in := v.Schema(), v.Reader()
 	for _, f := range row.Fields() {
+		value := in.Value(f.Schema)
+		// Events keep their unlisted columns, so that checkHidden notices a rename.
+		if !t.HasEvents && t.settings.rules.Ignores(t.Name, f.Name) && len(t.columnsOf(t.Columns, f.Name)) == 0 {
+			continue
+		}
+
 		err := g.add(f)
-		if isLongInteger(in.Value(f.Schema)) && err == nil {
+		if isLongInteger(value) && err == nil {
 			err = g.addLongInteger(f)
 		}
 		if err != nil {
@@ -406,7 +412,8 @@ func (g *growth) checkHidden(row *connectapi.Schema) error {
 	accept := func() { t.FieldSets = append(t.FieldSets[max(len(t.FieldSets)+1-maxFieldSets, 0):], digest) }
 	for i := t.firstField(); i < len(t.Columns); i++ {
 		field := fieldOf(&t.Columns[i])
-		if t.settings.rules.HidesByName(&t.Table, i) && !slices.Contains(names, field) {
+		isWatched := t.settings.rules.HidesByName(&t.Table, i) || t.HasEvents && !mayOmit && t.settings.rules.Hides(&t.Table, i)
+		if isWatched && !slices.Contains(names, field) {
 			return obstaclef(accept, "it lacks the column %s, which a rule hides, and may have its values under another name. "+
 				"Add that name to the rule if so, and resume the table", field)
 		}

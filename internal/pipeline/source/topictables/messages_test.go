@@ -163,3 +163,25 @@ func changesOf(s *Stream, parser *Parser, e *Event, canRebuild bool) []tablestre
 	}
 	return nil
 }
+
+func TestUnlistedFieldsOnlyMatterWhenAnEventLosesOne(t *testing.T) {
+	const event = `{"op":"c","source":{},"before":null,"after":%s}`
+	for format, rows := range map[string][]string{
+		"%s":  {`{"id":1,"a":1,"b":2,"c":3,"d":null}`, `{"id":1,"a":1,"e":2}`},
+		event: {`{"id":1,"a":1,"secret":2}`, `{"id":1,"a":2}`},
+	} {
+		settings, _ := NewSettings(topicspec.Config{Rules: `[{"match":"*","columns":["id","a"],"key":["id"]}]`, MaxColumns: 3})
+		own := &Table{HasEvents: format == event}
+		own.Name = NameOfTopic("t")
+		own.Open(settings, func(connectapi.Condition) {})
+		s, parser := Stream{Name: own.Name, Tables: []*Table{own}}, settings.NewParser()
+
+		for i, row := range rows {
+			var e Event
+			e.Value = connectapi.NewValue(nil, fmt.Appendf(nil, format, row))
+			if isRefused := changesOf(&s, parser, &e, true) == nil; isRefused != (own.HasEvents && i == 1) {
+				t.Errorf("%s is refused: %t", row, isRefused)
+			}
+		}
+	}
+}
