@@ -64,6 +64,9 @@ type Receipt struct {
 	Replaced []connectapi.Condition `json:"replaced,omitempty"` // for the values that the target can't hold
 
 	HasInvalidDates bool `json:"invalid_dates,omitempty"` // a value has [LossOfDate]
+
+	// Attempt tells the table that has the rows from one that the sink has created again for the same load. 0: unknown.
+	Attempt int64 `json:"attempt,omitempty"`
 }
 
 // NamesTarget reports whether a list of targets, as in [Header.LoadsFor], includes a target.

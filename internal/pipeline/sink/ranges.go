@@ -100,6 +100,10 @@ func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) e
 		return nil
 	}
 
+	if receipt.Attempt != s.Load.Attempt && min(receipt.Attempt, s.Load.Attempt) != 0 {
+		return ld.writer.abandonRanges("somebody has dropped or replaced the target's table during its load")
+	}
+
 	if receipt.Data != nil && !ld.writer.buffer.HasReceipts() {
 		if err := ld.writer.flushRows(ctx); err != nil {
 			return err

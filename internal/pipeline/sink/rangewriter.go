@@ -86,7 +86,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 	t.state.HasValidDates = true // for the receipt
 	s.buffer.Reuse(s.memory.spareData)
 	s.buffer.Stamp = t.state.RangeStamp().Text()
-	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{}, contract.Append
+	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{Attempt: t.state.Load.Attempt}, contract.Append
 	if l.MayOverlap {
 		s.op = contract.Upsert
 	}

@@ -3,6 +3,7 @@ package tablestate
 import (
 	"cmp"
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
@@ -129,7 +130,7 @@ func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) 
 	position, isOutdated := s.Position, !wasCurrent || s.IsRejected
 	s.Offset = offset
 	s.BeginLoad(r)
-	s.Load.FirstID = s.LastID
+	s.Load.FirstID, s.Load.Attempt = s.LastID, int64(rand.Uint32())
 	s.Offset, s.NeedsLoad = offset+1, isOutdated
 	if wasCurrent && s.Mode == contract.Mirror { // a source that is restarted may repeat changes that the old table has
 		s.Position = position

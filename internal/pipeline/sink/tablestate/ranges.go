@@ -24,7 +24,8 @@ type RangeLoad struct {
 	Done       RangeSet `json:"done,omitzero"`
 	FirstID    int64    `json:"first_id,omitempty"`
 	LastID     int64    `json:"last_id,omitempty"`
-	Task       int64    `json:"task,omitempty"` // of the last StepResume
+	Task       int64    `json:"task,omitempty"`    // of the last StepResume
+	Attempt    int64    `json:"attempt,omitempty"` // see tablestream.Receipt
 
 	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
 
