@@ -345,3 +345,20 @@ func TestATableWhoseRangesAreRefusedNeedsAnotherLoad(t *testing.T) {
 		}
 	})
 }
+
+func TestATableThatIsDroppedAfterItsLastRangeNeedsAnotherLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := loadingMemory{newMemory(true)}
+		p := newPipeline(t, m)
+		p.beginLoad("a", 1)
+		p.writeRange("a", 1, 7)
+
+		p.restart()
+		delete(m.tables, replica.Name{Table: "a"})
+		p.endLoad("a", 1)
+
+		if got := p.statusOf("a"); !got.NeedsLoad {
+			t.Errorf("the table has %v, and the status %+v", m.read(t, "a"), got)
+		}
+	})
+}
