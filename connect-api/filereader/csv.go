@@ -27,8 +27,7 @@ type csvRows struct {
 	skippedRows      int64 // that could be data, since they have a cell for each column
 }
 
-// nextCells returns a cell for each column. It skips blank rows, and the header where files were joined. In a table with
-// one column, an empty line is how programs write null, so that is a row.
+// nextCells returns a cell for each column. It skips blank rows, and the header where files were joined.
 func (r *csvRows) nextCells() ([]cell, error) {
 	r.followsEmptyRow = false
 	for {
@@ -41,9 +40,10 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		for filled > 0 && len(trim(cells[filled-1].text)) == 0 {
 			filled--
 		}
-		keepsEmpty := width == 1 && r.file.NeedsColumns && r.file.Part.Sheet == ""
+		isList := width == 1 && r.file.Part.Sheet == ""
+		keepsEmpty := isList && r.file.KeepsEmptyRows
 		if filled == 0 && !keepsEmpty || r.isHeader(cells[:filled]) {
-			if len(cells) >= max(width, 2) {
+			if isList || len(cells) >= max(width, 2) {
 				r.skippedRows++
 			}
 			r.followsEmptyRow = filled == 0
@@ -298,7 +298,7 @@ func (d *csvDecoder) valueOf(column *csvColumn) (text []byte, isNull bool) {
 
 	c := &d.splitter.cells[column.index]
 	switch {
-	case column.kind != textKind:
+	case !column.isVerbatim():
 		text = trim(c.text)
 		return text, isNullWord(text)
 	case len(c.text) > 0 || !column.isOptional:

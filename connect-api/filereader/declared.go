@@ -80,6 +80,11 @@ func (c *converter) declare(kind ColumnKind, cells *columnProfile) {
 	}
 }
 
+// isVerbatim reports whether white space and words such as NA are part of a cell's value.
+func (c *converter) isVerbatim() bool {
+	return c.kind == textKind || c.declared == pollspec.BytesColumn
+}
+
 // literal returns a cell as all databases spell it.
 func (c *converter) literal(text []byte) []byte {
 	switch {

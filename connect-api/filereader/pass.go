@@ -79,12 +79,18 @@ func (p *pass[P]) run() ([]Piece, error) {
 	isSeekable := p.isPlain && len(p.file.spools) == 0
 	p.pieces = []Piece{{}}
 
-	for isSteady := false; ; {
+	// A failed round wastes most of its blocks, so each one in a row doubles the number of blocks that are then read alone.
+	const maxBackoff = 128
+	for alone, backoff := 1, 1; ; {
 		if isSeekable && p.at.Offset-p.pieces[len(p.pieces)-1].From.Offset >= sizes.pieceBytes {
 			p.pieces = append(p.pieces, Piece{From: p.position()})
 		}
-		if isSteady && p.hasLines {
-			isSteady = p.readBlocks()
+		if alone <= 0 && p.hasLines {
+			if p.readBlocks() {
+				backoff = 1
+			} else {
+				alone, backoff = backoff, min(2*backoff, maxBackoff)
+			}
 			continue
 		}
 
@@ -95,7 +101,7 @@ func (p *pass[P]) run() ([]Piece, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		isSteady = true
+		alone--
 	}
 }
 

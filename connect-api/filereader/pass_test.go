@@ -3,6 +3,7 @@ package filereader
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -160,6 +161,40 @@ func checkPieces(t *testing.T, name, content string, sizes passSizes) {
 	}
 }
 
+// changingProfiler reads empty lines, and learns something from each block.
+type changingProfiler struct {
+	text  *text
+	forks *int
+}
+
+func (p changingProfiler) step() error {
+	if len(p.text.unread()) == 0 {
+		return io.EOF
+	}
+	p.text.advance(1, 1)
+	return nil
+}
+
+func (p changingProfiler) fork(t *text) changingProfiler {
+	*p.forks++
+	return changingProfiler{t, p.forks}
+}
+
+func (changingProfiler) join(changingProfiler) bool { return true }
+
+func TestPassWastesFewBlocksWhileItsStateChanges(t *testing.T) {
+	const blocks = 200
+	f := &file{sizes: passSizes{blockBytes: 10, blocks: 8}}
+	lines := &text{file: f, lineEnd: '\n', err: io.EOF, buffer: bytes.Repeat([]byte{'\n'}, 10*blocks)}
+	p := pass[changingProfiler]{text: lines, profiler: changingProfiler{lines, new(int)}, hasLines: true}
+
+	_, err := p.run()
+
+	if forks := *p.profiler.forks; err != nil || forks == 0 || forks > blocks/2 {
+		t.Errorf("%d blocks took %d forks: %v", blocks, forks, err)
+	}
+}
+
 // mutate replaces, adds or removes a few characters.
 func mutate(r *rand.Rand, text, alphabet string) []byte {
 	for range r.IntN(3) {
@@ -204,10 +239,11 @@ func TestTablesLoseNoRowsOrListsSilently(t *testing.T) {
 	for _, c := range []struct{ content, rows, note string }{
 		{"e\r\na\r\n\r\n\"\"\r\ne\r\n", `{"e":"a"} {"e":null} {"e":null} {"e":"e"}`, ""},
 		{"a,b\nx,y\n,\n\na,b\n", `{"a":"x","b":"y"}`, "skipped (2 in a.csv)"},
+		{"id\n1\n2\n\n", `{"id":1} {"id":2}`, "skipped (1 in a.csv)"},
 		{"id,tags\n1,\"3,1\"\n", `{"id":1,"tags":3.1}`, "may have lists"},
 	} {
 		o := named("a.csv")
-		o.NeedsColumns = true
+		o.NeedsColumns, o.KeepsEmptyRows = true, c.note == ""
 
 		if got := readAll(t, c.content, o); strings.Join(got.rows, " ") != c.rows || !strings.Contains(got.notes, c.note) {
 			t.Errorf("%q gives %s with %q and %v", c.content, got, got.notes, got.err)
@@ -219,9 +255,10 @@ func TestCellsAreReadForTheirDeclaredColumns(t *testing.T) {
 	o := named("a.csv")
 	o.Declared = &Declared{Kinds: map[string]ColumnKind{"t": "text", "n": "number", "b": "boolean", "x": "bytes", "d": "time"}}
 
-	got := readAll(t, "T;n;b;x;d\n1.10;-010,5;Yes;\\x00\\xff;20240131\nNA;0;f;;NA\n", o)
+	got := readAll(t, "T;n;b;x;d\n1.10;-010,5;Yes;\\x00\\xff;20240131\nNA;0;f;;NA\n;;t; NA;\n", o)
 
-	want := `{"T":"1.10","n":"-10.5","b":"1","x":"AP8=","d":"20240131"}` + "\n" + `{"T":"NA","n":"0","b":"0","x":null,"d":null}`
+	want := `{"T":"1.10","n":"-10.5","b":"1","x":"AP8=","d":"20240131"}` + "\n" + `{"T":"NA","n":"0","b":"0","x":null,"d":null}` + "\n" +
+		`{"T":null,"n":null,"b":"1","x":"IE5B","d":null}`
 	if got.String() != want {
 		t.Errorf("the rows are %s with %v, want %s", got, got.err, want)
 	}

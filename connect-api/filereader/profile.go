@@ -370,7 +370,7 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 		return &Error{Line: c.exampleLine, Err: fmt.Errorf(message, c.example, p.names[column], question, setting)}
 	}
 
-	if c.hasNullWords && to.kind != textKind {
+	if c.hasNullWords && !to.isVerbatim() {
 		f.note(fmt.Sprintf("words such as N/A in column %.100q are read as null", p.names[column]))
 	}
 

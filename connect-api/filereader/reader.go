@@ -25,6 +25,9 @@ type Options struct {
 	// NeedsColumns makes structs of JSON Lines and of plain lines, too. Otherwise they are JSON without a schema, and strings.
 	NeedsColumns bool
 
+	// KeepsEmptyRows reads an empty line in CSV with one column as a row, since that is how programs write null.
+	KeepsEmptyRows bool
+
 	// Aliases has the fields of Schema for the columns that the file spells in another case.
 	Aliases *Aliases
 

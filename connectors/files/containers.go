@@ -241,7 +241,10 @@ func (in *inbox) addParts(l *listing, container inboxFile, listed []filereader.L
 		if f.part = p; len(tops) > 1 && topOf(p) != "" && in.Table == "" {
 			name += "_" + topOf(p)
 		}
-		if sheets[p.Member] > 1 {
+		if sheets[p.Member] > 1 && in.Table != "" {
+			f.problem = &filereader.Error{Err: fmt.Errorf("file %s has several sheets, but all files go into one table. "+
+				"Choose a sheet such as %q with --sheet or the URL's parameter sheet", f.Path, p.Sheet)}
+		} else if sheets[p.Member] > 1 {
 			name += "_" + p.Sheet
 		}
 		l.tables[in.tableID(name)] = append(l.tables[in.tableID(name)], f)

@@ -8,11 +8,13 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connectors/files/internal/storage"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
@@ -57,12 +59,63 @@ func (s *settings) declaredFor(id cdc.TableID) *filereader.Declared {
 	return &filereader.Declared{Kinds: s.declared.Tables[id.String()], IsPending: s.declared.IsPending}
 }
 
-// noteLake notes whether a file or a folder is the metadata of a lake's table.
+// keepsEmptyRows reports whether an empty line in a file with one column is a row. A pipeline has to keep the rows that its
+// targets have. And a key or an existing table would refuse the null, or replace it with a new id.
+func (s *settings) keepsEmptyRows() bool {
+	if s.Copy == "" || s.CopyColumns != "" {
+		return false
+	}
+
+	type rule struct{ Key []string }
+	var rules []rule
+	_ = json.Unmarshal([]byte(s.Rules), &rules) // package cdc reports wrong rules
+	return !slices.ContainsFunc(rules, func(r rule) bool { return len(r.Key) > 0 })
+}
+
+// checkSameColumns returns an error if one of a table's files lacks a column. In an existing table, its rows would get
+// null instead of their present values or the default.
+func (t *table) checkSameColumns(schemas []*connectapi.Schema) error {
+	for i, s := range schemas {
+		for _, field := range t.inFiles.Fields() {
+			if len(s.Fields()) > 0 && s.FieldIndex(field.Name) < 0 {
+				return fmt.Errorf("file %s lacks the column %.100q that other files have, so its rows would get null. "+
+					"Copy the files one at a time", t.files[i].path(), field.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func (in *inbox) hasGlob() bool { return strings.ContainsAny(in.Entry, "*?") }
+
+// noteLake notes whether a listed file or folder is the metadata of a lake's table whose files a copy would read.
 func (in *inbox) noteLake(name string) {
+	if in.Copy != "" && (in.hasGlob() || in.isInEntry(name)) {
+		in.noteMetadata(name)
+	}
+}
+
+// noteLakeAbove notes whether a local folder has the data or a partition of a lake's table.
+func (in *inbox) noteLakeAbove() {
+	if _, isLocal := in.store.(storage.Local); !isLocal || in.Entry != "" && !in.hasGlob() {
+		return
+	}
+
+	for folder := path.Clean(in.Folder); path.Base(folder) == "data" || strings.Contains(path.Base(folder), "="); {
+		folder = path.Dir(folder)
+		for _, parent := range []string{folder, path.Join(folder, "metadata")} {
+			entries, _ := os.ReadDir(parent) // a copy needs no access to it
+			for _, e := range entries {
+				in.noteMetadata(path.Join(parent, e.Name()))
+			}
+		}
+	}
+}
+
+// noteMetadata notes the table of a lake if a path is its metadata.
+func (in *inbox) noteMetadata(name string) {
 	folder, advice := path.Dir(name), ""
 	switch base := path.Base(name); {
-	case in.Copy == "" || !in.isInEntry(name):
-		return
 	case base == "_delta_log":
 		advice = "Delta Lake. Export it with a reader such as DuckDB's delta_scan"
 	case base == ".hoodie":

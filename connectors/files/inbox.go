@@ -83,7 +83,7 @@ func (in *inbox) enters(folder string) bool {
 func (in *inbox) isInEntry(filePath string) bool {
 	top, _, _ := strings.Cut(in.nameOf(filePath), "/")
 	isMatch, _ := path.Match(in.Entry, top) // a malformed pattern is a plain name
-	return in.Entry == "" || top == in.Entry || isMatch && strings.ContainsAny(in.Entry, "*?")
+	return in.Entry == "" || top == in.Entry || isMatch && in.hasGlob()
 }
 
 func (in *inbox) selects(e storage.Entry) bool {
@@ -108,6 +108,9 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 	in.unread = nil
 	listed := map[string]bool{}
 	err = in.store.List(ctx, in.Folder, in.enters, func(e storage.Entry) {
+		if top, _, isInFolder := strings.Cut(in.nameOf(e.Path), "/"); isInFolder && in.Copy != "" { // a bucket lists no folders
+			in.noteLake(path.Join(in.Folder, top))
+		}
 		if !in.selects(e) {
 			return
 		}
@@ -138,6 +141,7 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 	}
 	if in.Copy != "" && in.firstListed == nil {
 		in.firstListed = listed
+		in.noteLakeAbove()
 	}
 
 	slices.SortFunc(files, func(a, b inboxFile) int { return strings.Compare(a.name, b.name) })
@@ -218,7 +222,7 @@ func (s *settings) open(ctx context.Context, f inboxFile, o filereader.Options) 
 	}
 
 	o.Config, o.Name, o.Size, o.Part = s.formatConfig, f.name, f.Size, f.part
-	o.SheetPath = s.keptPath(f, ".csv")
+	o.SheetPath, o.KeepsEmptyRows = s.keptPath(f, ".csv"), s.keepsEmptyRows()
 	reader, err := filereader.Open(content, o)
 	if err != nil {
 		_ = content.Close() // nothing was written

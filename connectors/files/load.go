@@ -111,7 +111,10 @@ func (t *tables) useProfiles(next *table, profiles map[fileVersion]fileProfile) 
 		next.notes, next.correction = append(next.notes, p.notes...), cmp.Or(next.correction, p.correction)
 	}
 
-	if err := next.merge(schemas); err != nil {
+	if err = next.merge(schemas); err == nil && t.declared.AddsRows {
+		err = next.checkSameColumns(schemas)
+	}
+	if err != nil {
 		return &filereader.Error{Err: err}
 	}
 	t.reportAssumed(next.id, next.note())

@@ -47,7 +47,11 @@ func (s *scanSession) addRows(ctx context.Context, r cutovers.Staged) (result cu
 	case len(own.Current) != r.Tables:
 		err = errors.New("another copy has taken over the staged rows of a table. Run only one at a time")
 	default:
-		result.Tables, err = appender.AddRows(ctx, own.Current)
+		result, err = appender.AddRows(ctx, own.Current)
+	}
+
+	if err != nil && !errors.Is(err, cutovers.ErrUnconfirmed) {
+		result, err = cutovers.Added{Refusal: err.Error()}, nil
 	}
 	return result, err
 }

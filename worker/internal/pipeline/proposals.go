@@ -49,7 +49,7 @@ func (f Forecast) addProposals(plan *api.PipelinePlan) {
 
 func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
 	lacksDecimals := target.Can().CutsOver && !slices.Contains(target.Parts(), "host") // a database in a file stores them as floats
-	if !target.HasSetting(tablestream.TypesKey) || lacksDecimals || f.Resolved.HasServers {
+	if !target.HasSetting(tablestream.TypesKey) || lacksDecimals {
 		return nil
 	}
 

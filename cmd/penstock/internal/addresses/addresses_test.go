@@ -71,6 +71,7 @@ func TestTargetsMeanWhatTheyLookLike(t *testing.T) {
 		"s3://my.bucket":              "parquet+s3://my.bucket  .parquet",
 		"gs://b/a.csv?anonymous=true": "parquet+gs://b/?anonymous=true a.csv .csv",
 		"shop.db":                     "sqlite:///DIR/shop.db",
+		"sqlite:shop.db":              "sqlite:///DIR/shop.db",
 		"parquet:///x":                "parquet:///x",
 		"x.duckdb":                    "!./export",
 		"x.xlsx":                      "!--escape-formulas",

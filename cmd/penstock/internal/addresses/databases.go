@@ -23,7 +23,7 @@ var (
 
 // fromOtherForms returns our URL for a database that is written as for JDBC, SQLAlchemy or libpq. It returns any other text as it is.
 func fromOtherForms(text string) string {
-	if path, isSQLite := strings.CutPrefix(text, "jdbc:sqlite:"); isSQLite {
+	if path, isSQLite := strings.CutPrefix(strings.TrimPrefix(text, "jdbc:"), "sqlite:"); isSQLite {
 		return "sqlite://" + strings.TrimPrefix(path, "//")
 	}
 

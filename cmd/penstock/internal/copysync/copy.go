@@ -342,7 +342,7 @@ func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress i
 }
 
 // handCopyOver ends a copy. See [api.CutoverRequest] for stagedTables.
-func (s *session) handCopyOver(ctx context.Context, name string, stagedTables int) ([]api.AddedRows, error) {
+func (s *session) handCopyOver(ctx context.Context, name string, stagedTables int) (api.Cutover, error) {
 	report, err := s.Worker.StartCutover(ctx, name, api.CutoverRequest{AllowsMissing: true, StagedTables: stagedTables})
 	if err == nil {
 		report, err = s.AwaitCutover(ctx, report)
@@ -350,5 +350,5 @@ func (s *session) handCopyOver(ctx context.Context, name string, stagedTables in
 	if s.NoteOnce(report.Missing); err == nil && report.State != api.CutoverDone {
 		err = errors.New(report.Problem)
 	}
-	return report.Added, err
+	return report, err
 }

@@ -21,7 +21,11 @@ var copyAdvice = []struct{ flags, advice string }{
 	{"src-stream stream streams collection collections include n", "Choose tables with --tables, as in --tables 'orders,sales.*'"},
 	{"exclude T", "Leave tables out with --exclude-tables"},
 	{"tgt-object target-table table-name into name rename", "Name the table in the target with --as"},
-	{"where limit select sql command c e q", "Use --query, as in --query 'SELECT id, total FROM orders WHERE total > 100 LIMIT 10'"},
+	{
+		"where limit select sql command c e q",
+		"Use --query, as in --query 'SELECT id, total FROM orders WHERE total > 100 LIMIT 10'. " +
+			"To query files, first copy them into a database such as work.db",
+	},
 	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
 	{"mode insert merge on-conflict update", "Choose --append, --upsert or --replace for tables that exist"},
 	{"primary-key pk unique-key", "With --upsert, name the columns with --key. To give a new table a key, use -f with a rule that has key"},

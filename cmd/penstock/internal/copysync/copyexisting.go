@@ -110,6 +110,7 @@ func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePla
 	}
 
 	planWith := func(d pollspec.Declared) (api.PipelinePlan, error) {
+		d.AddsRows = r.options.adding.mode() != ""
 		encoded, _ := json.Marshal(d) // texts always can be
 		file.Source.Config = pipelineclient.WithSetting(file.Source.Config, pollspec.DeclaredKey, string(encoded))
 		return r.PlanWithLogins(ctx, file)
@@ -186,8 +187,7 @@ func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 	if err != nil {
 		err = fmt.Errorf("the copy has failed, and no table was changed:\n%s", stagingTable.ReplaceAllString(err.Error(), "the table"))
 	} else {
-		r.failure = failedCommit
-		r.report.Added, err = r.handCopyOver(ctx, file.Name, countTables(file, r.report.PipelineStatus))
+		err = r.commitRows(ctx, file)
 	}
 
 	switch {
@@ -205,6 +205,21 @@ func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 		_, _ = r.handCopyOver(cleanupCtx, file.Name, 0) // otherwise the next copy removes the staging tables
 	}
 	return err
+}
+
+// commitRows commits the staged rows. A failure is of the kind failedCommit unless the tables are known to be unchanged.
+func (r *copyRun) commitRows(ctx context.Context, file api.Pipeline) error {
+	report, err := r.handCopyOver(ctx, file.Name, countTables(file, r.report.PipelineStatus))
+	if r.report.Added = report.Added; len(report.Added) > 0 {
+		r.NoteWarnings(report.Warnings)
+		return err
+	}
+
+	if isUnchanged := report.State == api.CutoverFailed && report.Step != pollspec.CommitStep; err == nil || isUnchanged {
+		return err
+	}
+	r.failure = failedCommit
+	return fmt.Errorf("%w\nThe tables have all new rows or none. Check that before you repeat the copy", err)
 }
 
 // checkNothingReplaced returns an error if a value was staged as another one, of which other copies only warn.

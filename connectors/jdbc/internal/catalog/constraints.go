@@ -3,6 +3,8 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -19,6 +21,18 @@ UNION ALL SELECT '', name FROM pragma_table_info(?1) WHERE pk > 0`
 
 // UniqueKeys returns the columns of the unique indexes that an upsert can use, by a name for each index.
 func UniqueKeys(ctx context.Context, q sqldb.Querier, d sqldb.Dialect, name sqldb.TableName) (map[string][]string, error) {
+	indexes, err := UniqueIndexes(ctx, q, d, name)
+	if d.IsMySQL() {
+		for index, parts := range indexes {
+			indexes[index] = slices.DeleteFunc(parts, func(column string) bool { return column == "" })
+		}
+		maps.DeleteFunc(indexes, func(_ string, columns []string) bool { return len(columns) == 0 })
+	}
+	return indexes, err
+}
+
+// UniqueIndexes is like [UniqueKeys], but also has the expressions in MySQL's indexes, each as an empty name.
+func UniqueIndexes(ctx context.Context, q sqldb.Querier, d sqldb.Dialect, name sqldb.TableName) (map[string][]string, error) {
 	query, args := uniqueKeysOfSQLite, []any{name.Table}
 	if d.IsMySQL() {
 		query, args = uniqueKeysOfMySQL, []any{name.Catalog, name.Table}

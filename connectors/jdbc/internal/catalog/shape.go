@@ -81,9 +81,8 @@ func (s *Shape) HasPrimaryKey() bool {
 }
 
 const uniqueKeysOfMySQL = `
-SELECT index_name, column_name FROM information_schema.statistics
-WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?
-	AND non_unique = 0 AND column_name IS NOT NULL`
+SELECT index_name, COALESCE(column_name, '') FROM information_schema.statistics
+WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND non_unique = 0`
 
 // CheckUniqueKey returns an error if an upsert on MySQL would always insert. The other databases refuse such a statement.
 func (s *Shape) CheckUniqueKey(ctx context.Context, db *sqldb.DB) error {

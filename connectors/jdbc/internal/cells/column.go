@@ -20,7 +20,7 @@ type Column struct {
 	IsExactText   bool // its texts are only equal if their bytes are
 	ReplacesNull  bool // the database may store the current time in place of a null
 	IsPrepared    bool // a user has chosen its type in a replica, so a value that it would change is refused
-	RefusesNanos  bool // of such a column: nothing has cut its times to microseconds before
+	HasRawCells   bool // of such a column in a copy: nothing has parsed its texts, or cut its times to microseconds
 	HasFullSchema bool // it belongs to a replica with the full schema
 	IsEnum        bool // of PostgreSQL, in such a replica
 	MoneyScale    int  // of PostgreSQL's money, which depends on lc_monetary

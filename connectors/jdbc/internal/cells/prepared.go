@@ -21,6 +21,7 @@ var (
 	errRounded    = errors.New("it would be rounded")
 	errPadding    = errors.New("the column pads or trims its end")
 	errNoLabel    = errors.New("it is none of the column's labels")
+	errNoBoolean  = errors.New("it is no boolean such as true or 0")
 	errShortYear  = errors.New("it would become a year with four digits")
 	errOtherSet   = errors.New("it is no list of the column's labels in their order")
 	errOtherUUID  = errors.New("it is no UUID in lower case with hyphens")
@@ -122,6 +123,7 @@ func (e *Encoder) checkKept(cell []byte) error {
 	case e.isRounded, e.element != nil && e.element.isRounded:
 		return errRounded
 	case e.dialect == sqldb.SQLite:
+		return e.checkSQLiteText(cell)
 	case c.isPadded(e.dialect) && bytes.HasSuffix(cell, []byte(" ")) && !isPaddedInSource(e.field.Type):
 		return errPadding
 	case c.Type == "binary" && len(cell) < c.Size:
@@ -140,12 +142,35 @@ func (e *Encoder) checkKept(cell []byte) error {
 		return errShortYear
 	case c.Type == "name" && len(cell) > maxNameBytes:
 		return errPadding
-	case c.hasSeconds() && c.RefusesNanos && fractionDigits(cell) > microsecondDigits:
+	case c.hasSeconds() && c.HasRawCells && fractionDigits(cell) > microsecondDigits:
 		return errRounded
 	case c.hasSeconds() && c.Size < microsecondDigits && (c.Size >= 0 || e.dialect.IsMySQL()):
 		if fractionDigits(cell) > max(c.Size, 0) {
 			return errRounded
 		}
+	}
+	return nil
+}
+
+// checkSQLiteText returns an error for a raw text that is no value for a column of dates or booleans, since SQLite would
+// store it. Applications also keep numbers in such columns.
+func (e *Encoder) checkSQLiteText(cell []byte) error {
+	c := e.column
+	isChecked := c.Kind.HasDate() || c.Kind == table.Bool
+	if !isChecked || !c.HasRawCells || e.field.Kind != table.String {
+		return nil
+	}
+
+	text := string(cell)
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
+		return nil
+	}
+	if c.Kind.HasDate() {
+		_, _, err := table.ParseTimestamp(text)
+		return err
+	}
+	if _, err := strconv.ParseBool(text); err != nil {
+		return errNoBoolean
 	}
 	return nil
 }

@@ -28,34 +28,36 @@ import (
 // In the statements, t is the user's table and n has the new rows.
 
 // AddRows adds the staged rows to the user's tables, in one transaction.
-func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added []cutovers.AddedRows, _ error) {
-	r := a.target
+func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added cutovers.Added, _ error) {
 	all, err := a.matchParentsFirst(ctx, tables)
 	if err != nil {
-		return nil, err
+		return cutovers.Added{}, err
+	}
+	for _, m := range all {
+		added.Warnings = append(added.Warnings, m.sequenceWarnings(ctx)...)
 	}
 
 	tx, err := a.begin(ctx)
 	if err != nil {
-		return nil, err
+		return cutovers.Added{}, err
 	}
 	defer store.Release(tx)
 
 	for _, m := range all {
 		rows, err := m.addRows(ctx, tx)
 		if err != nil {
-			return nil, fmt.Errorf("no table was changed, because of table %s: %w", m.table.Name, withDetail(err))
+			return cutovers.Added{}, fmt.Errorf("no table was changed, because of table %s: %w", m.table.Name, withDetail(err))
 		}
-		added = append(added, rows)
+		added.Tables = append(added.Tables, rows)
 	}
 
 	switch err := tx.Commit(); {
 	case err == nil:
 		return added, nil
 	case sqldb.Classify(err) == sqldb.Away || ctx.Err() != nil:
-		return nil, fmt.Errorf("%s has not confirmed the commit, so check whether it has the rows: %w", r.DB, err)
+		return cutovers.Added{}, fmt.Errorf("%w by %s: %w", cutovers.ErrUnconfirmed, a.target.DB, err)
 	default:
-		return nil, fmt.Errorf("no table was changed: %w", withDetail(err))
+		return cutovers.Added{}, fmt.Errorf("no table was changed: %w", withDetail(err))
 	}
 }
 
@@ -157,12 +159,14 @@ func (m *matching) parents(ctx context.Context) ([][]string, error) {
 
 func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added cutovers.AddedRows, err error) {
 	added.Table = m.table.Name.String()
-	if err := m.claimRows(ctx, tx); err != nil {
-		return added, err
+	for _, check := range []func(context.Context, *batches.Transaction) error{
+		m.claimRows, m.checkKeys, m.checkPrimaryKey, m.checkTimeSpellings,
+	} {
+		if err := check(ctx, tx); err != nil {
+			return added, err
+		}
 	}
-	if err := m.checkKeys(ctx, tx); err != nil {
-		return added, err
-	}
+
 	onConflict, err := m.conflictClause(ctx, tx)
 	if err != nil {
 		return added, err
@@ -261,6 +265,61 @@ func (m *matching) checkKeys(ctx context.Context, tx *batches.Transaction) error
 	return checkUnique(m.newRows()+" JOIN "+m.oldRows()+" ON "+m.sameKey(), m.oldValue)
 }
 
+func (m *matching) isInPrimaryKey(i int) bool {
+	return slices.Contains(m.present.Key, m.columns[i].Name)
+}
+
+// checkPrimaryKey returns an error if a row that --key finds has another primary key in the source. An upsert never changes
+// a primary key, since other rows may refer to it.
+func (m *matching) checkPrimaryKey(ctx context.Context, tx *batches.Transaction) error {
+	for _, i := range m.written() {
+		if len(m.key) == 0 || !m.isInPrimaryKey(i) || slices.Contains(m.key, i) {
+			continue
+		}
+
+		was, is := m.oldValue(i), m.newValue(i)
+		found, err := sqldb.Texts(ctx, tx, fmt.Sprintf("SELECT %s, %s FROM %s JOIN %s ON %s WHERE %s <> %s LIMIT 1",
+			m.asText(was), m.asText(is), m.newRows(), m.oldRows(), m.sameKey(), was, is))
+		if err != nil {
+			return err
+		}
+		if len(found) > 0 {
+			return fmt.Errorf("the source would change the primary key %s from %.200s to %.200s. "+
+				"Correct the row, or leave that column out", m.columns[i].Name, found[0][0], found[0][1])
+		}
+	}
+	return nil
+}
+
+// sqliteTime is an expression that is equal for all spellings of a time. SQLite's own functions stop at milliseconds.
+const sqliteTime = "iif(typeof(%[1]s) = 'text', datetime(%[1]s), NULL) || " +
+	"iif(substr(%[1]s, 20, 1) = '.', CAST(substr(%[1]s, 20) AS REAL), 0.0)"
+
+// checkTimeSpellings returns an error if an upsert would insert a row again because SQLite compares times as texts.
+func (m *matching) checkTimeSpellings(ctx context.Context, tx *batches.Transaction) error {
+	isTime := func(i int) bool { return m.columns[i].Kind.HasDate() }
+	if m.DB.Dialect != sqldb.SQLite || !slices.ContainsFunc(m.key, isTime) {
+		return nil
+	}
+
+	normalKey := func(value func(int) string) string {
+		return joinEach(m.key, ", ", func(i int) string {
+			if isTime(i) {
+				return fmt.Sprintf(sqliteTime, value(i))
+			}
+			return value(i)
+		})
+	}
+	texts := joinEach(m.key, ", ", func(i int) string { return m.asText(m.newValue(i)) })
+	found, err := sqldb.Texts(ctx, tx, fmt.Sprintf("SELECT %s %s AND (%s) IN (SELECT %s FROM %s) LIMIT 1",
+		texts, m.fromInserted(), normalKey(m.newValue), normalKey(m.oldValue), m.oldRows()))
+	if len(found) > 0 {
+		return fmt.Errorf("it has the key (%.200s) with another spelling of the time. Spell the times in the source as the "+
+			"table does, and keep those of CSV unchanged with 'FILE?infer_types=false'", strings.Join(found[0], ", "))
+	}
+	return err
+}
+
 var replacingConstraint = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+REPLACE\b`)
 
 // conflictClause returns what keeps a constraint of SQLite from deleting another row in an upsert. It is only used where it is
@@ -289,7 +348,7 @@ func (m *matching) written() (indexes []int) {
 
 // update returns "" if there is nothing to update.
 func (m *matching) update(onConflict string) string {
-	set := slices.DeleteFunc(m.written(), func(i int) bool { return slices.Contains(m.key, i) })
+	set := slices.DeleteFunc(m.written(), func(i int) bool { return slices.Contains(m.key, i) || m.isInPrimaryKey(i) })
 	assign := func(to func(int) string) string {
 		return " SET " + joinEach(set, ", ", func(i int) string { return to(i) + " = " + m.newValue(i) })
 	}
@@ -321,4 +380,30 @@ func (m *matching) fromInserted() string {
 		return "FROM " + m.newRows()
 	}
 	return "FROM " + m.newRows() + " WHERE NOT EXISTS (SELECT 1 FROM " + m.oldRows() + " WHERE " + m.sameKey() + ")"
+}
+
+// passedSequenceQuery selects the statement that advances the sequence of column $2 in table $1, if that may be below the
+// number which is appended to the query.
+const passedSequenceQuery = `
+SELECT format('SELECT setval(%L, max(%I)) FROM %s', seqrelid::regclass, $2::text, $1::text) FROM pg_sequence
+WHERE seqrelid = pg_get_serial_sequence($1, $2)::regclass AND seqincrement > 0 AND COALESCE(
+	CASE WHEN has_sequence_privilege(seqrelid, 'SELECT, USAGE') THEN pg_sequence_last_value(seqrelid) END, seqstart - 1) < `
+
+// sequenceWarnings returns a warning for each sequence in PostgreSQL that the staged ids pass. A copy does not advance it,
+// since setval could move it back while the application inserts rows.
+func (m *matching) sequenceWarnings(ctx context.Context) (warnings []string) {
+	for _, i := range m.written() {
+		d, c := m.DB.Dialect, m.columns[i]
+		if mayCount := c.IsAutoIncrement || c.HasDefault; d != sqldb.PostgreSQL || !mayCount || !c.Kind.IsInteger() {
+			continue
+		}
+
+		query := passedSequenceQuery + "(SELECT max(" + m.newValue(i) + ") FROM " + m.newRows() + ")"
+		found, _ := sqldb.Texts(ctx, m.DB, query, d.QuoteTable(m.present.Name), c.Name) // the rows can do without
+		for _, row := range found {
+			warnings = append(warnings, fmt.Sprintf("the copy has not advanced the sequence of column %s in table %s, "+
+				"so a later INSERT may repeat a copied id. Run: %s", c.Name, m.table.Name, row[0]))
+		}
+	}
+	return warnings
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"regexp"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -57,7 +58,7 @@ func (k *constraintKeeper) otherTypes() (others []keptType) {
 		}
 
 		was := cells.NewColumn(d, *old)
-		was.IsPrepared, was.RefusesNanos, was.MoneyScale = true, true, k.present.Columns[old.Name].MoneyScale
+		was.IsPrepared, was.HasRawCells, was.MoneyScale = true, true, k.present.Columns[old.Name].MoneyScale
 		isText := c.Type.Kind == table.String
 		isOfFloats := c.Type.Kind.IsNumber() && was.Kind == table.Float64
 		if isText && !was.IsBinary(d) && was.Kind != table.Bits || isOfFloats || kindOf(d, was) != pollspec.TextColumn && k.holds(was, c) {
@@ -86,7 +87,8 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 			return
 		}
 		var misfit error
-		if cell, misfit = encoders[i].Append(cell[:0], connectapi.NewValue(connectapi.StringSchema, text)); misfit != nil {
+		cell, misfit = encoders[i].Append(cell[:0], connectapi.NewValue(connectapi.StringSchema, text))
+		if misfit != nil || k.losesOffset(candidates[i].was, text) {
 			encoders[i] = nil
 		}
 	})
@@ -97,6 +99,15 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 		}
 	}
 	return fitting, err
+}
+
+// nonzeroOffset matches a time of day that is not in UTC.
+var nonzeroOffset = regexp.MustCompile(`\d[Tt ]\d[\d:.,]*\s*[+-][0:]*[1-9]`)
+
+// losesOffset reports whether PostgreSQL's cast to a column's type would ignore the offset in a text.
+func (k *constraintKeeper) losesOffset(c *cells.Column, text []byte) bool {
+	lacksZone := c.Kind == table.Timestamp || c.Kind == table.Date
+	return lacksZone && k.DB.Dialect == sqldb.PostgreSQL && nonzeroOffset.Match(text)
 }
 
 // asText returns an expression for the text of another.

@@ -224,7 +224,7 @@ func (m *matching) findKey(ctx context.Context) error {
 		}
 	}
 
-	indexes, err := catalog.UniqueKeys(ctx, m.DB, m.DB.Dialect, m.present.Name)
+	indexes, err := catalog.UniqueIndexes(ctx, m.DB, m.DB.Dialect, m.present.Name)
 	isWithinKey := func(index []string) bool {
 		return len(index) > 0 && !slices.ContainsFunc(index, func(name string) bool { return !slices.Contains(key, name) })
 	}

@@ -167,7 +167,7 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 	r.markChosenTypes(target, t)
 	target.IsWayBack = t.IsFallback && !t.IsStaged
 	for _, c := range target.Columns {
-		c.HasFullSchema, c.RefusesNanos = hasSourceTypes(t), r.AddsRows()
+		c.HasFullSchema, c.HasRawCells = hasSourceTypes(t), r.AddsRows()
 		c.ReplacesNull = (t.IsPrepared || t.IsFull) && r.IsMySQLTimestamp(c) && !c.IsNullable
 	}
 	if hasSourceTypes(t) && r.DB.Dialect.IsMySQL() {

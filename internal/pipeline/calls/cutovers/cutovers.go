@@ -2,6 +2,8 @@
 package cutovers
 
 import (
+	"errors"
+
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 )
@@ -55,8 +57,15 @@ type Staged struct {
 
 // Added is the result of AddRows.
 type Added struct {
-	Tables []AddedRows `json:"added,omitempty"`
+	Tables   []AddedRows `json:"added,omitempty"`
+	Warnings []string    `json:"warnings,omitempty"`
+
+	// Refusal is why no table was changed. If the request fails instead, the rows may be committed.
+	Refusal string `json:"refusal,omitempty"`
 }
+
+// ErrUnconfirmed says that a target may or may not have committed the rows of AddRows.
+var ErrUnconfirmed = errors.New("the commit was not confirmed")
 
 // AddedRows counts the rows that one table has got.
 type AddedRows struct {

@@ -130,6 +130,6 @@ type ColumnMatcher interface {
 
 // Appender is a [contract.Finisher] whose tables only stage rows for the user's tables of the same names.
 type Appender interface {
-	// AddRows adds the rows of all tables in one transaction.
-	AddRows(ctx context.Context, tables []*contract.Table) ([]cutovers.AddedRows, error)
+	// AddRows adds the rows of all tables in one transaction. After any error but [cutovers.ErrUnconfirmed], none has changed.
+	AddRows(ctx context.Context, tables []*contract.Table) (cutovers.Added, error)
 }

@@ -19,6 +19,9 @@ const (
 	KeepTypes = "keep_types" // the table is replaced, but each column keeps its type if the new values fit
 )
 
+// CommitStep is the step of a copy's cutover from which on the tables may have the added rows.
+const CommitStep = "commit the rows"
+
 // ColumnKind is what a column of an existing table holds.
 type ColumnKind = string
 
@@ -37,6 +40,9 @@ const (
 type Declared struct {
 	// Tables has the kinds by the qualified names of the source's tables, and by the names of their columns in lower case.
 	Tables map[string]map[string]ColumnKind `json:"tables,omitempty"`
+
+	// AddsRows is set for Append and Upsert.
+	AddsRows bool `json:"adds_rows,omitempty"`
 
 	// IsPending is set for the plan that finds those kinds.
 	IsPending bool `json:"pending,omitempty"`

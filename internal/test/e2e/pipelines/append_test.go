@@ -33,7 +33,7 @@ func testCopyAddsRows(t *testing.T, kind string) {
 		must(t, os.WriteFile(filepath.Join(folder, "users.csv"), []byte(users), 0o600))
 		p.expectPrinted(slices.Concat([]string{"copy"}, p.args, strings.Fields(flags)), code, texts...)
 	}
-	must(t, os.WriteFile(filepath.Join(folder, "orders.csv"), []byte("buyer\n2\n"), 0o600))
+	must(t, os.WriteFile(filepath.Join(folder, "orders.csv"), []byte("buyer\n2\n\n"), 0o600))
 
 	t.Log("A failure leaves all tables as they were.")
 	run("--append", "id,email\n2,b\n", 1, `The nearest is "mail"`)
@@ -42,13 +42,32 @@ func testCopyAddsRows(t *testing.T, kind string) {
 	run("--upsert -t users", "id,mail\n1,b\n1,c\n", 1, "(id)=(1) twice")
 	run("--upsert -t users", "id,mail\n2,a\n", 1, "no table was changed")
 	run("--upsert -t users --key level", "id,level\n2,1\n", 1, "no unique index on (level)")
+	run("--upsert -t users --key mail -o json", "id,mail\n7,a\n", 1, "primary key id from 1 to 7", `"kind": "load"`)
 	g.expectRows("SELECT * FROM users", "1,a,old,1")
 
 	run("--append", "Mail,id,version\nb,2,1.10\nc,003,1.5\n", 0, "users: 2 inserted, 0 updated", "orders: 1 inserted")
-	run("--upsert -t users --key mail", "mail,version\na,01/02/2024\n", 0, "0 inserted, 1 updated")
+	run("--upsert -t users --key mail", "id,mail,version\n1,a,01/02/2024\n", 0, "0 inserted, 1 updated")
 	run("--upsert -t users", "id,mail\n3,x\n4,c\n", 0, "1 inserted, 1 updated")
 	g.expectRows("SELECT * FROM users WHERE id < 4 ORDER BY id", "1,a,01/02/2024,1 2,b,1.10,7 3,x,1.5,7")
 	g.expectRows("SELECT * FROM orders", "2")
+
+	switch kind {
+	case postgres:
+		g.run("CREATE TABLE t (id INT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, at TIMESTAMP UNIQUE)")
+		run("--upsert -t users --as t --key at", "id,at\n5,2024-01-01\n", 0, "SELECT setval(")
+		run("--replace -t users --as t", "id,at\n1,2024-01-01T10:00:00+02:00\n2,2024-01-02\n", 0, "changed column at")
+		g.expectRows("SELECT at FROM t WHERE id = 1", "2024-01-01T10:00:00+02:00")
+	case mySQL:
+		g.run("CREATE UNIQUE INDEX partly ON users (level, (lower(mail)))")
+		run("--upsert -t users --key level", "level,version\n7,x\n", 1, "no unique index on (level)")
+	case sqlite:
+		g.run("CREATE TABLE t (at DATETIME PRIMARY KEY, ok BOOLEAN); INSERT INTO t VALUES ('2024-01-01T10:00:00', 0)")
+		run("--upsert -t users --as t", "at,ok\n2024-01-01T10:00:00,yes\n", 1, "another spelling")
+		run("--upsert -t users --as t", "at,ok\nsoon,yes\n", 1, "no date")
+		run("--upsert -t users --as t", "at,ok\n2024-01-02,maybe\n", 1, "no boolean")
+		run("--upsert -t users --as t", "at,ok\n2024-01-01T10:00:00.000001,yes\n", 0, "1 inserted")
+	}
+
 	if _, err := g.Exec("SELECT * FROM _penstock_tables"); err == nil {
 		t.Error("the table of states has stayed")
 	}

@@ -39,7 +39,9 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newDatabase(t, postgres), newCopies(t, "files")
 	for name, text := range map[string]string{
-		"in/1.csv": "a:1\n", "in/2.csv": "b:2\n",
+		"in/1.csv": "a:1\n", "in/2.csv": "b:2\n", "list.csv": "id\n1\n\n",
+		"mixed/1.csv": "column_1\na\n", "mixed/2.csv": "other\nb\n",
+		"lake/i/metadata/v1.metadata.json": "{}", "lake/i/data/0.parquet": "PAR1",
 		"lake/t/_delta_log/0.json": "{}", "lake/t/0.parquet": "PAR1", "lake/t/1.parquet": "PAR1",
 	} {
 		must(t, os.MkdirAll(filepath.Dir(p.pathOf(name)), 0o700))
@@ -54,10 +56,19 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 	p.expectStdout("n\r\n2\r\n", p.pathOf("b.xlsx"), "-", "--sheet", "Q2")
 	p.copy(1, `["Sheet1" "Q2"]`, p.pathOf("b.xlsx"), "-", "--sheet", "Q3")
 	p.copy(1, "delta_scan", p.pathOf("lake/t"), "-")
+	p.copy(1, "delta_scan", p.pathOf("lake/t/*.parquet"), "-")
+	p.copy(1, "iceberg_scan", p.pathOf("lake/i/data"), "-")
+	p.copy(1, "has several sheets", p.pathOf("*.xlsx"), db.url, "--as", "t")
 	p.copy(2, "curl", "http://127.0.0.1/a.csv", "-")
 
 	p.copy(0, "1 table with 2 rows", p.pathOf("in/*.csv"), db.url, "--no-header", "--as", "t", "--target-schema", "raw")
 	expectRows(t, db.DB, "SELECT * FROM raw.t ORDER BY 1", "a:1 b:2")
+	p.copy(1, "one at a time", p.pathOf("mixed/*.csv"), db.url, "--append", "--as", "t", "--target-schema", "raw")
+
+	t.Log("An empty line is a row in a copy, but not in a pipeline.")
+	p.copy(0, "with 2 rows", p.pathOf("list.csv"), "-")
+	p.expectPrinted([]string{"sync", "--once", p.pathOf("list.csv"), db.url}, 0, "caught up")
+	expectRows(t, db.DB, "SELECT count(*) FROM public.list", "1")
 
 	for source, want := range map[string]string{"-": "'-?date_order=day-first'", "-?date_order=day-first": "a,2024-02-01"} {
 		command := p.command(t.Context(), "copy", source, "-")

@@ -80,8 +80,10 @@ func mySQLScopeCases(db *database) []scopeCase {
 		{"split", monthly("DATE", key, "TO_DAYS"), split, 0, 0},
 		{"truncated", monthly("DATETIME(3)", key, "TO_DAYS"), split + "ALTER TABLE @ TRUNCATE PARTITION p9, p8", 10, 0},
 		{"stamped", monthly("TIMESTAMP NOT NULL DEFAULT '2024-01-01'", key, "UNIX_TIMESTAMP"), "ALTER TABLE @ DROP PARTITION p3", 10, 0},
-		{"exchanged", monthly("DATE", key, "TO_DAYS") + "CREATE TABLE @_0 LIKE @; ALTER TABLE @_0 REMOVE PARTITIONING",
-			"INSERT INTO @_0 VALUES (1, '2024-02-29', 1); ALTER TABLE @ EXCHANGE PARTITION p2 WITH TABLE @_0", 10, 1},
+		{
+			"exchanged", monthly("DATE", key, "TO_DAYS") + "CREATE TABLE @_0 LIKE @; ALTER TABLE @_0 REMOVE PARTITIONING",
+			"INSERT INTO @_0 VALUES (1, '2024-02-29', 1); ALTER TABLE @ EXCHANGE PARTITION p2 WITH TABLE @_0", 10, 1,
+		},
 		{"keyless", monthly("DATE", "", "TO_DAYS") + "INSERT INTO @ VALUES (1, NULL, 1)", "ALTER TABLE @ DROP PARTITION p1", 11, 0},
 		{"listed", listed, "ALTER TABLE @ REORGANIZE PARTITION p1, p2 INTO (PARTITION q VALUES IN (1, 12))", 10, 0},
 		{"yearly", yearly, "ALTER TABLE @ DROP PARTITION p4", 10, 0},

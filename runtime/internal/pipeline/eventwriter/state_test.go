@@ -10,7 +10,9 @@ import (
 
 func TestStoredStateKeepsItsFormat(t *testing.T) {
 	t.Run("v1", func(t *testing.T) { expectStoredState(t, "testdata/state-v1.json", nil) })
-	t.Run("v2", func(t *testing.T) { expectStoredState(t, "testdata/state-v2.json", &tablestream.Scope{Shards: []string{"a"}}) })
+	t.Run("v2", func(t *testing.T) {
+		expectStoredState(t, "testdata/state-v2.json", &tablestream.Scope{Shards: []string{"a"}})
+	})
 }
 
 func expectStoredState(t *testing.T, file string, scope *tablestream.Scope) {

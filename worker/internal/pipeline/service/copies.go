@@ -2,13 +2,14 @@ package service
 
 import (
 	"context"
-
-	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"errors"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -84,8 +85,19 @@ func (c *cutover) handCopyOver(ctx context.Context) error {
 
 // addRows has the target commit the rows of --append or --upsert.
 func (c *cutover) addRows(ctx context.Context) error {
-	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error {
+	if len(c.report.Targets) != 1 {
+		return errors.New("staged rows need exactly one target, since all tables commit together")
+	}
+
+	return c.pipelines.withSession(ctx, c.pipeline, c.report.Targets[0], func(t tablescan.Client, hide hider) error {
+		c.edit(func(r *api.Cutover) { r.Step = pollspec.CommitStep })
 		added, err := cutovercalls.AddRows.Call(ctx, t, cutovercalls.Staged{Tables: c.request.StagedTables})
+		if added.Refusal != "" {
+			c.edit(func(r *api.Cutover) { r.Step = "" })
+			return hide(errors.New(added.Refusal))
+		}
+
+		c.edit(func(r *api.Cutover) { r.Warnings = added.Warnings })
 		for _, rows := range added.Tables {
 			c.edit(func(r *api.Cutover) { r.Added = append(r.Added, api.AddedRows(rows)) })
 		}
