@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -42,7 +43,9 @@ func serverLoadsSection(rows, _ int) error {
 				return err
 			}
 		}
-		one, two := median(seconds[0][:]), median(seconds[1][:])
+		slices.Sort(seconds[0][:])
+		slices.Sort(seconds[1][:])
+		one, two := seconds[0][repeats/2], seconds[1][repeats/2]
 		fmt.Printf("%d rows through %s: one source %.1f s, two servers %.1f s, ratio %.2f\n", rows, plugin, one, two, one/two)
 	}
 	return nil
