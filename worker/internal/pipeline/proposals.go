@@ -53,14 +53,17 @@ func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
 		return nil
 	}
 
+	isProposed := map[tablestream.ColumnName]bool{} // several servers have the same tables
 	for _, t := range f.Source.Tables {
 		if t.Definition == nil {
 			continue
 		}
 		for _, c := range t.Definition.Columns {
 			isChosen := func(r api.TypeRule) bool { return columntypes.Matches(tablestream.TypeRule(r), t.Name, c) }
-			if becomesText(c, f.Targets[target.Name][t.Topic]) && !slices.ContainsFunc(target.Target.Types, isChosen) {
-				entries = append(entries, proposeDecimal(t, c))
+			name := tablestream.ColumnName{Table: t.Name, Column: c.Name}
+			hasEntry := isProposed[name] || slices.ContainsFunc(target.Target.Types, isChosen)
+			if becomesText(c, f.Targets[target.Name][t.Topic]) && !hasEntry {
+				entries, isProposed[name] = append(entries, proposeDecimal(t, c)), true
 			}
 		}
 	}

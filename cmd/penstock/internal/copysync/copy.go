@@ -72,7 +72,7 @@ With --append or --upsert, the rows go into existing tables of a SQL database, i
 		"(default: as a file's name says, parquet in a folder, csv for -)")
 	flags.BoolVar(&o.escapesFormulas, "escape-formulas", false, "put ' before cells of CSV that a spreadsheet would run as formulas")
 	flags.String("data-dir", "", "`folder` in which the copy keeps its temporary files (default: $TMPDIR)")
-	flags.StringVar(&o.targetSchema, "target-schema", "", "`schema` for the tables  in the targets")
+	flags.StringVar(&o.targetSchema, "target-schema", "", "`schema` for the tables in the targets")
 	o.adding.addTo(flags)
 	o.reading.addTo(flags)
 	o.targets.Selection.AddTo(command)
@@ -133,6 +133,7 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	if args, err = r.prepareSource(ctx, args); err != nil {
 		return err
 	}
+	r.options.targets.MayNameTarget = command.Flags().Changed("table")
 	file, err := r.PipelineToSync(ctx, r.options.file, args, r.options.targets)
 	if err == nil {
 		err = r.options.checkAdding(file)
