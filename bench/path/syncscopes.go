@@ -127,7 +127,7 @@ func updateSteadily(ctx context.Context, url string) error {
 		return err
 	}
 	lasting := context.WithoutCancel(ctx)
-	defer conn.Close(lasting)
+	defer func() { _ = conn.Close(lasting) }()
 
 	for id := 1; err == nil && wait.Sleep(ctx, 100*time.Millisecond); id++ {
 		_, err = conn.Exec(lasting, "update shop.orders_99 set customer = customer + 1 where id = $1", id)

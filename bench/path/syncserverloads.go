@@ -12,8 +12,7 @@ import (
 
 // serverLoadsSection times the first load of two PostgreSQL databases into one table, beside that of one database which
 // has the same two tables.
-func serverLoadsSection(rows, _ int) error {
-	const repeats = 3
+func serverLoadsSection(rows, repeats int) error {
 	from, to, stopServers, err := startTwoPostgres()
 	if err != nil {
 		return err
@@ -37,14 +36,14 @@ func serverLoadsSection(rows, _ int) error {
 		fmt.Sprintf("sources: {eu: {url: %q}, us: {url: %q}}", from.URL("eu"), from.URL("us")),
 	}
 	for _, plugin := range []string{"jdbc", "iceberg"} {
-		var seconds [2][repeats]float64
+		seconds := [2][]float64{make([]float64, repeats), make([]float64, repeats)}
 		for i := range 2 * repeats {
 			if seconds[i%2][i/2], err = timeMergedLoad(to, sources[i%2], plugin, rows); err != nil {
 				return err
 			}
 		}
-		slices.Sort(seconds[0][:])
-		slices.Sort(seconds[1][:])
+		slices.Sort(seconds[0])
+		slices.Sort(seconds[1])
 		one, two := seconds[0][repeats/2], seconds[1][repeats/2]
 		fmt.Printf("%d rows through %s: one source %.1f s, two servers %.1f s, ratio %.2f\n", rows, plugin, one, two, one/two)
 	}

@@ -3,10 +3,12 @@ package merged
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
@@ -23,12 +25,12 @@ func describeLoads(step *contract.Step, before, after *state) {
 	step.EndsRanges = len(before.serversThat(hasRanges)) > 0 && len(after.serversThat(hasRanges)) == 0
 	step.IsLoading = step.AwaitsRanges && (after.IsStaging() || len(after.serversThat(isIdle)) == 0)
 
-	// A new table gets its indexes at once. To build them later, the first server would have to lock out the others.
-	if !before.exists || before.Staged != after.Staged {
-		return
-	}
+	// A target may leave the indexes of a large load to the first server that ends. That has to wait for the open ranges of
+	// the others, and a table without a key is a single range.
 	for _, server := range copying {
-		step.ExpectedRows += after.Parts[server].State.ExpectedRows
+		if own := after.Parts[server].State; len(own.Current().SourceKey) > 0 {
+			step.ExpectedRows += own.ExpectedRows
+		}
 	}
 }
 
@@ -91,8 +93,16 @@ func (g *Target) CommitRanges(ctx context.Context, s *contract.Step, receipts []
 func (g *Target) EndRanges(ctx context.Context, s *contract.Step, isLast bool) error {
 	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *contract.Step, p part) error {
 		inTable.Generation, inTable.PublishedRanges = p.Load, s.PublishedRanges
-		_, inTable.Server = g.tableOf(s.Table.Name)
-		return g.real.Indexer.EndRanges(ctx, inTable, isLast)
+		t, server := g.tableOf(s.Table.Name)
+		inTable.Server = server
+		t.isDefining.Store(s.PublishedRanges > 1) // no other table may wait for a large index
+		defer t.isDefining.Store(false)
+
+		err := g.real.Indexer.EndRanges(ctx, inTable, isLast)
+		if errclass.Is(err, errclass.Blocked) && len(t.stored.Load().copying()) > 1 {
+			return errclass.Reclassify(errclass.Waiting, fmt.Errorf("it waits for the open ranges of other servers: %w", err))
+		}
+		return err
 	})
 }
 
