@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -61,6 +62,12 @@ var scopeWorkloads = []scopeWorkload{{
 // time lasts from the statement until penstock pipeline wait returns, while ten rows a second are updated.
 func scopesSection(rows, _ int) error {
 	for _, w := range scopeWorkloads {
+		if isChosen, err := regexp.MatchString(*onlyCells, w.title); err != nil {
+			return err
+		} else if !isChosen {
+			continue
+		}
+
 		fmt.Printf("\n%d rows in %d %s\n", rows, scopeParts, w.title)
 		if err := w.measure(rows); err != nil {
 			return err
@@ -117,7 +124,7 @@ func (w scopeWorkload) measure(rows int) error {
 	if err := errors.Join(err, writes.Wait()); err != nil {
 		return err
 	}
-	_, _, err = measureCommand(run.command("verify", "shop"), "")
+	_, _, err = measureCommand(run.command("pipeline", "verify", "shop"), "")
 	return err
 }
 
