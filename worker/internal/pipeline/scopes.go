@@ -16,7 +16,7 @@ const (
 	maxScopeLoads = 3
 
 	// maxSharingWait is how long the load of a scope waits for other targets, so that the source reads it only once.
-	maxSharingWait = 5 * time.Second
+	maxSharingWait = 20 * time.Second
 )
 
 // followNeed returns the scope that a table in need of a load should get, or nil for all rows. A new need is no sign that the
