@@ -133,7 +133,6 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	if args, err = r.prepareSource(ctx, args); err != nil {
 		return err
 	}
-	r.options.targets.MayNameTarget = command.Flags().Changed("table")
 	file, err := r.PipelineToSync(ctx, r.options.file, args, r.options.targets)
 	if err == nil {
 		err = r.options.checkAdding(file)

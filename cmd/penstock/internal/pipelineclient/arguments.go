@@ -54,9 +54,6 @@ func (s *Session) PipelineToSync(ctx context.Context, path string, args []string
 	}
 
 	chosen := flags.Selection
-	if flags.MayNameTarget && chosen.name == "" && namesOtherTable(string(chosen.Tables), source) {
-		chosen.name, chosen.Tables = requiredText(chosen.Tables), ""
-	}
 	if chosen.name != "" && chosen.Tables == "" && source.Query["entry"] != "" {
 		chosen.Tables = PatternList(cmp.Or(source.Query["table"], databaseOf(source)))
 		if addresses.IsGlob(p.Source.URL) {
@@ -64,17 +61,6 @@ func (s *Session) PipelineToSync(ctx context.Context, path string, args []string
 		}
 	}
 	return chosen.applyTo(flags.applyTo(p))
-}
-
-var (
-	fileOfOneTable = regexp.MustCompile(`(?i)^([^*?\[]*\.([ctp]sv|jsonl?|ndjson|avro|parquet)|stdin)(\.(gz|zst|bz2))?$`)
-	plainName      = regexp.MustCompile(`^\w+$`)
-)
-
-// namesOtherTable reports whether a source is a file with one table, and a text is the name of another.
-func namesOtherTable(text string, source *pipelinefile.URL) bool {
-	own := cmp.Or(source.Query["table"], databaseOf(source))
-	return fileOfOneTable.MatchString(source.Query["entry"]) && plainName.MatchString(text) && !strings.EqualFold(text, own)
 }
 
 var fileExtensions = regexp.MustCompile(`\.\w+(\.(gz|zst|bz2|zip))?$`)

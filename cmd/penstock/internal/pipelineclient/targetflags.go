@@ -23,8 +23,6 @@ type TargetFlags struct {
 	Selection      Selection
 
 	IsOfCopy bool // plain files can be targets
-
-	MayNameTarget bool // --table was given, which loaders of files take for --as
 }
 
 // AddTo adds the flags to a command.

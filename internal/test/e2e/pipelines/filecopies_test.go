@@ -63,8 +63,6 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 
 	p.copy(0, "1 table with 2 rows", p.pathOf("in/*.csv"), db.url, "--no-header", "--as", "t", "--target-schema", "raw")
 	expectRows(t, db.DB, "SELECT * FROM raw.t ORDER BY 1", "a:1 b:2")
-	p.copy(0, "1 row", p.pathOf("mixed/1.csv"), db.url, "--append", "--table", "t", "--target-schema", "raw")
-	expectRows(t, db.DB, "SELECT count(*) FROM raw.t", "3")
 	p.copy(1, "one at a time", p.pathOf("mixed/*.csv"), db.url, "--append", "--as", "t", "--target-schema", "raw")
 
 	t.Log("An empty line is a row in a copy, but not in a pipeline.")
