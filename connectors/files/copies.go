@@ -114,7 +114,8 @@ func (in *inbox) noteLakeAbove() {
 
 // noteMetadata notes the table of a lake if a path is its metadata.
 func (in *inbox) noteMetadata(name string) {
-	folder, advice := path.Dir(name), ""
+	var advice string
+	folder := path.Dir(name)
 	switch base := path.Base(name); {
 	case base == "_delta_log":
 		advice = "Delta Lake. Export it with a reader such as DuckDB's delta_scan"
