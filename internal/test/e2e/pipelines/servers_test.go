@@ -219,11 +219,11 @@ func TestRowsOfAbsentServersAreKept(t *testing.T) {
 	}
 	delete(s.file.Sources, "twin")
 	_, err := s.Client().StartCutover(t.Context(), "shop", api.CutoverRequest{})
-	if !strings.Contains(fmt.Sprint(err), "several") {
+	if !strings.Contains(fmt.Sprint(err), "can't be used with sources") {
 		t.Errorf("a cutover gives %v", err)
 	}
-	_, err = s.Client().TagPipeline(t.Context(), "shop", api.TagRequest{})
-	if !strings.Contains(fmt.Sprint(err), "several") {
+	_, err = s.Client().TagPipeline(t.Context(), "shop", api.TagRequest{Tag: "now"})
+	if !strings.Contains(fmt.Sprint(err), "can't be used with sources") {
 		t.Errorf("a tag gives %v", err)
 	}
 
