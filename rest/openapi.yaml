@@ -2662,6 +2662,7 @@ components:
         sort_by: {type: array, items: {type: string}}
         layout_problems: {type: array, items: {type: string}, description: Why fields of the table's rule are left out}
         column_kinds: {type: object, additionalProperties: {type: string}, description: What the columns of an existing table hold in a copy}
+        refuses_null: {type: boolean, description: A table that a copy replaces keeps a column that must not be null}
         in_source: {type: boolean, description: A copy would add rows in a database that it reads}
 
     PipelineResult:

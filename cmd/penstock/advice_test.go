@@ -10,6 +10,7 @@ import (
 func TestTheCommandsOfSimilarProgramsGetAdvice(t *testing.T) {
 	for line, want := range map[string]string{
 		"run --src-conn a --tgt-conn b":     "penstock copy SOURCE TARGET",
+		"plan a b --columns id,n":           "--columns=id,total",
 		"tables a":                          "penstock plan SOURCE",
 		"copy a b --compression zstd":       "always compressed",
 		"copy a b --mode append":            "--append, --upsert or --replace",

@@ -215,3 +215,30 @@ func TestTheGapOfADroppedTableIsMarkedAndEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestATableWithPastRowsIgnoresAProvisionalDefinition(t *testing.T) {
+	for _, mode := range []string{replica.History, replica.SoftDelete} {
+		synctest.Test(t, func(t *testing.T) {
+			m := loadingMemory{newMemory(true)}
+			p := newPipeline(t, m)
+			p.config.Mode = mode
+			p.restart()
+			p.load("a", 1, 1)
+			before := fmt.Sprint(m.read(t, "a"))
+
+			keyless := &tablestream.Definition{Name: replica.Name{Table: "a"}, Epoch: "e", IsProvisional: true}
+			keyless.Columns = []tablestream.Column{{ID: "1", Name: "other", Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
+			must(t, keyless.Seal())
+			for _, h := range []tablestream.Header{{Kind: tablestream.Invalid}, {Kind: tablestream.Describe, Barrier: 7}} {
+				p.position++
+				h.Position = tablestream.Position{0, p.position}
+				p.topics["a"] = append(p.topics["a"], (&tablestream.Record{Header: h, Definition: keyless}).Append(nil))
+			}
+			p.run()
+
+			if after := fmt.Sprint(m.read(t, "a")); after != before || p.statusOf("a").Barrier != 7 {
+				t.Errorf("in the mode %s, %s has become %s, with the status %+v", mode, before, after, p.statusOf("a"))
+			}
+		})
+	}
+}

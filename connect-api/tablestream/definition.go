@@ -171,7 +171,8 @@ type Definition struct {
 	SecretID string `json:"hash_key_id,omitempty"`
 
 	// Lists has the names in Columns and Extract of the rules that have made the rows, by their Match. A rule without
-	// Columns has no names, and the map is empty if no rule has any.
+	// Columns has no names, or in a merged table those of the columns that it takes from its tables. The map may be empty
+	// if no rule has Columns.
 	Lists map[string][]string `json:"lists,omitempty"`
 
 	// Mapping, by the names of columns, and IndexSettings are those of the table's rule. Only search indexes use them.
@@ -187,6 +188,10 @@ type Definition struct {
 	// IsOnlyCopy is true if the source may be unable to send the rows again, as when it reads a topic. A replica must then not
 	// skip changes in the hope of a load.
 	IsOnlyCopy bool `json:"only_copy,omitempty"`
+
+	// IsProvisional is true while the table is paused until a user corrects or approves its rules. No row has such a
+	// definition, and its columns and key may never come about, so a replica keeps those that it has.
+	IsProvisional bool `json:"provisional,omitempty"`
 
 	// Dialect is that of a source that sends originals. It is only set in the sessions of package tablescan.
 	Dialect string `json:"dialect,omitempty"`

@@ -51,6 +51,7 @@ func (h *Hiding) RevealedIn(d *Definition) (columns []int) {
 	// In a merged table, a clear text may have the schema of a hash.
 	isMerged := slices.ContainsFunc(d.Columns, func(c Column) bool { return c.ID == "_shard" })
 	record := olderRecord{hiding: h, definition: d, rules: h.rulesFor(d.Name), hasHashes: d.SecretID != "" && !isMerged}
+	record.isMerged, record.row = isMerged, d.Columns
 	for i, c := range d.Columns {
 		isAdded := strings.HasPrefix(c.ID, "+") // by a rule, which may give it the name of an excluded column
 		if !isAdded && record.reveals(d.Name.Table, c, !isMerged) {
@@ -81,6 +82,8 @@ type olderRecord struct {
 	definition *Definition
 	rules      []Rule
 	hasHashes  bool
+	isMerged   bool
+	row        []Column // the columns of the definition, or the fields of the embedded row that is being compared
 }
 
 // reveals reports whether a column, or a field of a row that is embedded in it, has values that a rule hides. isOfOneTable
@@ -101,9 +104,16 @@ func (o olderRecord) reveals(path string, c Column, isOfOneTable bool) bool {
 	}
 
 	embedded := rowIn(c)
-	return embedded.Name() == EmbeddedName && slices.ContainsFunc(embedded.Fields(), func(f connectapi.Field) bool {
-		return o.reveals(path+"."+c.Name, Column{Name: f.Name, Schema: Schema{f.Schema}}, false)
-	})
+	if embedded.Name() != EmbeddedName {
+		return false
+	}
+
+	inner := o
+	inner.row = nil
+	for _, f := range embedded.Fields() {
+		inner.row = append(inner.row, Column{Name: f.Name, Schema: Schema{f.Schema}})
+	}
+	return slices.ContainsFunc(inner.row, func(field Column) bool { return inner.reveals(path+"."+c.Name, field, false) })
 }
 
 // rowIn returns the schema of a column, or of its elements if it has some.

@@ -18,6 +18,10 @@ func (o olderRecord) mayBeOf(r Rule, path string) bool {
 		return Matches(lastPart(r.Match), name) && !isShadowed || lastPart(r.To) == name.Table
 	}
 
+	if o.isMerged && o.followsFormerRules(r) {
+		return false
+	}
+
 	d := o.definition
 	isFormer := slices.ContainsFunc(o.hiding.FormerNames, func(name string) bool { return Matches(name, d.Name) })
 	if _, wasUsed := d.Lists[r.Match]; wasUsed || !isFormer || path != d.Name.Table {
@@ -27,6 +31,20 @@ func (o olderRecord) mayBeOf(r Rule, path string) bool {
 		c := d.Columns[i]
 		return c.ID != ShardColumn && !r.listsAny(append(r.namesThatBecome(c.Name), c.NameInRules()))
 	})
+}
+
+// followsFormerRules reports whether all rules that have made the record still come before a rule, which then gets none of
+// their tables.
+func (o olderRecord) followsFormerRules(r Rule) bool {
+	placeOf := func(match string) int {
+		return slices.IndexFunc(o.hiding.Rules, func(r Rule) bool { return r.Match == match })
+	}
+	for match := range o.definition.Lists {
+		if place := placeOf(match); place < 0 || place >= placeOf(r.Match) {
+			return false
+		}
+	}
+	return len(o.definition.Lists) > 0
 }
 
 func (o olderRecord) indexOf(match string) int {
@@ -64,6 +82,6 @@ func (o olderRecord) isLeftOut(r Rule, c Column, names []string) bool {
 	return wasAllowed || slices.ContainsFunc(former, func(entry string) bool {
 		hasName := func(c Column) bool { return strings.EqualFold(c.NameInRules(), entry) }
 		isRemoved := !r.listsAny([]string{entry}) && r.Extract[entry].From == ""
-		return isRemoved && !slices.ContainsFunc(o.definition.Columns, hasName)
+		return isRemoved && !slices.ContainsFunc(o.row, hasName)
 	})
 }

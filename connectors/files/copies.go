@@ -32,16 +32,25 @@ func (s *settings) keptPath(f inboxFile, extension string) string {
 	return filepath.Join(folder, fmt.Sprintf("%.16x%s", digest, extension))
 }
 
+// profilePath returns where the profile of a table's file is kept. A profile counts rows, and between two plans a copy may
+// learn that the empty lines of a file with one column are none.
+func (s *settings) profilePath(id cdc.TableID, f inboxFile) string {
+	if s.keepsEmptyRows(id) {
+		return s.keptPath(f, ".all.json")
+	}
+	return s.keptPath(f, ".json")
+}
+
 // keptProfile returns nil unless the profile of a file was kept.
-func (s *settings) keptProfile(f inboxFile) (p *filereader.Profile) {
-	if text, err := os.ReadFile(s.keptPath(f, ".json")); err != nil || json.Unmarshal(text, &p) != nil {
+func (s *settings) keptProfile(id cdc.TableID, f inboxFile) (p *filereader.Profile) {
+	if text, err := os.ReadFile(s.profilePath(id, f)); err != nil || json.Unmarshal(text, &p) != nil {
 		return nil
 	}
 	return p
 }
 
-func (s *settings) keepProfile(f inboxFile, p *filereader.Profile) {
-	if name := s.keptPath(f, ".json"); name != "" && p != nil {
+func (s *settings) keepProfile(id cdc.TableID, f inboxFile, p *filereader.Profile) {
+	if name := s.profilePath(id, f); name != "" && p != nil {
 		text, _ := json.Marshal(p) // texts and numbers always can be
 		_ = os.WriteFile(name, text, 0o600)
 	}
@@ -60,9 +69,9 @@ func (s *settings) declaredFor(id cdc.TableID) *filereader.Declared {
 }
 
 // keepsEmptyRows reports whether an empty line in a file with one column is a row. A pipeline has to keep the rows that its
-// targets have. And a key or an existing table would refuse the null, or replace it with a new id.
-func (s *settings) keepsEmptyRows() bool {
-	if s.Copy == "" || s.CopyColumns != "" {
+// targets have. And a key or the constraints of an existing table may refuse the null, or replace it with a new id.
+func (s *settings) keepsEmptyRows(id cdc.TableID) bool {
+	if s.Copy == "" || s.declared.AddsRows || slices.Contains(s.declared.NotNull, id.String()) {
 		return false
 	}
 

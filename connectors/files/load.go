@@ -183,12 +183,13 @@ func (t *tables) readProfiles(
 }
 
 func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile, readsNewFormats bool) (fileProfile, error) {
-	kept := s.keptProfile(f)
+	kept := s.keptProfile(id, f)
 	file, err := s.open(ctx, f, filereader.Options{
 		Schema:         s.valueSchema,
 		NeedsColumns:   true,
 		NeedsJSONLines: !readsNewFormats,
 		Declared:       s.declaredFor(id),
+		KeepsEmptyRows: s.keepsEmptyRows(id),
 		Profile:        kept,
 	})
 	if err != nil {
@@ -207,7 +208,7 @@ func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile,
 	}
 
 	if kept == nil {
-		s.keepProfile(f, file.Profile())
+		s.keepProfile(id, f, file.Profile())
 	}
 	return fileProfile{
 		schema:     file.Schema(),
@@ -385,12 +386,13 @@ func (s scan) readSegment(ctx context.Context, part segment, out output) error {
 	}
 
 	file, err := s.settings.open(ctx, f, filereader.Options{
-		Schema:       s.table.inFiles,
-		Aliases:      &s.table.aliases,
-		NeedsColumns: true,
-		Profile:      p.profile,
-		Declared:     s.settings.declaredFor(s.table.id),
-		From:         part.from,
+		Schema:         s.table.inFiles,
+		Aliases:        &s.table.aliases,
+		NeedsColumns:   true,
+		Profile:        p.profile,
+		Declared:       s.settings.declaredFor(s.table.id),
+		KeepsEmptyRows: s.settings.keepsEmptyRows(s.table.id),
+		From:           part.from,
 	})
 	if err != nil {
 		return err

@@ -101,6 +101,7 @@ type PlannedReplica struct {
 	// These are for a copy into a table that exists.
 	ColumnKinds map[string]string `json:"column_kinds,omitempty"` // what it holds, such as text, by the source's columns
 	IsInSource  bool              `json:"in_source,omitempty"`    // it is in a database that the copy reads
+	RefusesNull bool              `json:"refuses_null,omitempty"` // it is replaced, and keeps a column that must not be null
 }
 
 // ReplicaColumn is a column of a table in a target.

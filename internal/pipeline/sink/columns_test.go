@@ -66,3 +66,13 @@ func TestAStateWithACastHasVersion5(t *testing.T) {
 		t.Errorf("the state is %+v: %v", s, err)
 	}
 }
+
+func TestAStyleOfNamesLeavesTheAddedColumnsTheirNames(t *testing.T) {
+	designer := plainParts(contract.Config{Names: "lower", Mode: contract.History}).designer
+
+	shape := designer.Evolve(nil, define("1:id", "2:_OP")).Next
+
+	if got := describeShape(shape) + shape.Table().ColumnWith(contract.RoleOp).Name; got != "1:id 2:_op_2 _op" {
+		t.Errorf("the columns are %s", got)
+	}
+}

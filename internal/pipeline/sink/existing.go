@@ -15,7 +15,7 @@ import (
 // To the engine they are new tables. The copy has no second step: its cutover adds their rows, and drops them.
 
 // planExisting adds to the plan of a copy what the target knows about the user's table.
-func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, d *tablestream.Definition, sources []string) (err error) {
+func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, d *tablestream.Definition, sources []string) error {
 	target := pl.target
 	if pl.shared != nil {
 		target = pl.shared.Unwrap()
@@ -26,7 +26,8 @@ func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica
 
 	t := pl.designer.Evolve(nil, d).Next.Table()
 	t.Name = pl.designer.TableNames(d.Name)[0]
-	p.ColumnKinds, err = target.ColumnMatcher.MatchColumns(ctx, t)
+	matched, err := target.ColumnMatcher.MatchColumns(ctx, t)
+	p.ColumnKinds, p.RefusesNull = matched.Kinds, matched.RefusesNull
 	if err != nil || target.Appender == nil || target.DatabaseIdentifier == nil || len(sources) == 0 {
 		return err
 	}

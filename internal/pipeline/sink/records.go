@@ -156,7 +156,7 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 }
 
 func (t *replica) takeDescription(ctx context.Context, r *tablestream.Record) error {
-	if err := t.schema.follow(ctx, r); err != nil {
+	if err := t.schema.follow(ctx, r); err != nil || r.Definition.IsProvisional {
 		return err
 	}
 	if err := t.schema.attach(ctx, r); err != nil {

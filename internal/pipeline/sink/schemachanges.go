@@ -47,6 +47,9 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		sc.table.state.IsDropped, sc.table.state.MovedTo = false, ""
 		sc.table.state.NeedLoad("the source has a table of this name again")
 	}
+	if d.IsProvisional {
+		return nil
+	}
 	if err := sc.returnTo(ctx, d.Epoch); err != nil {
 		return err
 	}

@@ -312,11 +312,15 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	if former := s.members[0].FormerStream; former != (tablestream.Name{}) && !s.isMerged {
 		p.Definition.FormerName, p.Definition.FormerTopic = former, set.topicOf(former)
 	}
+
+	p.Problem = cmp.Or(p.Problem, set.checkSpellings(tables))
+	isSuspended := slices.ContainsFunc(s.members, func(t *sourceTable) bool { return t.Suspension != "" })
+	p.Definition.IsProvisional = p.Problem != nil || isSuspended
 	if err := p.Definition.Seal(); err != nil {
 		p.Definition, p.Problem = nil, fmt.Errorf("table %s can't be described: %w. Check its rule", s.name, err)
 	}
-	if err := cmp.Or(p.Problem, set.checkSpellings(tables)); err != nil {
-		problem = cmp.Or(problem, obstacle{state: connectapi.TablePaused, cause: err.Error()})
+	if p.Problem != nil {
+		problem = cmp.Or(problem, obstacle{state: connectapi.TablePaused, cause: p.Problem.Error()})
 	}
 	return p.Definition, problem
 }

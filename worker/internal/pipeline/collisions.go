@@ -42,6 +42,11 @@ func findCollisions(
 		tableOf[plain] = t
 
 		columnOf := map[string]string{}
+		for _, c := range replica.Columns {
+			if c.Role != "" {
+				columnOf["_"+c.Role] = "_" + c.Role + " (which Penstock adds)"
+			}
+		}
 		for _, c := range t.Definition.Columns {
 			name := style.Apply(c.Name)
 			if other, isTaken := columnOf[name]; isTaken {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -58,5 +60,35 @@ func TestOnlyAnEditThatHidesConcernsWaitingChanges(t *testing.T) {
 	extracting := api.TableRule{Columns: []string{"a", "b"}, Extract: map[string]api.Extraction{"ssn": {From: "c"}}}
 	if !HasOlderRules(with(extracting), before, nil) {
 		t.Error("a removed extraction does not count as hiding")
+	}
+}
+
+func TestANameOfAnAddedColumnIsACollision(t *testing.T) {
+	var planned tablescan.PlannedTable
+	planned.Definition = &tablestream.Definition{Columns: []tablestream.Column{{Name: "_OP"}, {Name: "_Deleted"}}}
+	history := tablescan.PlannedReplica{Table: "t", Columns: []tablescan.ReplicaColumn{{Name: "_op", Role: "op"}}}
+
+	got := findCollisions("lower", []tablescan.PlannedTable{planned}, map[string]tablescan.PlannedReplica{"": history})
+
+	if len(got) != 1 || !strings.Contains(got[0], "_op (which Penstock adds) and _OP") {
+		t.Errorf("the collisions are %q", got)
+	}
+}
+
+func TestAProposedTypeMatchesOnlyItsColumn(t *testing.T) {
+	for want, columns := range map[string][]tablestream.Column{
+		"{column: public.t.total, to": {{Name: "total"}, {Name: "price"}},
+		"{column: public.t.raw, to":   {{Name: "raw", RenamedFrom: "total"}, {Name: "total", RenamedFrom: "price"}},
+		`{column: "public.t.a?b", to`: {{Name: "a*b"}, {Name: "a_and_b"}},
+		`{column: "public.t.no?", to`: {{Name: "no."}},
+		"also match another column":   {{Name: "a", RenamedFrom: "b"}, {Name: "b", RenamedFrom: "a"}},
+	} {
+		planned := tablescan.PlannedTable{Name: tablestream.Name{Namespace: "public", Table: "t"}}
+		planned.Definition = &tablestream.Definition{Columns: columns}
+		f := Forecast{Source: &tablescan.SourcePlan{Tables: []tablescan.PlannedTable{planned}}}
+
+		if got := f.proposeDecimal(planned, columns[0]); !strings.Contains(got, want) {
+			t.Errorf("the proposal is %s, want %s", got, want)
+		}
 	}
 }

@@ -138,7 +138,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isHeldBack bool) api.PlannedReplica {
 	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Hints[target].AddTo(r.Cause)}
 	described.PartitionBy, described.SortBy, described.LayoutProblems = r.PartitionBy, r.SortBy, r.LayoutProblems
-	described.ColumnKinds, described.IsInSource = r.ColumnKinds, r.IsInSource
+	described.ColumnKinds, described.IsInSource, described.RefusesNull = r.ColumnKinds, r.IsInSource, r.RefusesNull
 	if isHeldBack && r.Action != tablescan.ActionPause || r.Action == "" {
 		described.Action, described.Cause = api.PlanPause, ""
 	}

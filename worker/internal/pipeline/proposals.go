@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -63,7 +64,7 @@ func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
 			name := tablestream.ColumnName{Table: t.Name, Column: c.Name}
 			hasEntry := isProposed[name] || slices.ContainsFunc(target.Target.Types, isChosen)
 			if becomesText(c, f.Targets[target.Name][t.Topic]) && !hasEntry {
-				entries, isProposed[name] = append(entries, proposeDecimal(t, c)), true
+				entries, isProposed[name] = append(entries, f.proposeDecimal(t, c)), true
 			}
 		}
 	}
@@ -81,8 +82,37 @@ func becomesText(c tablestream.Column, replica tablescan.PlannedReplica) bool {
 	})
 }
 
-func proposeDecimal(t tablescan.PlannedTable, c tablestream.Column) string {
-	sample, column := cmp.Or(t.Values, &tablescan.ValueSample{}), inYAML(t.Name.String()+"."+c.NameInRules())
+// A pattern has no escapes, and its last dot ends the name of the table.
+var asWildcards = strings.NewReplacer("*", "?", ".", "?")
+
+// patternFor returns a value for the key column of types that matches only one column, or "" if there is none. An entry
+// matches the names both before and after rename, so either may also be that of another column.
+func (f Forecast) patternFor(of tablestream.Name, c tablestream.Column) string {
+	for _, name := range []string{c.NameInRules(), c.Name} {
+		rule := tablestream.TypeRule{Column: strings.ReplaceAll(of.String(), "*", "?") + "." + asWildcards.Replace(name)}
+		hasOtherMatch := func(t tablescan.PlannedTable) bool {
+			if t.Definition == nil || !rule.MatchesName(tablestream.ColumnName{Table: t.Name, Column: name}) {
+				return false
+			}
+			return slices.ContainsFunc(t.Definition.Columns, func(other tablestream.Column) bool {
+				return (t.Name != of || other.Name != c.Name) && columntypes.Matches(rule, t.Name, other)
+			})
+		}
+		if !slices.ContainsFunc(f.Source.Tables, hasOtherMatch) {
+			return rule.Column
+		}
+	}
+	return ""
+}
+
+func (f Forecast) proposeDecimal(t tablescan.PlannedTable, c tablestream.Column) string {
+	pattern := f.patternFor(t.Name, c)
+	if pattern == "" {
+		return fmt.Sprintf("# an entry for %s would also match another column: give it another name with rename",
+			inYAML(t.Name.String()+"."+c.NameInRules()))
+	}
+
+	sample, column := cmp.Or(t.Values, &tablescan.ValueSample{}), inYAML(pattern)
 	digits, isSampled := sample.Digits[c.Name]
 	basis := "a guess, since no value was sampled"
 	if isSampled {

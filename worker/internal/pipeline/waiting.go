@@ -112,6 +112,15 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 	}
 }
 
+// NeedsValidation reports whether a plugin has to check the next configuration of a connector. What a sink hides in waiting
+// changes needs no check, so that a user can hide a column while its target is unreachable.
+func NeedsValidation(stored, next map[string]string) bool {
+	stored, next = maps.Clone(stored), maps.Clone(next)
+	delete(stored, tablestream.HidingKey)
+	delete(next, tablestream.HidingKey)
+	return !maps.Equal(stored, next)
+}
+
 // UnhiddenWarnings returns a warning for each target that would get newly hidden columns with its waiting changes,
 // since its plugin or that of the source is an old one, or since its events are queued. It has the configurations of
 // the next file by their connectors.

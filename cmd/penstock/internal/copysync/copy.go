@@ -133,6 +133,10 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	if args, err = r.prepareSource(ctx, args); err != nil {
 		return err
 	}
+	if len(args) > 0 && command.Flags().Changed("table") {
+		r.options.targets.Selection = r.options.targets.Selection.WithTableAsName(args[0])
+	}
+
 	file, err := r.PipelineToSync(ctx, r.options.file, args, r.options.targets)
 	if err == nil {
 		err = r.options.checkAdding(file)

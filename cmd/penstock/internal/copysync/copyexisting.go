@@ -129,6 +129,9 @@ func declaredIn(plan api.PipelinePlan) pollspec.Declared {
 	for _, t := range plan.Tables {
 		kinds := map[string]pollspec.ColumnKind{}
 		for _, target := range t.Targets {
+			if target.RefusesNull && hasOneColumn(t) {
+				declared.NotNull = append(declared.NotNull, sourcesOf(t)...)
+			}
 			for _, c := range t.Columns {
 				kind := target.ColumnKinds[cmp.Or(c.To, c.Name)]
 				if suitsAll := len(t.Targets) == 1 || kind == pollspec.TextColumn; suitsAll && kind != "" && c.Rule == "" {
@@ -142,6 +145,17 @@ func declaredIn(plan api.PipelinePlan) pollspec.Declared {
 		}
 	}
 	return declared
+}
+
+// hasOneColumn reports whether a table has one column in its source.
+func hasOneColumn(t api.PlannedTable) bool {
+	count := 0
+	for _, c := range t.Columns {
+		if c.Rule != "add" {
+			count++
+		}
+	}
+	return count == 1
 }
 
 func sourcesOf(t api.PlannedTable) []string {

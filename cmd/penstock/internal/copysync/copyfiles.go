@@ -36,13 +36,12 @@ type export struct {
 	isStdout bool
 }
 
-// prepareSource returns the arguments with a file in the place of the source "-", since a file is read twice: first for its types.
+// prepareSource returns the arguments with one source. A file takes the place of the source "-", since a file is read
+// twice: first for its types.
 func (r *copyRun) prepareSource(ctx context.Context, args []string) ([]string, error) {
-	if len(args) > 2 && filepath.Ext(args[0]) != "" && filepath.Ext(args[0]) == filepath.Ext(args[1]) {
-		if _, err := os.Stat(args[1]); err == nil { // the shell has expanded a pattern
-			return nil, exit.UsageErrorf("a copy has one source, so %s would be a target. To read several files, name their folder, "+
-				"or put the pattern in quotes, as in '*%s'", args[1], filepath.Ext(args[1]))
-		}
+	args, err := addresses.JoinExpanded(args)
+	if err != nil {
+		return nil, exit.UsageErrorf("%v", err)
 	}
 	if len(args) < 2 {
 		return args, nil

@@ -1,7 +1,6 @@
 package pipelineclient
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,7 +54,7 @@ func (s *Session) PipelineToSync(ctx context.Context, path string, args []string
 
 	chosen := flags.Selection
 	if chosen.name != "" && chosen.Tables == "" && source.Query["entry"] != "" {
-		chosen.Tables = PatternList(cmp.Or(source.Query["table"], databaseOf(source)))
+		chosen.Tables = PatternList(tableOfFile(source))
 		if addresses.IsGlob(p.Source.URL) {
 			p.Source.URL, chosen.Tables = pipelinefile.WithParameter(p.Source.URL, "table", addresses.GlobTable), addresses.GlobTable
 		}

@@ -84,6 +84,9 @@ func (f *Selection) AddColumnsTo(command *cobra.Command) {
 	command.Flags().Var(&f.columns, "columns", "only the columns with these `names`, as in 'id,total'; they must include the key")
 }
 
+// AddColumns has the effect of --columns with some names.
+func (f *Selection) AddColumns(names string) error { return f.columns.Set(names) }
+
 // applyTo returns a pipeline from URLs with the keys that the flags stand for.
 func (f Selection) applyTo(p api.Pipeline) (api.Pipeline, error) {
 	for _, pattern := range f.Tables.patterns() {

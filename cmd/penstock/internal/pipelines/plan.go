@@ -44,7 +44,8 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 	var o planOptions
 	flags := command.Flags()
 	flags.StringVarP(&o.file, "file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
-	flags.BoolVar(&o.showsColumns, "columns", false, "list all columns with their types in each target")
+	flags.Var(columnsFlag{&o}, "columns", "list columns with target types; --columns=id,total also chooses them")
+	flags.Lookup("columns").NoOptDefVal = "true"
 	flags.BoolVar(&o.adopts, "adopt", false, "show what penstock sync --adopt would do")
 	flags.BoolVar(&o.reverses, "reverse", false, "check the way back that penstock cutover --reverse would start")
 	flags.StringVar(&o.dataDir, "data-dir", "",
@@ -57,7 +58,7 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 	return s.Local(command, func(ctx context.Context, args []string) error {
 		file, err := s.PipelineToSync(ctx, o.file, args, o.targets)
 		if err != nil {
-			return err
+			return o.adviseOnColumns(args, err)
 		}
 
 		// The plan is printed after the copy of the data directory is removed, since a closed pipe ends the process at once.

@@ -37,6 +37,11 @@ func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added 
 		added.Warnings = append(added.Warnings, m.sequenceWarnings(ctx)...)
 	}
 
+	zone, err := a.target.DB.UsualTimeZone(ctx)
+	if err != nil {
+		return cutovers.Added{}, err
+	}
+
 	tx, err := a.begin(ctx)
 	if err != nil {
 		return cutovers.Added{}, err
@@ -44,7 +49,7 @@ func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added 
 	defer store.Release(tx)
 
 	for _, m := range all {
-		rows, err := m.addRows(ctx, tx)
+		rows, err := m.addRowsIn(ctx, tx, zone)
 		if err != nil {
 			return cutovers.Added{}, fmt.Errorf("no table was changed, because of table %s: %w", m.table.Name, withDetail(err))
 		}
@@ -155,6 +160,29 @@ func (m *matching) parents(ctx context.Context) ([][]string, error) {
 		return sqldb.Texts(ctx, m.DB, mySQLParentsQuery, name.Catalog, name.Table)
 	}
 	return nil, nil // SQLite checks all at the commit
+}
+
+// addRowsIn adds the rows in a time zone, which the table's defaults and triggers then see. That changes no value, since
+// the staged ones already have the types of their columns.
+//
+// MySQL, however, may copy and compare a TIMESTAMP as a local time, which is ambiguous when the clocks go back. So a table
+// that gets such values has only the zone's present offset.
+func (m *matching) addRowsIn(ctx context.Context, tx *batches.Transaction, zone sqldb.SessionZone) (_ cutovers.AddedRows, err error) {
+	switch d := m.DB.Dialect; {
+	case d == sqldb.PostgreSQL: // it lasts for the deferred triggers, and ends with the transaction
+		_, err = tx.ExecContext(ctx, "SELECT pg_catalog.set_config('TimeZone', $1, true)", zone.Name)
+	case d.IsMySQL():
+		name := zone.Name
+		if slices.ContainsFunc(m.written(), func(i int) bool { return m.IsMySQLTimestamp(m.columns[i]) }) {
+			name = zone.Offset
+		}
+		_, err = tx.ExecContext(ctx, "SET time_zone = ?", name)
+		defer func() { err = cmp.Or(err, tx.ExecAll(ctx, "SET time_zone = '+00:00'")) }()
+	}
+	if err != nil {
+		return cutovers.AddedRows{}, fmt.Errorf("setting the time zone %s: %w", zone.Name, err)
+	}
+	return m.addRows(ctx, tx)
 }
 
 func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added cutovers.AddedRows, err error) {

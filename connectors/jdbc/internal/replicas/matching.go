@@ -53,30 +53,33 @@ func kindOf(d sqldb.Dialect, c *cells.Column) pollspec.ColumnKind {
 
 // MatchColumns names the columns of text or bytes in a table that a copy replaces. Any other column may still get a new
 // type, and so its cells are read as usual.
-func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (map[string]string, error) {
+func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (pollspec.MatchedColumns, error) {
 	if r.Existing != pollspec.KeepTypes {
-		return nil, nil
+		return pollspec.MatchedColumns{}, nil
 	}
 	present, err := r.DB.Describe(ctx, r.DB, r.SQLName(t.Name))
 	if present == nil {
-		return nil, r.Explain(err)
+		return pollspec.MatchedColumns{}, r.Explain(err)
 	}
 
-	d, kinds := r.DB.Dialect, map[string]string{}
+	d, matched := r.DB.Dialect, pollspec.MatchedColumns{Kinds: map[string]string{}}
 	for _, c := range t.Columns {
 		found := present.Column(c.Name)
+		if found != nil && c.Role == "" && (!found.IsNullable || slices.Contains(present.Key, found.Name)) {
+			matched.RefusesNull = true
+		}
 		if found == nil || isConverted(c) {
 			continue
 		}
 		if kind := kindOf(d, cells.NewColumn(d, *found)); kind == pollspec.TextColumn || kind == pollspec.BytesColumn {
-			kinds[c.Source] = kind
+			matched.Kinds[c.Source] = kind
 		}
 	}
-	return kinds, nil
+	return matched, nil
 }
 
 // MatchColumns returns the kinds even if a type does not fit, since a source may then read its cells in another way.
-func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (map[string]string, error) {
+func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (pollspec.MatchedColumns, error) {
 	m, err := a.match(ctx, t)
 	kinds := map[string]string{}
 	for i, c := range m.columns {
@@ -84,7 +87,7 @@ func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (map[stri
 			kinds[t.Columns[i].Source] = kindOf(m.DB.Dialect, c)
 		}
 	}
-	return kinds, err
+	return pollspec.MatchedColumns{Kinds: kinds}, err
 }
 
 // match returns a *replica.BlockedError unless the user's table can take the rows. The matching is never nil.

@@ -25,6 +25,7 @@ type DB struct {
 	Dialect Dialect
 	Zone    *time.Location // of columns with a date and a time, but no zone
 
+	cfg     Config
 	url     *jdbcURL
 	usesIAM bool
 }
@@ -69,7 +70,7 @@ func open(cfg Config, adjust func(*jdbcURL)) (*DB, error) {
 	}
 	adjust(u)
 
-	db := &DB{Dialect: u.dialect, url: u, usesIAM: cfg.UsesIAM()}
+	db := &DB{Dialect: u.dialect, cfg: cfg, url: u, usesIAM: cfg.UsesIAM()}
 	db.Zone, err = cfg.zone()
 	if err := errors.Join(err, cfg.checkDialect(u.dialect)); err != nil {
 		return nil, err

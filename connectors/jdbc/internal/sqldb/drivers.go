@@ -74,7 +74,9 @@ func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 		"application_name": cmp.Or(u.take("ApplicationName"), applicationName),
 		"client_encoding":  "UTF8",
 		"DateStyle":        "ISO",
-		"TimeZone":         "UTC",
+	}
+	if !u.keepsTimeZone {
+		cfg.RuntimeParams["TimeZone"] = "UTC"
 	}
 	for name, property := range map[string]string{"search_path": "currentSchema", "options": "options"} {
 		if value := u.take(property); value != "" {
@@ -117,6 +119,9 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	}
 
 	cfg.Params = mySQLVariables(u.take("sessionVariables"))
+	if !u.keepsTimeZone {
+		cfg.Params["time_zone"] = "'+00:00'"
+	}
 	if u.isOceanBase { // its limits are signed
 		cfg.Params["sql_select_limit"] = "9223372036854775807"
 		delete(cfg.Params, "max_join_size")
@@ -147,7 +152,6 @@ func mySQLVariables(assignments string) map[string]string {
 	const noLimit = "18446744073709551615" // DEFAULT would be the server's limit
 	variables["sql_select_limit"], variables["max_join_size"] = noLimit, noLimit
 	variables["sql_safe_updates"] = "0"
-	variables["time_zone"] = "'+00:00'"
 
 	// A server may ignore the character set of the handshake, or set another one in init_connect.
 	for _, name := range []string{"character_set_client", "character_set_connection", "character_set_results"} {

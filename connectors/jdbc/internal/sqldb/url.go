@@ -23,6 +23,7 @@ type jdbcURL struct {
 
 	isOceanBase     bool // its dialect is MySQL
 	liftsTimeLimits bool // see OpenWithoutTimeLimits
+	keepsTimeZone   bool // see DB.UsualTimeZone
 
 	ignoresAuthorities bool // it names some, but its TLS mode verifies nothing
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // Target is a target with its optional interfaces. Each field has the same target, or nil if the target lacks the interface.
@@ -123,9 +124,9 @@ type InPlaceStager interface {
 
 // ColumnMatcher is a [contract.Target] in which a copy heeds the columns of a table that exists.
 type ColumnMatcher interface {
-	// MatchColumns returns the pollspec.ColumnKind of the existing columns, by the Source of those in t. It returns a
+	// MatchColumns describes the existing columns that those of t go into. It returns a
 	// *contract.BlockedError if the table can't take the rows, and changes nothing.
-	MatchColumns(ctx context.Context, t *contract.Table) (map[string]string, error)
+	MatchColumns(ctx context.Context, t *contract.Table) (pollspec.MatchedColumns, error)
 }
 
 // Appender is a [contract.Finisher] whose tables only stage rows for the user's tables of the same names.

@@ -42,7 +42,8 @@ func (ds *Designer) ColumnName(source string) string {
 }
 
 // nameColumns gives each column a name of its own. Those that have one keep it, then those get theirs that the target allows as
-// they are or in its style, and the rest get a similar one. A kept column gives way to all but the rest.
+// they are or in its style, and the rest get a similar one. A kept column gives way to all but the rest. A style never
+// takes the name of a column that Penstock adds, such as _op.
 func (ds *Designer) nameColumns(columns []Column) {
 	taken := map[string]bool{}
 	take := func(name string) bool {
@@ -61,6 +62,15 @@ func (ds *Designer) nameColumns(columns []Column) {
 		}
 	}
 	for _, style := range []namestyle.Style{"", ds.style()} {
+		for i, c := range columns {
+			if style == "" || isNamed[i] || c.Role == "" {
+				continue
+			}
+			if own := ds.WithSuffix(ds.ColumnName(c.Source), ""); take(own) {
+				columns[i].Name, isNamed[i] = own, true
+			}
+		}
+
 		for i, c := range columns {
 			if isNamed[i] || !c.IsOfSource() {
 				continue

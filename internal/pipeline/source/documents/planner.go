@@ -106,6 +106,15 @@ func (p *planner) addContent(n *node, c Content) (fields []tablestream.Column, e
 	return fields, nil
 }
 
+func (p *planner) embeddedTables() (tables []*rules.Table) {
+	for _, n := range p.nodes {
+		if n.parent != nil {
+			tables = append(tables, &n.table.Table)
+		}
+	}
+	return tables
+}
+
 // noteMasked notes the field of the root that a path leads through.
 func (p *planner) noteMasked(path string) {
 	if field := strings.Split(path, ".")[1]; !slices.Contains(p.Masked, field) {
@@ -285,6 +294,7 @@ func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan,
 
 	name := tablestream.Name{Namespace: root.table.Name.Namespace, Table: spec.Name}
 	p.Definition = &tablestream.Definition{Name: name, Epoch: rules.Digest(spec, p.identity), Columns: columns}
+	p.Definition.Lists = p.rules.ListsOfDocument(&root.table.Table, p.embeddedTables())
 	for _, part := range p.replicated {
 		p.Definition.SecretID = cmp.Or(p.Definition.SecretID, part.Definition.SecretID)
 	}

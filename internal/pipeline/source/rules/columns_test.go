@@ -271,3 +271,34 @@ func TestAHiddenExtractionIsNotShownElsewhereUnnoticed(t *testing.T) {
 		t.Errorf("the warnings are %s", got)
 	}
 }
+
+func TestANewTableInheritsNoListFromAPausedOne(t *testing.T) {
+	set, _ := parseRule(`"columns": ["id", "a"]`)
+	polled := newOrders()
+	set.Alter(polled, textColumns("id", "a"), true)
+	added := &Table{Name: tablestream.Name{Table: "new"}, Columns: textColumns("id", "a", "own"), MayBeCopy: true}
+
+	set.NoteOriginal(added, polled)
+	expectPause(t, set, added, "may be a copy")
+	set.Approve(added)
+
+	if got := describeRow(t, set.ApplyAlone(added), rowOf("1", "x", "y")); got != "[id=1 a=x own=y]" {
+		t.Errorf("the new table gives %s", got)
+	}
+}
+
+func TestExtractFromANumberPausesATableAndCountsInATopic(t *testing.T) {
+	set, _ := parseRule(`"columns": ["id"], ` + city)
+	source, row := newOrders(), rowOf("1", "x", "y")
+	source.Columns[3].Schema.Schema = connectapi.Int64Schema
+	row.Data = connectapi.AppendInt(row.Data, 7)
+	row.Ends = append(row.Ends, len(row.Data))
+
+	expectPause(t, set, source, "can't hold JSON")
+
+	set.SplitsFields = true
+	result := set.ApplyAlone(source)
+	if got := describeRow(t, result, row); got != "[id=1 city=]" || result.Projections[0].Failures["city"] != 1 {
+		t.Errorf("a topic gives %s, and counts %v", got, result.Projections[0].Failures)
+	}
+}

@@ -125,6 +125,9 @@ func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
 	if document.IsNull() {
 		return nil, true
 	}
+	if !canHoldJSON(e.from) {
+		return nil, false
+	}
 
 	text := document.Encoded()
 	if !e.from.IsText() && e.from.Kind != table.Bytes { // such as a struct of Avro or Parquet
@@ -138,6 +141,15 @@ func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
 		return nil, false
 	}
 	return e.Append(e.value[:0], text)
+}
+
+// canHoldJSON reports whether a value of a type may be an object or an array, or the text of one.
+func canHoldJSON(t *table.Type) bool {
+	switch t.Kind {
+	case table.JSON, table.String, table.Bytes, table.Array, table.Map, table.Struct, table.Untyped:
+		return true
+	}
+	return false
 }
 
 // extendedTable is a table as expressions see it. Its last columns are the extracted ones.
@@ -188,6 +200,12 @@ func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable 
 		if e.source >= 0 {
 			e.from = table.TypeOf(t.Columns[e.source].Schema.Schema)
 			p.identity = append(p.identity, t.Columns[e.source].ID, textForm(e.from))
+		}
+
+		// In a topic, one odd message may have given the column its type. So its values only count as mismatches.
+		if e.source >= 0 && !canHoldJSON(e.from) && !s.SplitsFields {
+			p.note(fmt.Errorf("table %s: extract reads %s from column %s, whose type %s can't hold JSON. Name a column "+
+				"with JSON or text in from, or compute the value with add", t.Name, name, given.From, e.from))
 		}
 
 		c := tablestream.Column{ID: extractedPrefix + name, Name: name, ExtractedFrom: given.From, IsBackfilled: true}

@@ -57,23 +57,6 @@ func (s *Set) describeLists(t *Table) (identity []any) {
 	return identity
 }
 
-// listsOf returns the Lists of the definition for some tables.
-func (s *Set) listsOf(tables []*Table) map[string][]string {
-	lists, hasAny := map[string][]string{}, false
-	for _, t := range tables {
-		r := s.ruleFor(t.Name)
-		lists[r.Match] = nil
-		if len(r.Columns) > 0 {
-			lists[r.Match], hasAny = slices.AppendSeq(slices.Clone(r.Columns), maps.Keys(r.Extract)), true
-			slices.Sort(lists[r.Match])
-		}
-	}
-	if !hasAny {
-		return nil
-	}
-	return lists
-}
-
 // Ignores reports whether the rule for a table has a list, and neither lists, names nor reads a column.
 func (s *Set) Ignores(name tablestream.Name, column string) bool {
 	r := s.ruleFor(name)
@@ -108,6 +91,18 @@ func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
 	}
 }
 
+// noteUnlistedOf notes the columns in which a new table may have values that the list of another table excludes. If the
+// original has lost a column, that may be any column of a table that has them all.
+func (s *Set) noteUnlistedOf(t, original *Table) {
+	isGone := func(name string) bool { return original.Find(name) < 0 }
+	mayHaveLost := slices.ContainsFunc(original.Lost, isGone) && t.hasColumnsOf(original)
+	for i, c := range original.Columns {
+		if t.Find(c.Name) >= 0 && (mayHaveLost || c.WasUnlisted || !s.isListed(original, i)) {
+			t.UnlistedElsewhere = addTo(t.UnlistedElsewhere, c.Name)
+		}
+	}
+}
+
 func (t *Table) hasID(id string) bool {
 	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.ID == id })
 }
@@ -131,8 +126,8 @@ func (s *Set) checkLists(t *Table) error {
 
 	for _, name := range t.UnlistedElsewhere {
 		if i := t.Find(name); i >= 0 && !s.Hides(t, i) {
-			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which another table's rule does not "+
-				"list in columns", t.Name, name)
+			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which may have values that "+
+				"another table's rule does not list in columns", t.Name, name)
 		}
 	}
 	if !s.SplitsFields {

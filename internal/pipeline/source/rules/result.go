@@ -64,8 +64,13 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 	for _, t := range tables {
 		p.Projections = append(p.Projections, s.project(p, t))
 	}
+
+	var lists map[string][]string
 	if p.IsMerged {
+		lists = s.listsOfMerged(tables, p.Projections)
 		p.merge(name, tables, s.Server)
+	} else {
+		lists = s.listsOf(tables)
 	}
 
 	first := p.Projections[0]
@@ -73,7 +78,7 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 	for _, o := range first.outputs {
 		p.Definition.Columns = append(p.Definition.Columns, o.Column)
 	}
-	p.Definition.Lists = s.listsOf(tables)
+	p.Definition.Lists = lists
 	s.addMapping(p, tables)
 	return p
 }

@@ -183,20 +183,18 @@ func (s *Set) Succeed(t, predecessor *Table) {
 }
 
 // NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
-// If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules.
+// If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules. It never
+// gets a list, which would exclude the table's own columns for good.
 func (s *Set) NoteOriginal(t, original *Table) {
-	isLacking := func(c Column) bool { return t.Find(c.Name) < 0 }
-	if len(original.Lost) > 0 && len(original.Columns) > 0 && !slices.ContainsFunc(original.Columns, isLacking) {
+	if s.describeLists(original) != nil {
+		s.noteUnlistedOf(t, original)
+	} else if len(original.Lost) > 0 && t.hasColumnsOf(original) {
 		t.FormerNames = addTo(addTo(t.FormerNames, original.Name), original.FormerNames...)
 		t.Lost = addTo(t.Lost, original.Lost...)
 	}
 
-	hasList := s.describeLists(original) != nil
 	for i := range original.Columns {
 		old := &original.Columns[i]
-		if hasList && !isLacking(*old) && (old.WasUnlisted || !s.isListed(original, i)) {
-			t.UnlistedElsewhere = addTo(t.UnlistedElsewhere, old.Name)
-		}
 		if len(old.FormerNames) == 0 {
 			continue
 		}
@@ -204,6 +202,11 @@ func (s *Set) NoteOriginal(t, original *Table) {
 			t.Columns[j].FormerNames = addTo(t.Columns[j].FormerNames, s.hiddenNamesOf(original, old)...)
 		}
 	}
+}
+
+// hasColumnsOf reports whether the columns of another table are known, and the table has them all.
+func (t *Table) hasColumnsOf(other *Table) bool {
+	return len(other.Columns) > 0 && !slices.ContainsFunc(other.Columns, func(c Column) bool { return t.Find(c.Name) < 0 })
 }
 
 // Approve notes that a user has looked at a table, and wants it sent with the masks that it has.

@@ -36,10 +36,19 @@ const (
 	OtherColumn   = "other"
 )
 
+// MatchedColumns describes the columns of an existing table that those of a copy go into.
+type MatchedColumns struct {
+	Kinds       map[string]ColumnKind // by the names in the definition
+	RefusesNull bool                  // one of them is NOT NULL or in the key, in a table that is replaced
+}
+
 // Declared tells a source which columns its cells will go into.
 type Declared struct {
 	// Tables has the kinds by the qualified names of the source's tables, and by the names of their columns in lower case.
 	Tables map[string]map[string]ColumnKind `json:"tables,omitempty"`
+
+	// NotNull names the source's tables of one column that replace a table in which that column must not be null.
+	NotNull []string `json:"not_null,omitempty"`
 
 	// AddsRows is set for Append and Upsert.
 	AddsRows bool `json:"adds_rows,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -37,7 +38,7 @@ func testCopyAddsRows(t *testing.T, kind string) {
 
 	t.Log("A failure leaves all tables as they were.")
 	run("--append", "id,email\n2,b\n", 1, `The nearest is "mail"`)
-	run("--append", "id,mail\n3,c\n", 1, "no table was changed")
+	run("--append", "id,mail\n3,c\n", 1, "penstock: target ", "no table was changed")
 	run("--append", "id,mail,level\n2,b,1.5\n", 1, "no table was changed", `id = "2"`, "level")
 	run("--upsert -t users", "id,mail\n1,b\n1,c\n", 1, "(id)=(1) twice")
 	run("--upsert -t users", "id,mail\n2,a\n", 1, "no table was changed")
@@ -70,6 +71,32 @@ func testCopyAddsRows(t *testing.T, kind string) {
 
 	if _, err := g.Exec("SELECT * FROM _penstock_tables"); err == nil {
 		t.Error("the table of states has stayed")
+	}
+}
+
+func TestAddedRowsGetDefaultsInTheTimeZoneOfTheirUser(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, kind := range []string{postgres, mariaDB} {
+		t.Run(kind, func(t *testing.T) {
+			db, p := newDatabase(t, kind), newCopies(t, "files")
+			url := db.url
+			if kind == postgres {
+				db.exec("ALTER DATABASE "+db.quote(db.name)+" SET timezone = 'Europe/Berlin'",
+					"CREATE TABLE public.t (at TIMESTAMPTZ PRIMARY KEY, plain TIMESTAMP, tz TEXT DEFAULT current_setting('TimeZone'))")
+			} else { // other tests share the server, so its own zone must stay
+				url = pipelinefile.WithParameter(url, "sessionVariables", "time_zone='-03:30'")
+				db.exec("CREATE TABLE t (at TIMESTAMP NOT NULL DEFAULT '2000-01-01' PRIMARY KEY, plain DATETIME, tz TEXT)",
+					"CREATE TRIGGER note_zone BEFORE INSERT ON t FOR EACH ROW SET NEW.tz = @@session.time_zone")
+			}
+
+			// In Berlin, both instants are at 02:30, and the plain time does not exist.
+			p.writeFiles("t.csv", "at,plain\n2024-10-27T00:30:00Z,2024-03-31T02:30:00\n2024-10-27T01:30:00Z,2024-03-31T02:30:00\n")
+			p.copy(0, "2 inserted", p.pathOf("t.csv"), url, "--upsert")
+
+			rows := db.either("UNIX_TIMESTAMP(at), tz FROM t", "extract(epoch FROM at)::bigint, tz FROM public.t")
+			zone := db.either("-03:30", "Europe/Berlin")
+			expectRows(t, db.DB, "SELECT "+rows+" WHERE plain = '2024-03-31 02:30:00' ORDER BY 1", "1729989000,"+zone+" 1729992600,"+zone)
+		})
 	}
 }
 

@@ -174,6 +174,7 @@ func TestCommandsTakeColumnsAndExportsTakeTypes(t *testing.T) {
 
 	p.expectStdout("id,NetPrice\r\n1,2.5\r\n", db.url, "-", "--columns", "id,NetPrice")
 	p.copy(1, "columns must list it", db.url, "-", "--columns", "pin")
+	p.expectPrinted([]string{"plan", db.url, p.pathOf("b.db"), "--changes", "poll", "--columns=pin"}, 1, "columns must list it")
 
 	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {t: {url: '`+p.pathOf("a.parquet")+`', names: snake_case,
   types: [{column: a.NetPrice, to: "decimal(20,2)"}]}}}`)
@@ -190,4 +191,43 @@ func TestCommandsTakeColumnsAndExportsTakeTypes(t *testing.T) {
 	if columns, _ := copied.read(sourceTable{name: "a"}); fmt.Sprint(columns) != "[id]" {
 		t.Errorf("the target has the columns %v", columns)
 	}
+}
+
+func TestATableThatARulePausesStaysAsItIsInItsTargets(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, _ := newSQLiteSource(t)
+	for _, name := range []string{"renamed", "extracted", "rekeyed", "relisted"} {
+		db.exec("CREATE TABLE "+name+" (id INTEGER PRIMARY KEY, a TEXT, b INT)", "INSERT INTO "+name+` VALUES (1, '{"n":5}', 2)`)
+	}
+	const file = `{name: shop, source: {url: 'SOURCE', changes: poll},
+  targets: {a: {url: 'TARGET0', mode: history}, b: {url: 'TARGET1', mode: soft_delete}},
+  tables: [{match: renamed, rename: {a: x, %s}}, {match: extracted, extract: {x: {from: a, path: n, type: int}}, %s},
+    {match: rekeyed, columns: [id, a, %s]}, {match: relisted, columns: [id, a]}]}`
+	p := newPipelineOf(t, db.url, "jdbc", newTarget(t, sqlite), newTarget(t, sqlite))
+	p.useFile(db, fmt.Sprintf(file, "", "", ""))
+	p.once()
+	history, softDeletes := openTarget(t, p.targets[0]), openTarget(t, p.targets[1])
+	definitions := func() string {
+		const text = "SELECT sql FROM sqlite_schema WHERE tbl_name NOT LIKE '_penstock%' ORDER BY name"
+		return fmt.Sprint(query(t, history, text)) + fmt.Sprint(query(t, softDeletes, text))
+	}
+	before := definitions()
+
+	db.exec(`ALTER TABLE renamed ADD x TEXT DEFAULT 'new'; ALTER TABLE extracted ADD x TEXT DEFAULT 'new';
+		DROP TABLE rekeyed; CREATE TABLE rekeyed (id INTEGER, a TEXT, b INT PRIMARY KEY); INSERT INTO rekeyed VALUES (1, 'new', 2);
+		ALTER TABLE relisted DROP a; ALTER TABLE relisted RENAME b TO a`)
+	for range 2 { // a restarted source no longer knows the former definitions
+		code, _ := p.tryOnce()
+		if after := definitions(); code != 1 || after != before {
+			t.Fatalf("sync has exited with %d, and the targets have\n%s, want\n%s", code, after, before)
+		}
+	}
+
+	p.useFile(db, strings.Replace(fmt.Sprintf(file, "x: y", "columns: [id, a, b]", "b"), ", {match: relisted, columns: [id, a]}", "", 1))
+	p.once()
+
+	expectRows(t, history, "SELECT x, y FROM renamed WHERE _op = 'r' ORDER BY _row_number", `{"n":5},NULL {"n":5},new`)
+	expectRows(t, history, "SELECT x FROM extracted WHERE _op = 'r' ORDER BY _row_number", "5 5")
+	expectRows(t, softDeletes, "SELECT x, y FROM renamed", `{"n":5},new`)
+	expectRows(t, softDeletes, "SELECT id, a, b FROM rekeyed", "1,new,2")
 }

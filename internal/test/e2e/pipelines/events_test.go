@@ -79,6 +79,29 @@ func TestEventsFollowTheRules(t *testing.T) {
 	}
 }
 
+func TestOldValuesOfEventsHaveOnlyTheListedColumns(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, hook := newDatabase(t, mariaDB), startHook(t)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, state TEXT, pin TEXT); INSERT INTO t VALUES (1, 'new', 'hidden')")
+	s := startEventServer(db)
+	hook.target.HasOldValues = true
+	s.file.Tables = []api.TableRule{{Match: "t", Columns: []string{"id", "state"}}}
+	s.file.Targets["hook"] = hook.target
+	s.file.Targets["bus"] = api.PipelineTarget{URL: "kafka://", Topic: "bus.{table}", Encoding: "plain_json", HasOldValues: true}
+	s.apply()
+	s.awaitBarrier()
+
+	db.exec("UPDATE t SET state = 'paid'", "DELETE FROM t")
+	s.awaitBarrier()
+
+	for _, events := range [][]changeEvent{eventsIn(t, s.Broker, "bus.t"), hook.eventsOf("t")} {
+		expectEvents(t, events, "r1:>new u1:new>paid d1:paid>")
+		if strings.Contains(fmt.Sprint(events), "hidden") {
+			t.Errorf("the events have an unlisted column: %v", events)
+		}
+	}
+}
+
 func TestEventsThatAWebhookRefusesFailOnlyTheirTable(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, hook := newDatabase(t, mariaDB), startHook(t)

@@ -78,3 +78,41 @@ func TestCopyTakesWhatPeopleTypeForFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyTakesTableForAsAndAnUnquotedPattern(t *testing.T) {
+	tier.In(t, tier.Full)
+	p, g := newCopies(t, "files"), newTarget(t, sqlite)
+	p.writeFiles("in/a.csv", "n\n1\n", "in/b (+1).csv", "n\n2\n", "in/c.csv", "n\n3\n", "other/d.csv", "n\n4\n")
+	a, b, c := p.pathOf("in/a.csv"), p.pathOf("in/b (+1).csv"), p.pathOf("in/c.csv")
+
+	p.copy(0, "1 row", a, g.url, "--table", "orders")
+	p.copy(0, "2 inserted", b, c, g.url, "--as", "orders", "--append")
+	command := p.command(t.Context(), "copy", "-", g.url, "--table", "orders", "--append")
+	command.Stdin, command.Stderr = strings.NewReader("n\n9\n"), p.output
+	must(t, command.Run())
+	expectRows(t, openTarget(t, g), "SELECT n FROM orders ORDER BY n", "1 2 3 9")
+
+	p.expectStdout("n\r\n1\r\n", a, "-", "--table", "public.a")
+	p.expectStdout("n\r\n1\r\n2\r\n3\r\n", a, b, c, "-")
+	p.copy(1, "matches no table", a, b, g.url, "--table", "c")
+	p.copy(2, "may be one of them", a, b, c, "--replace")
+	p.copy(2, "the source itself", a, b, p.pathOf("in"), "--format", "csv", "--replace")
+	p.copy(2, "not all arguments", a, b, p.pathOf("in/misspelled.csv"), g.url)
+	p.copy(2, "another folder", a, p.pathOf("other/d.csv"), g.url)
+}
+
+func TestReplacingKeepsTheEmptyLinesThatATableTakesAsNull(t *testing.T) {
+	tier.In(t, tier.Full)
+	p, g := newCopies(t, "files"), newSQLTarget(&database{t: t}, sqlite)
+	g.run("CREATE TABLE loose (n INT); CREATE TABLE required (n INT NOT NULL); CREATE TABLE keyed (n INTEGER PRIMARY KEY)")
+	wanted := map[string]string{"absent": "NULL 1 5", "loose": "NULL 1 5", "required": "1 5", "keyed": "1 5"}
+	for name := range wanted {
+		p.writeFiles("in/"+name+".csv", "n\n1\n\n5\n")
+	}
+
+	p.copy(0, "4 tables", p.pathOf("in"), g.url, "--replace")
+
+	for name, want := range wanted {
+		g.expectRows("SELECT n FROM "+name+" ORDER BY n", want)
+	}
+}

@@ -19,7 +19,7 @@ func (t *table) follow(r *tablestream.Record) error {
 	}
 
 	old, next := s.Definition, r.Definition
-	if old == next {
+	if old == next || next.IsProvisional {
 		return nil
 	}
 

@@ -263,6 +263,37 @@ func TestWaitingChangesLoseNewlyHiddenValues(t *testing.T) {
 	f.expect("u1")
 }
 
+func TestWaitingChangesLoseTheOldValuesOfUnlistedColumns(t *testing.T) {
+	f := newFixture(t)
+	c := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{1}, Row: rowOf(1, "secret")}
+	details := tablestream.Details{}.Append(&tablestream.Detail{Position: c.Position, Op: c.Op, Before: rowOf(1, "old secret")})
+	f.send(tablestream.Header{Kind: tablestream.Changes, Details: details}, tablestream.AppendChange(nil, c))
+	f.cfg.Hiding = &tablestream.Hiding{ID: "new", Rules: []tablestream.Rule{{Match: "t", Columns: []string{"id"}}}}
+	f.cfg.Spec.HasOldValues = true
+
+	f.start()
+
+	f.expect("u1")
+	f.must(f.task.readTopic(f.Context(), "t", func(r *kgo.Record) error {
+		if text := string(r.Value); strings.Contains(text, "secret") || !strings.Contains(text, `"before":{"id":1`) {
+			return fmt.Errorf("the event is %s", text)
+		}
+		return nil
+	}))
+}
+
+func TestAPausedTableKeepsItsRowsThoughItLacksItsKey(t *testing.T) {
+	f := newFixture(t)
+	f.update(1, "a")
+	f.definition.Key, f.definition.IsProvisional = nil, true
+	f.must(f.definition.Seal())
+	f.send(tablestream.Header{Kind: tablestream.Invalid, IsRewrite: true}, nil)
+
+	f.start()
+
+	f.expect("u1a")
+}
+
 func TestALoadWaitsForTheFollower(t *testing.T) {
 	f := newFixture(t)
 	f.cfg.Spec.Follower, f.cfg.QueueBytes = "follower", 1

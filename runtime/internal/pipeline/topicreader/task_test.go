@@ -259,6 +259,30 @@ func TestAnUnreadableMessagePausesItsTableOrBecomesADeadLetter(t *testing.T) {
 	}
 }
 
+func TestAListOfColumnsHoldsForKeysAndDeadLetters(t *testing.T) {
+	for _, columns := range []string{`"n"`, `"n","_key"`} {
+		t.Run(columns, func(t *testing.T) {
+			w := newWorld(t, 1, `[{"match":"*","columns":[`+columns+`]}]`)
+			w.cfg.Spec.DeadLetterTopic = "dead"
+			w.restart()
+
+			w.put(0, `{"pin":"secret"}`, `{"n":1,"pin":"secret"}`, `{"pin":"secret`)
+			w.catchUp()
+
+			if rows := w.replicaOf("a").rows; len(rows) != 1 || strings.Contains(fmt.Sprint(rows), "secret") {
+				t.Errorf("the rows are %v", rows)
+			}
+			letters := w.read("dead")
+			if len(letters) != 1 {
+				t.Fatalf("got %d dead letters", len(letters))
+			}
+			if text := fmt.Sprintf("%s %s %s", letters[0].Key, letters[0].Value, letters[0].Headers); strings.Contains(text, "secret") {
+				t.Errorf("the dead letter is %s", text)
+			}
+		})
+	}
+}
+
 func TestAHiddenColumnThatMayBeRenamedPausesItsTable(t *testing.T) {
 	w := newWorld(t, 1, `[{"match":"*","exclude":["email"]}]`)
 	w.put(0, `{"id":1}`, event(1, "c", "null", `{"id":1,"email":"a"}`), event(2, "u", "null", `{"id":1,"mail":"a"}`))

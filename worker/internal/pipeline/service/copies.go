@@ -89,7 +89,7 @@ func (c *cutover) addRows(ctx context.Context) error {
 		return errors.New("staged rows need exactly one target, since all tables commit together")
 	}
 
-	return c.pipelines.withSession(ctx, c.pipeline, c.report.Targets[0], func(t tablescan.Client, hide hider) error {
+	return c.pipelines.inTarget(ctx, c.pipeline, c.report.Targets[0], func(t tablescan.Client, hide hider) error {
 		c.edit(func(r *api.Cutover) { r.Step = pollspec.CommitStep })
 		added, err := cutovercalls.AddRows.Call(ctx, t, cutovercalls.Staged{Tables: c.request.StagedTables})
 		if added.Refusal != "" {

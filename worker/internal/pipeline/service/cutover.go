@@ -515,10 +515,18 @@ func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target strin
 // inEachTarget calls do with a session for each of some targets, one after the other.
 func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []string, do func(tablescan.Client) error) error {
 	for _, target := range targets {
-		if err := e.withSession(ctx, p, target, func(c tablescan.Client, _ hider) error { return do(c) }); err != nil {
-			hints := pipeline.HintsFor(p, target, e.runtime.Plugins().All())
-			return fmt.Errorf("target %s: %s", target, hints.AddTo(err.Error()))
+		if err := e.inTarget(ctx, p, target, func(c tablescan.Client, _ hider) error { return do(c) }); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// inTarget calls do with a session for a target. It adds the target's name and hints to an error.
+func (e *editor) inTarget(ctx context.Context, p topics.Pipeline, target string, do func(tablescan.Client, hider) error) error {
+	if err := e.withSession(ctx, p, target, do); err != nil {
+		hints := pipeline.HintsFor(p, target, e.runtime.Plugins().All())
+		return fmt.Errorf("target %s: %s", target, hints.AddTo(err.Error()))
 	}
 	return nil
 }

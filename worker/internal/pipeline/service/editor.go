@@ -408,7 +408,7 @@ func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (pr
 	for i, name := range names {
 		connector := pipelinefile.ConnectorName(after.File.Name, name)
 		config, stored := after.Connectors[connector], before.Connectors[connector]
-		if !maps.Equal(config, stored) {
+		if pipeline.NeedsValidation(stored, config) {
 			places <- struct{}{}
 			validating.Go(func() {
 				defer func() { <-places }()

@@ -30,6 +30,17 @@ func TestApplyingAFileChangesOnlyWhatDiffers(t *testing.T) {
 	})
 }
 
+func TestColumnsCanBeHiddenWhileATargetIsUnreachable(t *testing.T) {
+	withShop(t, func(w *world) {
+		w.refuse("validate shop.a")
+
+		for _, keys := range []string{`"columns":["id","a"]`, `"columns":["id"]`, `"exclude":["a"]`, `"mask":{"a":"hash"}`} {
+			w.equal(keys, errorOf(w.apply(shopFile+`tables: [{match: "*", `+keys+"}]")), nil)
+			w.contains(w.connector("a").Config["replica.hiding"], keys)
+		}
+	})
+}
+
 func TestARefusedFileStoresNothing(t *testing.T) {
 	withShop(t, func(w *world) {
 		w.putConnector("shop.c", settings{"name": "shop.c"})

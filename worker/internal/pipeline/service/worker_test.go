@@ -81,7 +81,11 @@ var sourceClass, sinkClass = newClasses()
 
 func newClasses() (source, sink *plugins.ConnectorClass) {
 	source, sink = &plugins.ConnectorClass{}, &plugins.ConnectorClass{}
-	source.Name, source.Config = "database", must(connectapi.NewConfigDef(connectapi.ConfigKey{Name: tablestream.ServerKey}))
+	source.Name, source.Config = "database", must(connectapi.NewConfigDef(
+		connectapi.ConfigKey{Name: tablestream.ServerKey},
+		connectapi.ConfigKey{Name: tablestream.HidingIDKey},
+		connectapi.ConfigKey{Name: tablestream.RulesVersionKey},
+	))
 	source.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,
 		Changes:     &connectapi.ChangeStream{TopicPrefix: connectapi.Derived{"{prefix}"}, SignalTopic: connectapi.Derived{"{prefix}-signal"}},
@@ -95,6 +99,8 @@ func newClasses() (source, sink *plugins.ConnectorClass) {
 	sink.Config = must(connectapi.NewConfigDef(
 		connectapi.ConfigKey{Name: tablestream.ClaimKey},
 		connectapi.ConfigKey{Name: tablestream.SkippedKey},
+		connectapi.ConfigKey{Name: tablestream.HidingKey},
+		connectapi.ConfigKey{Name: "replica.names"},
 		connectapi.ConfigKey{Name: tablestream.ServersKey},
 	))
 	sink.Capabilities = &connectapi.Capabilities{
