@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -51,20 +52,22 @@ func (s suite) run(ctx context.Context, jobs []job, passed *results) error {
 	}
 
 	r := &report{printer: input, passed: passed}
-	failures := make([]error, len(jobs))
+	failures, costs := make([]error, len(jobs)), make([]cost, len(jobs))
 	var running errgroup.Group
 	running.SetLimit(s.jobsAtOnce)
 	for i, j := range jobs {
 		running.Go(func() error {
-			if err := r.collect(j, j.command(ctx, timeout)); err != nil && ctx.Err() == nil {
+			cmd, start := j.command(ctx, timeout), time.Now()
+			if err := r.collect(j, cmd); err != nil && ctx.Err() == nil {
 				failures[i] = fmt.Errorf("%s (%s): %w", j.folder, j.pass.name, err)
 			}
+			costs[i] = costOf(j, cmd.ProcessState, time.Since(start))
 			return nil
 		})
 	}
 	_ = running.Wait() // the errors are in failures
 
-	return errors.Join(errors.Join(failures...), ctx.Err(), input.Close(), printer.Wait())
+	return errors.Join(errors.Join(failures...), ctx.Err(), input.Close(), printer.Wait(), writeCosts(costs))
 }
 
 // command returns the call of go test. Without the race detector it has the flags of the released binaries, so that tests
