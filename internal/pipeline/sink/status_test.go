@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 )
 
+//tier:race Its goroutines share state.
+
 // writeOnly is a target without atomic writes.
 type writeOnly struct {
 	contract.Target

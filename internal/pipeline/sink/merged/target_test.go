@@ -18,6 +18,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/golden"
 )
 
+//tier:race Its goroutines share state.
+
 // fakeTarget has one table without rows. Like MySQL, it stores a state only after its DDL, and refuses to repeat that.
 type fakeTarget struct {
 	contract.Scanner

@@ -17,6 +17,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
+//tier:race Its goroutines share state.
+
 // memory is a database whose values are all texts. The first column of a table is its key, and its rows are in that order.
 type memory struct {
 	tables []*Table

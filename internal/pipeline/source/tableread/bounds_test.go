@@ -8,6 +8,8 @@ import (
 	"testing"
 )
 
+//tier:race Its goroutines share state.
+
 // keyScan has sorted keys, and counts those that NextBound passes.
 type keyScan struct {
 	Scan

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//tier:race Its goroutines share state.
+
 func TestRulesSeparateOrMergeTheTablesOfTwoDatabases(t *testing.T) {
 	w := newWorld(t, 1, "")
 	for _, db := range []string{"a", "b"} {

@@ -21,6 +21,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/modeltest"
 )
 
+//tier:race Its goroutines share state.
+
 const dimensions = 3
 
 // memoryTopic stands in for the topic, which the tests of whole pipelines use.

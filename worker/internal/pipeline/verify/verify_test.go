@@ -18,6 +18,8 @@ import (
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
+//tier:race Its goroutines share state.
+
 // fake is a pipeline with one table of a key and a value. Each change reaches its target at once.
 type fake struct {
 	mu             sync.Mutex
