@@ -57,6 +57,7 @@ type job struct {
 	pass   pass
 	folder string
 	tests  []string
+	isPart bool // other jobs run tests of its package at the same time
 }
 
 // A testID names a test in a pass.
@@ -91,7 +92,9 @@ func (s suite) plan(packages []*testPackage) (jobs []job) {
 // tests run one after another, and together would outlast all other jobs.
 func (j job) split(count int) (jobs []job) {
 	for tests := range slices.Chunk(j.tests, len(j.tests)/count+1) {
-		jobs = append(jobs, job{pass: j.pass, folder: j.folder, tests: tests})
+		part := j
+		part.tests, part.isPart = tests, true
+		jobs = append(jobs, part)
 	}
 	return jobs
 }

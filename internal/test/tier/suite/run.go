@@ -57,7 +57,7 @@ func (s suite) run(ctx context.Context, jobs []job, passed *results) error {
 	running.SetLimit(s.jobsAtOnce)
 	for i, j := range jobs {
 		running.Go(func() error {
-			cmd, start := j.command(ctx, timeout), time.Now()
+			cmd, start := j.command(ctx, timeout, s.jobsAtOnce), time.Now()
 			if err := r.collect(j, cmd); err != nil && ctx.Err() == nil {
 				failures[i] = fmt.Errorf("%s (%s): %w", j.folder, j.pass.name, err)
 			}
@@ -72,7 +72,7 @@ func (s suite) run(ctx context.Context, jobs []job, passed *results) error {
 
 // command returns the call of go test. Without the race detector it has the flags of the released binaries, so that tests
 // which build those compile nothing twice. go vet is part of make lint.
-func (j job) command(ctx context.Context, timeout string) *exec.Cmd {
+func (j job) command(ctx context.Context, timeout string, jobsAtOnce int) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-vet=off", "-trimpath", "-tags=nomsgpack",
 		"-parallel=4", "-timeout="+timeout,
 		"-count="+strconv.Itoa(max(j.pass.count, 1)), "-run=^("+strings.Join(j.tests, "|")+")$")
@@ -88,6 +88,9 @@ func (j job) command(ctx context.Context, timeout string) *exec.Cmd {
 	} else {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=0")
 	}
+
+	j.keepProgram(cmd)
+	tuneTools(cmd, jobsAtOnce)
 	return cmd
 }
 
