@@ -105,6 +105,11 @@ func search[F File](ctx context.Context, t *Table[F], files []F, keys []string, 
 
 	wanted := newKeySet(keys)
 	for _, f := range files {
+		isWorthChecking := t.MayHaveAny != nil && int64(len(keys)) < f.Count()
+		if isWorthChecking && !t.MayHaveAny(f, keys) {
+			continue
+		}
+
 		deleted := t.Deleted(f)
 		err := t.ReadKeys(ctx, f, func(position uint32, key rows.Row) error {
 			if wanted.has(key) && !deleted.Contains(position) {

@@ -43,6 +43,9 @@ type Table[F File] struct {
 	Deleted  func(F) *roaring.Bitmap
 	ReadKeys func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
 
+	// MayHaveAny reports false if the statistics of a file show that it has none of some keys. It may be nil.
+	MayHaveAny func(f F, keys []string) bool
+
 	// ReadKeysLater is ReadKeys for the goroutine that [Find] starts, which may run until the store is closed.
 	ReadKeysLater func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
 }
