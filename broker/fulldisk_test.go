@@ -221,6 +221,7 @@ func TestBrokerRecoversFromMissingPermission(t *testing.T) {
 // The default segments are large for a small disk. Still, most of the disk must be usable, and deleting a
 // large topic must always make room again.
 func TestSmallDiskWithDefaultSettings(t *testing.T) {
+	tier.In(t, tier.Full)
 	if testing.Short() {
 		t.Skip("fills a file system")
 	}

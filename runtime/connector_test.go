@@ -60,6 +60,7 @@ func TestChangeOutsideMakesNewTaskConfigs(t *testing.T) {
 }
 
 func TestStatusShowsTheWarningsOfThePluginUntilTheyAreMended(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
 	r.plugins = registryWith(t, "connect-api/internal/testplugin")

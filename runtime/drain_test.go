@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -88,6 +89,7 @@ func waitDrained(t *testing.T, runner *Runner) {
 }
 
 func TestStuckTaskIsCutOffAfterTheDrainTimeout(t *testing.T) {
+	tier.In(t, tier.Full)
 	for name, startStuck := range map[string]func(*testRuntime) (*Runner, map[string]string){
 		"source": startStuckSource,
 		"sink":   startStuckSink,

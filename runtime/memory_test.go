@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/runtime/budget"
 )
 
@@ -85,6 +86,7 @@ func TestPluginAboveTheBudgetIsKilledWithTheReason(t *testing.T) {
 }
 
 func TestValidationRefusesTransformsThatAreTooLargeForTheirOwner(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
 	r.withBudget(64 << 20)

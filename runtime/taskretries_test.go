@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // startRetryingSink starts a sink with one record, whose writes fail with a transient error.
@@ -38,6 +40,7 @@ func startRetryingSink(r *testRuntime, retryTimeout string) (*Runner, map[string
 }
 
 func TestRetryingSinkShowsItsErrorAndCanBePausedAndStopped(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
 
@@ -55,6 +58,7 @@ func TestRetryingSinkShowsItsErrorAndCanBePausedAndStopped(t *testing.T) {
 }
 
 func TestSinkFailsWhenItsTimeForRetriesIsOver(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
 
@@ -67,6 +71,7 @@ func TestSinkFailsWhenItsTimeForRetriesIsOver(t *testing.T) {
 }
 
 func TestSourceSkipsNothingWhenItsWaitForTheRegistryIsOver(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -10,8 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // batchSizes are the sizes of records in some batches. They are small enough for a message, fit into a slot
@@ -28,6 +29,7 @@ var batchSizes = [][]int{
 }
 
 func TestRowsArriveWholeInSharedMemoryAndInMessages(t *testing.T) {
+	tier.In(t, tier.Full)
 	for _, c := range []struct {
 		name      string
 		config    map[string]string

@@ -89,7 +89,7 @@ func TestReplicasLoadedInRangesEqualTheirSources(t *testing.T) {
 
 //tier:slowrace It takes a minute with the race detector.
 func TestOutagesLoseNoChangeOrMarkTheirGaps(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	for kind, newTarget := range map[string]func(*memory) replica.Target{
 		"blocks":   func(m *memory) replica.Target { return m },
 		"by key":   func(m *memory) replica.Target { return loadingMemory{m} },

@@ -22,7 +22,7 @@ var (
 //
 //tier:slowrace It takes a minute with the race detector.
 func TestLoadsConvergeUnderChangesAndKills(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runModel(newWorld(t, seed)) })

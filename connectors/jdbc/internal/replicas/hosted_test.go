@@ -11,6 +11,7 @@ import (
 )
 
 func TestThePrintedGrantAllowsForeignKeys(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := newDatabase(t, sqldb.MySQL)
 	user := "user_of_" + db.Database()

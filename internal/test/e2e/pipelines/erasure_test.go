@@ -80,6 +80,7 @@ func (p *pipeline) expectNoTrace(db *database, rowCounts ...int) {
 }
 
 func TestAfterForgetNoFileOfALakeHasTheRow(t *testing.T) {
+	tier.In(t, tier.Full)
 	db := newCustomers(t, postgres)
 	db.exec("CREATE TABLE visits (page TEXT)")
 	p := newShopInto(db, "", iceberg, "iceberg, mode: history", "sqlite, mode: soft_delete", parquet)

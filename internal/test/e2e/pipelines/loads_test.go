@@ -117,6 +117,7 @@ func (s *server) awaitValue(target *sql.DB, query string, want int) api.Pipeline
 }
 
 func TestChangesNeverWaitForALoad(t *testing.T) {
+	tier.In(t, tier.Full)
 	for _, kind := range []string{mariaDB, postgres} {
 		t.Run(kind, func(t *testing.T) { testChangesNeverWait(t, kind) })
 	}

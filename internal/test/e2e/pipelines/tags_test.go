@@ -83,6 +83,7 @@ func (p *pipeline) expectOf(command string, code int, texts ...string) {
 }
 
 func TestWaitAndTagWorkBesideARunningSync(t *testing.T) {
+	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
 	p, stop := newBank(db)
 	p.start()

@@ -63,6 +63,7 @@ func (s *server) passBarrier(tables int) {
 }
 
 func TestATableFromATopicIsNeverReplacedByLess(t *testing.T) {
+	tier.In(t, tier.Full)
 	s, ctx := startTopicServer(t, api.PipelineSource{URL: "kafka://?topics=*"}), t.Context()
 	client, first := s.kafkaClient(kgo.AllowAutoTopicCreation()), s.addSQLite("first", "")
 	put := func(values ...string) {

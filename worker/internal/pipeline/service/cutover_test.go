@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
@@ -25,6 +26,7 @@ func (w *world) awaitCutover() (report api.Cutover) {
 }
 
 func TestACutoverIsFinishedWhereverTheLeaderCrashes(t *testing.T) {
+	tier.In(t, tier.Full)
 	crashAtEachStep(t, func(w *world) {
 		w.await("the pipeline has ended", func() bool {
 			if errs.KindOf(errorOf(w.leader.Cutover(w.ctx, "shop"))) == errs.NotFound { // a crash loses the first half
