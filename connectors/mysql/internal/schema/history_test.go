@@ -130,3 +130,13 @@ func TestRecordOfAMigrationMatchesGoldenFile(t *testing.T) {
 	record.DDL, record.Changes = "", []Change{{Type: Alter, ID: table.ID, Table: table}}
 	expectGolden(t, "testdata/record-migration.json", record)
 }
+
+func TestRecordOfPartitionsMatchesGoldenFile(t *testing.T) {
+	c := catalogAfter(t, testMariaDB, "CREATE TABLE t (day DATE) PARTITION BY RANGE (TO_DAYS(day)) "+
+		"(PARTITION early VALUES LESS THAN (739982), PARTITION late VALUES LESS THAN MAXVALUE)")
+	table := c.Tables()[0]
+
+	record := exampleRecord(t)
+	record.DDL, record.Changes = "", []Change{{Type: Alter, ID: table.ID, Table: table}}
+	expectGolden(t, "testdata/record-partitions.json", record)
+}
