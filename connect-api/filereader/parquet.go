@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -21,12 +20,10 @@ type parquetDecoder struct {
 	root    *parquetType
 
 	at      Position
-	rows    parquet.Rows // of the row group; nil before it is opened
-	buffer  [128]parquet.Row
-	pending []parquet.Row
+	left    int64        // the rows that the open row group has after at
+	leaves  []leafReader // of the row group; empty before it is opened
 	columns parquetColumns
 
-	last      parquet.Row
 	shortcuts []leafShortcut // for each field; nil before the first call of nextInto
 	scratch   []byte
 }
@@ -78,40 +75,50 @@ func correctionOf(f *parquetfile.File) string {
 	return ""
 }
 
-// readRows fills pending, or returns io.EOF.
-func (d *parquetDecoder) readRows() (err error) {
-	defer recoverDamage(&err)
+// openGroup opens the row group that has the next row, or returns io.EOF.
+func (d *parquetDecoder) openGroup() error {
+	d.closeGroup()
 	groups := d.parquet.RowGroups()
 	for d.at.Offset < int64(len(groups)) && d.at.Row >= groups[d.at.Offset].NumRows() {
-		d.closeRows()
 		d.at = Position{Offset: d.at.Offset + 1}
 	}
 	if d.at.Offset >= int64(len(groups)) {
 		return io.EOF
 	}
 
-	if d.rows == nil {
-		d.rows = groups[d.at.Offset].Rows()
-		for left := d.at.Row; left > 0; left -= int64(len(d.pending)) { // seeking needs the page index, which many files lack
-			if err := d.readAtMost(left); err != nil {
-				return err
-			}
+	group := groups[d.at.Offset]
+	for _, chunk := range group.ColumnChunks() {
+		d.leaves = append(d.leaves, leafReader{pages: chunk.Pages()})
+	}
+	if len(d.leaves) == 0 {
+		return d.explainDamage(errors.New("it has rows, but no columns"))
+	}
+
+	for range d.at.Row { // seeking needs the page index, which many files lack
+		if err := d.advanceLeaves(); err != nil {
+			return err
 		}
 	}
-	return d.readAtMost(int64(len(d.buffer)))
+	d.left = group.NumRows() - d.at.Row
+	return nil
 }
 
-func (d *parquetDecoder) readAtMost(rows int64) error {
-	n, err := d.rows.ReadRows(d.buffer[:min(rows, int64(len(d.buffer)))])
-	if n == 0 || err != nil && !errors.Is(err, io.EOF) {
-		d.pending = nil
-		if refusal, isRefused := errors.AsType[*parquetfile.RefusalError](err); isRefused {
-			return &Error{Err: refusal}
+func (d *parquetDecoder) advanceLeaves() error {
+	for i := range d.leaves {
+		if err := d.leaves[i].advance(); err != nil {
+			return d.explainDamage(err)
 		}
-		return &Error{Err: fmt.Errorf("row group %d is damaged: %w", d.at.Offset+1, errors.Join(err, d.rows.Close()))}
 	}
-	d.pending = d.buffer[:n]
 	return nil
+}
+
+// explainDamage closes the row group, whose columns may be at different rows now, and returns the error for its reader.
+func (d *parquetDecoder) explainDamage(err error) error {
+	d.closeGroup()
+	if refusal, isRefused := errors.AsType[*parquetfile.RefusalError](err); isRefused {
+		return &Error{Err: refusal}
+	}
+	return &Error{Err: fmt.Errorf("row group %d is damaged: %w", d.at.Offset+1, err)}
 }
 
 func (d *parquetDecoder) next(r *Record) error {
@@ -121,25 +128,28 @@ func (d *parquetDecoder) next(r *Record) error {
 	return d.encode(r)
 }
 
-// advance reads the next row into d.last.
-func (d *parquetDecoder) advance() error {
-	if len(d.pending) == 0 {
-		if err := d.readRows(); err != nil {
+// advance moves d.leaves to the next row.
+func (d *parquetDecoder) advance() (err error) {
+	defer recoverDamage(&err)
+	if d.left == 0 {
+		if err := d.openGroup(); err != nil {
 			return err
 		}
 	}
+	if err := d.advanceLeaves(); err != nil {
+		return err
+	}
 
-	d.last, d.pending = d.pending[0], d.pending[1:]
 	d.at.Row++
+	d.left--
 	return nil
 }
 
-// splitLast divides the values of the last row among d.columns.
+// splitLast puts the values of the last row into d.columns.
 func (d *parquetDecoder) splitLast() {
-	d.last.Range(func(column int, values []parquet.Value) bool {
-		d.columns[column] = values
-		return true
-	})
+	for i := range d.leaves {
+		d.columns[i] = d.leaves[i].row
+	}
 }
 
 func (d *parquetDecoder) encode(r *Record) (err error) {
@@ -159,13 +169,13 @@ func (d *parquetDecoder) schema() *connectapi.Schema { return d.root.schema }
 func (d *parquetDecoder) position() Position         { return d.at }
 
 func (d *parquetDecoder) close() {
-	d.closeRows()
+	d.closeGroup()
 	d.parquet.Close()
 }
 
-func (d *parquetDecoder) closeRows() {
-	if d.rows != nil {
-		_ = d.rows.Close() // nothing was written
-		d.rows = nil
+func (d *parquetDecoder) closeGroup() {
+	for i := range d.leaves {
+		d.leaves[i].close()
 	}
+	d.leaves, d.left = d.leaves[:0], 0
 }

@@ -3,6 +3,8 @@ package filereader
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -97,6 +99,31 @@ func TestEachCodecOfParquetGivesTheValues(t *testing.T) {
 				t.Errorf("%s in pages of version %d gives %.200s, %v", codec.CompressionCodec(), version, got, got.err)
 			}
 		}
+	}
+}
+
+func TestListsAndTextsStayWholeAcrossPages(t *testing.T) {
+	type row struct {
+		Name string   `parquet:"name" json:"name"`
+		Tags []string `parquet:"tags,list" json:"tags"`
+	}
+	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	var content, want bytes.Buffer
+	w := parquet.NewGenericWriter[row](&content, parquet.PageBufferSize(500), parquet.MaxRowsPerRowGroup(170))
+	for range 400 {
+		r := row{Name: fmt.Sprint(random.Uint64()), Tags: []string{}}
+		for range []int{0, 1, 3, 128, 300}[random.IntN(5)] {
+			r.Tags = append(r.Tags, fmt.Sprint(random.Uint32()))
+		}
+		_, err := w.Write([]row{r})
+		must(t, errors.Join(err, json.NewEncoder(&want).Encode(r)))
+	}
+	must(t, w.Close())
+
+	got := readAll(t, content.String(), named("a.parquet"))
+
+	if got.String()+"\n" != want.String() || got.err != nil {
+		t.Errorf("got %.200s, %v", got, got.err)
 	}
 }
 

@@ -76,15 +76,15 @@ func (d *parquetDecoder) nextInto(vectors []*columns.Vector) (isComplete bool, e
 		}
 	}
 
-	isFlat, isSplit := len(d.last) == len(d.columns), false
+	isSplit := false
 	room := d.file.maxRecordBytes() - maxNumberBytes*len(vectors)
 	for i, field := range d.root.children {
 		var size int
 		switch {
 		case vectors[i] == nil:
 			continue
-		case isFlat && d.shortcuts[i].isUsable:
-			size, isComplete = d.shortcuts[i].appendTo(vectors[i], &d.last[field.first])
+		case d.shortcuts[i].isUsable:
+			size, isComplete = d.shortcuts[i].appendTo(vectors[i], &d.leaves[field.first].row[0])
 		default:
 			if !isSplit {
 				d.splitLast()
