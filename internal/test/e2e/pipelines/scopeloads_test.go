@@ -110,7 +110,11 @@ func TestReleasedProgramsAnswerAScopeWithAllRows(t *testing.T) {
 		t.Errorf("the upgrade has resynced the merged table: %v", counts)
 	}
 
-	for i, program := range []string{sink, "", server, source} {
+	// The release has stored neither the bounds nor that all dates are valid. The first drop resyncs all rows, and finds out both.
+	db.exec("ALTER TABLE dropped DROP PARTITION p8")
+	p.once()
+
+	for i, program := range []string{"", sink, server, source} {
 		useReleased(program)
 		db.exec(fmt.Sprintf("ALTER TABLE dropped DROP PARTITION p%d; DROP TABLE mergednew_%[1]d", i+1))
 		read := p.countLoadedRows()
