@@ -112,6 +112,8 @@ part sync-outage "the disk that a load takes while its target is down" program p
 part sync-vectors "a load with vectors beside a bare loop, and updates of another column" program path -only sync-vectors -rows 100000 -rounds 3
 part sync-documents "joined documents beside PGSync, and a change to all of them" program path -only sync-documents -rows 500000 -rounds 1
 part sync-scopes "a dropped partition or a new tenant, beside a whole resync" program path -only sync-scopes -rows 10000000
+part sync-tenants "runs, idle CPU and delays with 500 to 5,000 tables" program path -only sync-tenants
+part sync-steady "CPU and lag under a steady rate of transactions" program path -only sync-steady
 part sync-server-loads "a load from two servers, beside one from one" program path -only sync-server-loads -rows 2000000 -rounds 3
 part sync-servers "memory for each of 16 sources in one table" program path -only sync-servers -rows 1600000
 part sync-scale "time, memory and disk as rows, columns and values grow" program path -only sync-scale -rows 30000000

@@ -94,6 +94,7 @@ type Broker struct {
 	producers   producers.Tracker
 	transit     *drain.Transit
 	server      *kafka.Server
+	watcher     *topicWatcher
 
 	backups         backups
 	transitInterval time.Duration
@@ -292,7 +293,11 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 		MaxMemory:             values.number(groupMaxMemory),
 		OffsetsRetention:      values.minutes(offsetsRetentionMinutes),
 	}, log, registerer)
-	b.topics.OnDelete(func(t *topic.Topic) { b.groups.DeleteTopicOffsets(t.ID) })
+	b.watcher = newTopicWatcher(b)
+	b.topics.OnDelete(func(t *topic.Topic) {
+		b.groups.DeleteTopicOffsets(t.ID)
+		b.watcher.noteDeleted(t)
+	})
 	b.topics.SetReaders(topicReaders{b})
 	b.transit = drain.NewTransit(b.store, b.topics, topicReaders{b}, log, registerer)
 

@@ -22,6 +22,9 @@ import (
 const (
 	maxShownWarnings = 20
 	maxWarningBytes  = 1 << 10
+
+	// The validation of a pipeline's source goes through all its tables, so it is repeated less often if they are many.
+	validationPausePerHundredTables = 15 * time.Second
 )
 
 // showConfigWarnings lets the plugin validate the configuration, and puts the warnings into the connector's status. While
@@ -56,6 +59,9 @@ func (r *Runner) showConfigWarnings(
 		}
 
 		if isComplete && len(warnings) == 0 || !wait.Sleep(ctx, backoff.Next()) {
+			return
+		}
+		if !wait.Sleep(ctx, min(time.Duration(r.tableCount.Load()/100)*validationPausePerHundredTables, backoff.Max)) {
 			return
 		}
 	}

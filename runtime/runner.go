@@ -88,6 +88,8 @@ type Runner struct {
 	tasks       map[int]*task
 	taskRetries map[int]retrySchedule // of tasks that have failed
 	statuses    statusReporter
+
+	tableCount atomic.Int64 // in the last report of a task
 }
 
 // NewRunner returns the runner of a connector. It runs nothing until Set is called.

@@ -148,6 +148,7 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 
 	fingerprint := Fingerprint(t.spec.Connector)
 	send := func(tables []connectapi.TableStatus, log LogReport) {
+		r.tableCount.Store(int64(len(tables)))
 		tables = slices.Clone(tables)
 		for i := range tables {
 			if cause := &tables[i].Cause; *cause != "" {

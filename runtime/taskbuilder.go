@@ -151,6 +151,9 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	if convert.RepeatsSchemas(b.converters.value) && !isCompressionSet {
 		overrides["compression.type"] = "lz4" // finds the repeated schemas, for which the default, Snappy, is not thorough enough
 	}
+	if IsReplica(b.connectorConfig) && clients.ProducerSetting("linger.ms", overrides) == "" {
+		overrides["linger.ms"] = "1" // the plugin has already gathered the changes
+	}
 	plainOverrides := maps.Clone(overrides)
 	newProducer := func() (*kgo.Client, error) {
 		return clients.Producer(b.clientRole("connector-producer"), plainOverrides, limits.Option())
@@ -298,6 +301,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		DeadLetterQueue: deadLetterQueue,
 
 		CommitInterval: b.rt.commitIntervalOf(b.connectorConfig),
+		StoresOffsets:  IsReplica(b.connectorConfig),
 		DrainTimeout:   b.rt.drainTimeout,
 		OnTopicUsed:    b.rt.trackTopics(b.connector, b.task.id),
 		OrdersByOffset: ordersByOffset(b.task.class, b.connectorConfig),

@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/approvals"
+	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/eventbus"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -79,6 +80,9 @@ type Options struct {
 	// error if that broker would refuse the value.
 	BundledBroker     string
 	CheckTopicSetting func(name, value string) error
+
+	// TopicWatcher tells which topics of that broker have changed. It may be nil.
+	TopicWatcher topicwatch.Watcher
 
 	// IsTopicSettingOnlyStored reports whether that broker accepts a setting without acting on it. It may be nil.
 	IsTopicSettingOnlyStored func(name string) bool
@@ -158,6 +162,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 		ClientID:  cfg.Properties["client.id"],
 		Props:     cfg.Properties,
 		Dialer:    opts.Dialer,
+		Watcher:   opts.TopicWatcher,
 	}
 	if w.clients, err = kafka.New(clientConfig, w.logger("kafka")); err != nil {
 		return nil, err

@@ -38,6 +38,8 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-start":        startSection,
 	"sync-tables":       loadManyTables,
 	"sync-many":         loadManyTablesTwice,
+	"sync-tenants":      tenantsSection,
+	"sync-steady":       steadySection,
 	"sync-lag":          lagSection,
 	"sync-readers":      readersSection,
 	"sync-changes":      changesSection,

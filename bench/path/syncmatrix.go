@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
-var onlyCells = flag.String("cells", "", "a regular expression for the titles of the cells that sync-matrix, sync-far and sync-scopes measure")
+var onlyCells = flag.String("cells", "", "a regular expression for the titles of the cells that a section of pipelines measures")
 
 func isWanted(title string) bool {
 	matches, _ := regexp.MatchString(*onlyCells, title) // a wrong expression matches nothing

@@ -58,6 +58,10 @@ type conn struct {
 
 	incoming, outgoing transfer
 	waitingFetch       atomic.Pointer[context.CancelFunc] // ends the waiting of a Fetch; nil if none waits
+
+	// These are for Server.EndLocalFetch.
+	lastFetcher   atomic.Pointer[session]
+	skipsNextWait atomic.Bool
 }
 
 // pendingResponse is a response on its way to the writer.

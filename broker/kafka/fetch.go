@@ -270,6 +270,10 @@ func (f *fetchRequest) read() {
 	waiting, stopWaiting := context.WithDeadline(f.request.ctx, f.request.startedAt.Add(maxWait))
 	defer stopWaiting()
 	defer f.request.onMemoryShortage(stopWaiting)()
+	f.request.conn.lastFetcher.Store(f.request.session)
+	if f.request.conn.skipsNextWait.Swap(false) {
+		stopWaiting()
+	}
 
 	minBytes := int(f.body.MinBytes)
 	hasWaited, isTimeUp := false, false
@@ -304,6 +308,22 @@ func (f *fetchRequest) read() {
 		// answer.
 		isTimeUp = f.server.store.Wait(waiting, max(minBytes, 1), f.cursors...) != nil
 		hasWaited = true
+	}
+}
+
+// EndLocalFetch ends the waiting of a Fetch from a client in this process. If none waits, one may be on its way, so the
+// client's next Fetch does not wait.
+func (s *Server) EndLocalFetch(clientID string) {
+	for _, c := range s.conns.List() {
+		if fetcher := c.lastFetcher.Load(); fetcher == nil || fetcher.clientID != clientID || c.ticket != nil {
+			continue
+		}
+
+		c.skipsNextWait.Store(true)
+		if stopWaiting := c.waitingFetch.Load(); stopWaiting != nil {
+			c.skipsNextWait.Store(false)
+			(*stopWaiting)()
+		}
 	}
 }
 

@@ -58,6 +58,7 @@ type Registry struct {
 	maxPartitions      int64
 	maxForUsers        int64
 	nextQueueID        uint64
+	version            uint64
 
 	// started is set when the store has replayed the log. Before that, the state machine fills the maps. Afterwards,
 	// the methods that change topics update them.
@@ -226,6 +227,13 @@ func (r *Registry) dropQueues(queues []queue.ID) {
 	}
 }
 
+// Version returns a number that grows when a topic is created, altered or deleted.
+func (r *Registry) Version() uint64 {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.version
+}
+
 // publish makes a topic visible after its metadata record has become durable. It replaces the topic that has the same
 // id.
 func (r *Registry) publish(t *Topic) {
@@ -245,6 +253,7 @@ func (r *Registry) unpublish(t *Topic) {
 // insertLocked adds a topic, in place of the one with its id if there is any. The caller holds mu.
 func (r *Registry) insertLocked(t *Topic) {
 	r.removeLocked(t.ID)
+	r.version++
 	r.byName[t.Name], r.byID[t.ID] = t, t
 	r.nameByCollisionKey[collisionKey(t.Name)] = t.Name
 	r.partitions += int64(t.AllPartitions())
@@ -259,6 +268,7 @@ func (r *Registry) removeLocked(id ID) {
 	if t == nil {
 		return
 	}
+	r.version++
 	delete(r.byID, id)
 	delete(r.byName, t.Name)
 	delete(r.nameByCollisionKey, collisionKey(t.Name))

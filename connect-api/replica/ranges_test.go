@@ -228,6 +228,33 @@ func TestAnIdleTableInALakeReportsBarriersWithoutACommit(t *testing.T) {
 	})
 }
 
+// The leader measures a table's lag from the first change or load after its committed offset.
+func TestAnIdleTableInALakeCommitsTheOffsetsOfWhatItHasStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(t, newLake())
+		check := func(step string) {
+			if got, last := p.committed[connectapi.TopicPartition{Topic: "a"}], int64(len(p.topics["a"])-1); got < last {
+				t.Errorf("after %s the offset is %d, and the last record has %d", step, got, last)
+			}
+		}
+
+		p.load("a", 1, 7)
+		check("the first load")
+
+		p.beginLoad("a", 2)
+		p.insert("a", 8)
+		p.writeRange("a", 2, 7)
+		p.endLoad("a", 2)
+		check("a resync")
+
+		p.insert("a", 9)
+		p.column, p.position = "renamed", p.position+1
+		p.send("a", tablestream.Header{Kind: tablestream.Describe, IsSettled: true}, nil)
+		p.run()
+		check("a change and a new definition")
+	})
+}
+
 // slowSwap is a target whose Swap waits for a channel.
 type slowSwap struct {
 	loadingMemory

@@ -27,6 +27,9 @@ const tableReportBurst = 200 * time.Millisecond
 // A report has all tables. So each hundred of them add one of these to the time before a report, depending on whether it has news.
 const newsDelayPerHundredTables, delayPerHundredTables = 5 * time.Millisecond, 50 * time.Millisecond
 
+// metricsDelayPerHundredTables is added instead if only metrics have changed, as some do each second in an idle source.
+const metricsDelayPerHundredTables = 200 * time.Millisecond
+
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
 // one is sent. A change of the conditions that the worker stores is sent at once, and so is a new reason for waiting
 // unless the task has many tables.
@@ -44,6 +47,7 @@ type reporter struct {
 	newsDueAt      time.Time   // the earliest for the next report with news of tables
 	sentWaitingFor string      // of the last report that was sent
 	hasTableNews   bool        // that was not sent yet
+	hasNewStatus   bool        // the same
 	isPending      bool        // there is a report that was not sent yet
 	timer          *time.Timer // sends the pending report; nil if it does not run
 	isClosed       bool
@@ -85,7 +89,10 @@ func (r *reporter) reportStatus(status connectapi.StatusReport) {
 		r.hasTableNews = true
 		r.stopTimer() // it may be set for later
 	}
-	r.status = status
+	if !r.hasNewStatus {
+		r.stopTimer() // it may be set for later
+	}
+	r.status, r.hasNewStatus = status, true
 	r.sendSoon()
 	if isUrgent { // it must reach the worker before the offset that passes its cause
 		r.sendPending()
@@ -121,6 +128,8 @@ func (r *reporter) sendSoon() {
 		r.stopTimer() // it may be set for later
 	} else if r.hasTableNews {
 		due = r.sentAt.Add(max(r.newsDueAt.Sub(r.sentAt), 0) + hundreds*newsDelayPerHundredTables)
+	} else if !r.hasNewStatus {
+		due = r.sentAt.Add(reportInterval + hundreds*metricsDelayPerHundredTables)
 	}
 
 	delay := time.Until(due)
@@ -157,7 +166,7 @@ func (r *reporter) sendPending() {
 		Activity:   r.status.Activity,
 	}
 	wire.EncodeStatus(report, r.status)
-	r.isPending, r.sentAt, r.sentWaitingFor = false, time.Now(), report.WaitingFor
+	r.isPending, r.hasNewStatus, r.sentAt, r.sentWaitingFor = false, false, time.Now(), report.WaitingFor
 	if r.hasTableNews {
 		r.hasTableNews = false
 		r.newsDueAt = r.sentAt.Add(max(r.newsDueAt.Sub(r.sentAt), -tableReportBurst) + tableReportInterval)

@@ -29,7 +29,7 @@ const (
 // stream is a task while it reads the slot over one connection.
 type stream struct {
 	*task
-	catalogs catalogRead
+	catalogs catalogReads
 
 	in  *pgoutput.Stream
 	end pgoutput.LSN // where it stops; zero if it does not
@@ -328,9 +328,11 @@ func (s *stream) surveyTables() (err error) {
 	}
 	s.areNamesChecked = false
 	if s.replicas != nil && s.look == nil {
-		const idleFactor = 10 // with many tables, the catalog must not take all of the task's time
+		// With many tables, the catalog must not take all of the task's time. But DDL should not wait long either.
+		const idleFactor, longPause = 10, 10 * time.Second
 		err := s.beginLook()
-		s.surveyedAt = time.Now().Add(idleFactor * time.Since(started))
+		took := time.Since(started)
+		s.surveyedAt = time.Now().Add(min(idleFactor*took, max(longPause, 2*took)))
 		return err
 	}
 	return s.forgetDroppedColumns()

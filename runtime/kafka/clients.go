@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/runtime/budget"
 )
@@ -47,6 +48,8 @@ type Config struct {
 	ClientID  string            // begins every client's id
 	Props     map[string]string // the worker's configuration: client settings, also below producer., consumer. and admin.
 	Dialer    Dialer            // nil: the network
+
+	Watcher topicwatch.Watcher // of the broker that Dialer reaches; may be nil
 }
 
 // Clients makes Kafka clients. It is safe for concurrent use. Whoever gets a client closes it.
@@ -79,6 +82,9 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 	c.decompressor, err = kafkaclient.NewDecompressor(client)
 	return c, err
 }
+
+// Watcher returns the watcher of the bundled broker, or nil if the clients use another cluster.
+func (c *Clients) Watcher() topicwatch.Watcher { return c.cfg.Watcher }
 
 // Bootstrap returns the configured brokers.
 func (c *Clients) Bootstrap() []string { return withoutProtocols(c.cfg.Bootstrap) }
@@ -130,7 +136,7 @@ func (c *Clients) withCluster(prefix string, overrides map[string]string) *Clien
 		}
 	}
 	if servers := SplitList(settings["bootstrap.servers"]); len(servers) > 0 {
-		cfg.Bootstrap, cfg.Dialer = servers, nil
+		cfg.Bootstrap, cfg.Dialer, cfg.Watcher = servers, nil, nil
 	}
 
 	other := *c

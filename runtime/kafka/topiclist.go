@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -35,6 +36,8 @@ type Listing struct {
 
 	memory int64 // about how many bytes the names take
 	err    error
+
+	brokerVersion uint64 // see topicwatch.Watcher; 0 without one
 }
 
 // TopicList is the access of one task to a shared list of topics. It is safe for concurrent use.
@@ -59,9 +62,10 @@ type listKey struct {
 }
 
 type sharedList struct {
-	key    listKey
-	client *kgo.Client
-	users  int // protected by topicLists.mu
+	key     listKey
+	client  *kgo.Client
+	watcher topicwatch.Watcher // may be nil
+	users   int                // protected by topicLists.mu
 
 	latest    atomic.Pointer[Listing]
 	listing   wait.Mutex // is held while the cluster is asked
@@ -91,6 +95,9 @@ func (c *Clients) OpenTopicList(overrides map[string]string) (*TopicList, error)
 		}
 		list.shared = &sharedList{key: key, client: client, listing: wait.NewMutex()}
 		list.shared.latest.Store(&Listing{})
+		if len(login) == 0 { // what another login sees also depends on its ACLs
+			list.shared.watcher = c.OfConsumers(nil).Watcher()
+		}
 		c.topicLists.byKey[key] = list.shared
 	}
 	list.shared.users++
@@ -144,11 +151,20 @@ func (l *TopicList) refresh(ctx context.Context, since time.Time) (*Listing, err
 	if !previous.Time.Before(since) {
 		return previous, nil
 	}
+	if now := time.Now(); shared.isCurrent(previous) {
+		renewed := *previous
+		renewed.Time = now
+		shared.latest.Store(&renewed)
+		return &renewed, nil
+	}
 	if !wait.Sleep(ctx, time.Until(shared.pauseEnds)) {
 		return nil, ctx.Err()
 	}
 
 	next := &Listing{Names: previous.Names, Version: previous.Version, Time: time.Now()}
+	if shared.watcher != nil {
+		next.brokerVersion = shared.watcher.Version()
+	}
 	names, err := l.askCluster(ctx)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -159,6 +175,11 @@ func (l *TopicList) refresh(ctx context.Context, since time.Time) (*Listing, err
 	next.memory = namesMemory(next.Names)
 	shared.latest.Store(next)
 	return next, nil
+}
+
+// isCurrent reports whether the bundled broker still has the topics of a listing.
+func (s *sharedList) isCurrent(listing *Listing) bool {
+	return listing.err == nil && listing.brokerVersion != 0 && listing.brokerVersion == s.watcher.Version()
 }
 
 // askCluster returns the sorted names. It goes to a broker directly, since the client would keep the whole answer otherwise.

@@ -14,23 +14,45 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
+// minCommitInterval is the least time between two commits with Config.StoresOffsets. Such a plugin may flush dozens of times a
+// second, and each commit costs the broker a sync.
+const minCommitInterval = 250 * time.Millisecond
+
 // commitLoop commits durable offsets at each interval, and when the plugin asks for it, until ctx ends.
 func (t *Task) commitLoop(ctx context.Context) {
 	tick := time.NewTicker(t.cfg.CommitInterval)
 	defer tick.Stop()
 
+	var committedAt time.Time
+	var postponed <-chan time.Time // nil unless a flush has had no commit yet
 	for {
+		needsFlush := true
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		case <-t.commitRequested:
+		case <-postponed:
+			needsFlush = false
 		}
 
-		if err := t.flushAndCommit(ctx, flushReady); err != nil && ctx.Err() == nil && !t.hasEnded() {
+		var err error
+		t.committing.Lock()
+		if needsFlush {
+			err = t.flush(ctx, flushReady)
+		}
+		if left := minCommitInterval - time.Since(committedAt); t.cfg.StoresOffsets && left > 0 {
+			postponed = time.After(left)
+		} else if err == nil {
+			committedAt, postponed = time.Now(), nil
+			err = t.commit(ctx)
+		}
+		t.committing.Unlock()
+
+		if err != nil && ctx.Err() == nil && !t.hasEnded() {
 			t.cfg.Log.Warn("committing consumer offsets failed, trying again at the next interval", "error", err)
 		}
-		if pause := pauseFor(t.partitions.count()); pause > 0 {
+		if pause := pauseFor(t.partitions.count()); pause > 0 && needsFlush {
 			wait.Sleep(ctx, pause)
 		}
 	}
@@ -49,6 +71,14 @@ func (t *Task) flushAndCommit(ctx context.Context, scope flushScope) error {
 	t.committing.Lock()
 	defer t.committing.Unlock()
 
+	if err := t.flush(ctx, scope); err != nil {
+		return err
+	}
+	return t.commit(ctx)
+}
+
+// flush waits until the plugin has flushed. The caller holds t.committing.
+func (t *Task) flush(ctx context.Context, scope flushScope) error {
 	flushed, err := t.flushes.send(func() error { return t.stream.Flush(bool(scope)) })
 	if err != nil {
 		return err
@@ -57,6 +87,7 @@ func (t *Task) flushAndCommit(ctx context.Context, scope flushScope) error {
 	defer t.waits.Begin("the plugin to write the records it has")()
 	select {
 	case <-flushed:
+		return nil
 	case <-t.work.Done():
 		return context.Cause(t.work)
 	case <-t.stream.Done():
@@ -64,8 +95,6 @@ func (t *Task) flushAndCommit(ctx context.Context, scope flushScope) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-
-	return t.commit(ctx)
 }
 
 // commit commits what is committable.

@@ -34,6 +34,10 @@ const (
 
 const maxDiscoveryRetryPause = 5 * time.Second
 
+// rightsIntervalPerTopic adds up to the least time between two checks of which topics the task may read, while the topics stay
+// the same.
+const rightsIntervalPerTopic = 2 * time.Millisecond
+
 // missingTopicsDelay is how long after the start a missing topic becomes a warning.
 const missingTopicsDelay = 10 * time.Second
 
@@ -66,10 +70,13 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 	matcher := topicMatcher{pattern: pattern, listing: &kafka.Listing{}}
 	var subscribed []string
 	var lost lostTopics
+	var checkedAt time.Time
 
 	for since := start; ; {
 		listing, err := list.Since(ctx, since)
-		if err == nil && listing != matcher.listing {
+		isCheckDue := time.Since(checkedAt) >= time.Duration(len(matcher.matches))*rightsIntervalPerTopic
+		if err == nil && listing != matcher.listing && (isCheckDue || listing.Version != matcher.listing.Version) {
+			checkedAt = time.Now()
 			if err = matcher.update(listing); err == nil {
 				wanted := readable(matcher.matches, t.cfg.MayRead)
 				t.changeSubscription(ctx, subscribed, wanted)

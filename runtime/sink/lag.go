@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -44,42 +45,69 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 		t.cfg.Metrics.unread.Set(0)
 		return
 	}
-	topics := map[string]bool{}
-	for tp := range offsets {
-		topics[tp.Topic] = true
-	}
-	names := slices.Collect(maps.Keys(topics))
-
-	ctx, cancel := context.WithTimeout(ctx, lagInterval)
-	defer cancel()
-	ends, err := admin.ListEndOffsets(ctx, names...)
-	if err != nil {
-		return
-	}
-	starts, err := admin.ListStartOffsets(ctx, names...)
+	all, err := t.listBounds(ctx, admin, offsets)
 	if err != nil {
 		return
 	}
 
 	var total, unread int64
-	for tp, offset := range offsets {
-		end, ok := ends.Lookup(tp.Topic, tp.Partition)
-		if !ok || end.Err != nil {
-			continue
-		}
-		start, ok := starts.Lookup(tp.Topic, tp.Partition)
-		if !ok || start.Err != nil {
-			continue
-		}
+	for tp, b := range all {
+		offset := offsets[tp]
 
 		// The partition may have moved meanwhile. Its lag is set under the lock, so that it can't appear again after
 		// forgetLag.
-		t.partitions.ifAssigned(tp, func() { t.cfg.Metrics.setLag(tp, start.Offset, offset, end.Offset) })
-		total += max(end.Offset-max(offset, start.Offset), 0)
-		unread += t.partitions.unread(tp, start.Offset, end.Offset)
+		t.partitions.ifLagIsNew(tp, measuredLag{b, offset}, func() { t.cfg.Metrics.setLag(tp, b.start, offset, b.end) })
+		total += max(b.end-max(offset, b.start), 0)
+		unread += t.partitions.unread(tp, b.start, b.end)
 	}
 	t.lag.Store(&total)
 	t.cfg.Metrics.unread.Set(float64(unread))
+}
+
+// offsetBounds are the offsets at which a partition starts and ends.
+type offsetBounds struct{ start, end int64 }
+
+// measuredLag is what the lag of a partition follows from.
+type measuredLag struct {
+	offsetBounds
+	committed int64
+}
+
+// listBounds returns the bounds of some partitions. It leaves out those for which the broker has an error.
+func (t *Task) listBounds(
+	ctx context.Context, admin *kadm.Client, of connectapi.Offsets,
+) (map[connectapi.TopicPartition]offsetBounds, error) {
+	all, unknown := make(map[connectapi.TopicPartition]offsetBounds, len(of)), map[string]bool{}
+	for tp := range of {
+		if t.watcher == nil || tp.Partition != 0 {
+			unknown[tp.Topic] = true
+		} else if start, end, exists := t.watcher.Offsets(tp.Topic); exists {
+			all[tp] = offsetBounds{start, end}
+		} else {
+			unknown[tp.Topic] = true
+		}
+	}
+	if len(unknown) == 0 {
+		return all, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, lagInterval)
+	defer cancel()
+	names := slices.Collect(maps.Keys(unknown))
+	ends, err := admin.ListEndOffsets(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	starts, err := admin.ListStartOffsets(ctx, names...)
+
+	for tp := range of {
+		start, hasStart := starts.Lookup(tp.Topic, tp.Partition)
+		end, hasEnd := ends.Lookup(tp.Topic, tp.Partition)
+		if hasStart && hasEnd && start.Err == nil && end.Err == nil {
+			all[tp] = offsetBounds{start.Offset, end.Offset}
+		}
+	}
+	return all, err
 }
 
 // Lag returns the lag of all partitions as it was last measured, or -1 before that.

@@ -24,6 +24,8 @@ type partitionState struct {
 	durable   int64 // the plugin's durable offset
 	committed int64 // what the task has committed
 	lastEpoch int32 // leader epoch of the last record that was read; -1: unknown
+
+	lag *measuredLag // that the metrics show; nil if they show none
 }
 
 // start notes where reading begins in partitions that were assigned, or where it goes on after a seek.
@@ -76,6 +78,21 @@ func (p *partitions) next(tp connectapi.TopicPartition) int64 {
 		return max(state.start, state.read)
 	}
 	return -1
+}
+
+// positions returns the offsets from which the task reads the first partitions of some topics now. It has 0 for an offset that
+// is not known.
+func (p *partitions) positions(isWanted func(topic string) bool) map[string]int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	positions := map[string]int64{}
+	for tp, state := range p.states {
+		if tp.Partition == 0 && isWanted(tp.Topic) {
+			positions[tp.Topic] = max(state.start, state.read, 0)
+		}
+	}
+	return positions
 }
 
 // onlyAssigned returns the offsets of partitions that the task has.
@@ -202,12 +219,14 @@ func (p *partitions) unread(tp connectapi.TopicPartition, start, end int64) int6
 	return max(end-max(start, state.start, state.read), 0)
 }
 
-// ifAssigned calls f if the task has the partition. The partition can't be removed meanwhile.
-func (p *partitions) ifAssigned(tp connectapi.TopicPartition, f func()) {
+// ifLagIsNew calls f if the task has the partition, and its lag is not that of the last call. The partition can't be removed
+// meanwhile.
+func (p *partitions) ifLagIsNew(tp connectapi.TopicPartition, lag measuredLag, f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.states[tp] != nil {
+	if state := p.states[tp]; state != nil && (state.lag == nil || *state.lag != lag) {
+		state.lag = new(lag)
 		f()
 	}
 }

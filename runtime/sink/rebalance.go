@@ -65,7 +65,7 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 		return offsets, t.endIfFinal(err)
 	}
 
-	t.partitions.start(start)
+	t.startReading(start)
 	for tp, offset := range start {
 		proposal, isAssigned := proposed[tp]
 		_, isCorrected := corrected[tp]

@@ -66,7 +66,7 @@ func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
 		return nil
 	}
 	t.dropHeld(func(tp connectapi.TopicPartition) bool { _, isMoved := offsets[tp]; return isMoved })
-	t.partitions.start(offsets)
+	t.startReading(offsets)
 
 	// The plugin waits for the very offsets that it has asked for, even if its records begin later.
 	available := maps.Clone(offsets)
@@ -87,6 +87,6 @@ func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
 	if err != nil {
 		return t.unlessStreamEnded(err)
 	}
-	t.partitions.start(start)
+	t.startReading(start)
 	return nil
 }

@@ -74,6 +74,10 @@ func has(sorted []string, topic string) bool {
 
 // without returns the topics that are not among the sorted ones.
 func without(topics, sorted []string) []string {
+	if slices.Equal(topics, sorted) {
+		return nil
+	}
+
 	var rest []string
 	for _, topic := range topics {
 		if !has(sorted, topic) {

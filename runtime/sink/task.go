@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -62,6 +63,9 @@ type Config struct {
 
 	CommitInterval time.Duration
 
+	// StoresOffsets says that the plugin stores its offsets in its target, so that a late commit repeats no record there.
+	StoresOffsets bool
+
 	// DrainTimeout returns how long the task may take to stop. Its argument is the context of Run, whose cause tells
 	// why the task has to stop.
 	DrainTimeout func(stopped context.Context) time.Duration
@@ -83,6 +87,8 @@ type Task struct {
 	resetPolicy resetPolicy
 	partitions  partitions
 	held        heldRecords
+	resting     restingTopics
+	watcher     topicwatch.Watcher // nil unless the task reads the bundled broker
 
 	// work outlives the context of Run, so that a stopped task can drain. Its cause is why the task has ended:
 	// errDrained, or the first failure after which nothing more can be committed.
@@ -100,7 +106,7 @@ type Task struct {
 	seeks           pendingSeeks
 	commitRequested wait.Signal
 
-	committing sync.Mutex // held by flushAndCommit
+	committing sync.Mutex // held for a flush and its commit
 
 	isStopping atomic.Bool // the plugin was asked to close the task
 
@@ -207,7 +213,7 @@ func (t *Task) Run(ctx context.Context) (err error) {
 		t.stream.Close()
 		return err
 	}
-	t.client = client
+	t.client, t.watcher = client, t.cfg.Clients.OfConsumers(t.cfg.ConsumerOverrides).Watcher()
 	close(t.clientReady)
 
 	var goroutines sync.WaitGroup
@@ -219,6 +225,7 @@ func (t *Task) Run(ctx context.Context) (err error) {
 	goroutines.Go(func() { t.commitLoop(reading) })
 	goroutines.Go(func() { t.discoverTopics(reading) })
 	goroutines.Go(func() { t.watchCluster(reading) })
+	goroutines.Go(func() { t.restQuietTopics(reading) })
 	goroutines.Go(func() { t.measureLag(reading) })
 	goroutines.Go(func() {
 		<-reading.Done()

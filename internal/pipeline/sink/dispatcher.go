@@ -63,6 +63,7 @@ type dispatcher struct {
 	sorted     []*topic // see topicsInOrder; nil after a change of topics
 	inbox      inbox
 	inspection inspection
+	flushedAt  time.Time // when tables that were due were last flushed
 }
 
 // topic is what lasts of a table while its topic is assigned.
@@ -165,6 +166,7 @@ func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *ta
 		return d.settle(t, err)
 	}
 	d.moveHoldToLoad(t, origin)
+	d.moveHoldOfIdleTable(t, origin)
 
 	if isFull, err := t.replica.writer.spoolRows(ctx); err != nil {
 		return d.fail(t, err)
@@ -227,11 +229,16 @@ func (d *dispatcher) moveHoldToLoad(t *topic, origin connectapi.Origin) {
 	}
 
 	if s := &t.replica.table.stored; s.TakesRanges() && s.Load.Start == origin.Offset+1 {
-		earlier := t.hold
-		t.hold = nil
-		d.holdRecord(t, origin)
-		earlier.Release()
+		d.moveHold(t, origin)
 	}
+}
+
+// moveHold lets the offset of a table pass the records before one.
+func (d *dispatcher) moveHold(t *topic, origin connectapi.Origin) {
+	earlier := t.hold
+	t.hold = nil
+	d.holdRecord(t, origin)
+	earlier.Release()
 }
 
 // settle handles the result of some work on a table. It only returns errors of the connection.
@@ -278,6 +285,8 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 		linger = rangesLinger
 	case r.Ranges != nil, r.Scope != nil: // a table should soon show as streaming, or show its need
 		linger = min(linger, maxMarkLinger)
+	case r.Kind == tablestream.Changes && linger <= shortLinger:
+		linger = max(linger-time.Since(d.flushedAt), linger/10)
 	}
 
 	d.flushAt(t, time.Now().Add(linger))
@@ -285,6 +294,10 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 }
 
 const maxMarkLinger, rangesLinger = 100 * time.Millisecond, time.Second
+
+// A target with at most shortLinger wants a low latency. The source has already gathered its changes, so the linger only keeps the
+// target's commits apart, and counts from the last one.
+const shortLinger = 20 * time.Millisecond
 
 // flushAt has a table flushed at a time, or earlier.
 func (d *dispatcher) flushAt(t *topic, due time.Time) {
@@ -418,6 +431,9 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 	}
 
 	err := d.flushTogether(ctx, due)
+	if len(due) > 0 {
+		d.flushedAt = time.Now()
+	}
 	if err == nil && !all {
 		d.retrySwaps(ctx)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"reflect"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Each run of penstock sync sends a barrier for each table. In a lake, storing the offset after it would cost a commit
@@ -37,6 +39,16 @@ func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt tim
 	s.Offset, s.Barrier = w.table.stored.Offset, w.table.stored.Barrier
 	isUnchanged := !s.IsApplying() && reflect.DeepEqual(s, w.table.stored)
 	w.isIdle = isUnchanged && isRecent && (wasIdle || w.due.IsZero()) && w.table.stillExists(ctx)
+}
+
+// moveHoldOfIdleTable lets the offset pass what an idle table has stored. A step such as a swap or a new column stores the earlier
+// records by itself, and no flush follows it for idleLinger. The leader would take those records for changes that the table
+// lacks, and show a growing lag.
+func (d *dispatcher) moveHoldOfIdleTable(t *topic, origin connectapi.Origin) {
+	stored := &t.replica.table.stored
+	if t.replica.writer.isIdle && !stored.TakesRanges() && stored.Offset >= origin.Offset && !d.transactions.isMember(t) {
+		d.moveHold(t, origin)
+	}
 }
 
 // stillExists reports whether the table is as it was stored. If that is not certain, the commit that follows finds out why.

@@ -26,6 +26,9 @@ const (
 	// Changes wait during an inspection. So a round is cut into short slices, which take a twentieth of the task's time at most.
 	inspectionSlice = 20 * time.Millisecond
 	restsPerSlice   = 19
+
+	// Each slice is part of a flush, which costs time for every table. So a task with thousands has fewer and longer slices.
+	slicePerTable = 20 * time.Microsecond
 )
 
 // inspection is a task's progress in its rounds.
@@ -49,7 +52,8 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectionTimeout)
 	defer cancel()
-	for len(i.remaining) > 0 && time.Since(began) < inspectionSlice {
+	slice := max(inspectionSlice, time.Duration(len(d.topics))*slicePerTable)
+	for len(i.remaining) > 0 && time.Since(began) < slice {
 		some := i.remaining[:min(len(i.remaining), d.calls.width())]
 		if !d.calls.canGroup() {
 			some = some[:min(len(some), max(d.traits.Concurrency, 1))]
@@ -74,6 +78,13 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 // when the leader's barrier opens the table. Its state is only checked if the last inspection has some age.
 func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 	stored := t.replica.table
+	isDue := t.hasOnlyStoredRows() && time.Since(stored.inspectedAt) >= age
+	if isDue && stored.calls.canGroup() && !stored.transactions.hasWritten(stored) { // one call answers both questions
+		found, err := stored.calls.inspect(ctx, stored.name)
+		isReplaced := stored.calls.target.Identifier != nil && stored.isReplaced(found.Identity)
+		return err == nil && (isReplaced || !found.Exists || found.State.Revision != stored.revision)
+	}
+
 	if stored.isReplaced(stored.identify(ctx)) {
 		if t.hasOnlyStoredRows() {
 			return true
@@ -82,7 +93,7 @@ func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 	}
 
 	// Any other error is reported by the next write, if it lasts.
-	return t.hasOnlyStoredRows() && time.Since(stored.inspectedAt) >= age && errclass.Is(stored.checkExistence(ctx), errclass.Conflict)
+	return isDue && errclass.Is(stored.checkExistence(ctx), errclass.Conflict)
 }
 
 const causeReplaced = "somebody has restored or replaced the target's table"

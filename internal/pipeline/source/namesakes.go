@@ -10,22 +10,33 @@ import (
 
 // collisions has a function for each kind of target, which reports whether that would give two tables the same name. They are
 // only asked about tables whose names are equal but for namespace, case and separators.
-var collisions = []func(a, b tablestream.Name) bool{
+var collisions = []func(a, b *nameForms) bool{
 	// The target has no namespaces, and ignores case.
-	func(a, b tablestream.Name) bool { return strings.EqualFold(a.Table, b.Table) },
+	func(a, b *nameForms) bool { return strings.EqualFold(a.Table, b.Table) },
 
 	// It has no namespaces.
-	func(a, b tablestream.Name) bool { return a.Table == b.Table },
+	func(a, b *nameForms) bool { return a.Table == b.Table },
 
 	// It ignores case.
-	func(a, b tablestream.Name) bool { return strings.EqualFold(a.String(), b.String()) },
+	func(a, b *nameForms) bool { return strings.EqualFold(a.text, b.text) },
 
 	// It has names in snake case, without and with namespaces.
-	func(a, b tablestream.Name) bool { return inSnakeCase(a).Table == inSnakeCase(b).Table },
-	func(a, b tablestream.Name) bool { return inSnakeCase(a) == inSnakeCase(b) },
+	func(a, b *nameForms) bool { return a.snake.Table == b.snake.Table },
+	func(a, b *nameForms) bool { return a.snake == b.snake },
 }
 
 var inSnakeCase = namestyle.SnakeCase.ApplyToTable
+
+// nameForms is a name with the forms in which it is compared. With a schema for each tenant, it is compared with hundreds.
+type nameForms struct {
+	tablestream.Name
+	snake tablestream.Name
+	text  string
+}
+
+func formsOf(name tablestream.Name) *nameForms {
+	return &nameForms{name, inSnakeCase(name), name.String()}
+}
 
 // lettersOf returns the name of a table in lower case, without its namespace and its separators.
 func lettersOf(name tablestream.Name) string {
@@ -37,7 +48,7 @@ type streamsByName map[string][]*tableStream
 
 func (m streamsByName) add(s *tableStream) {
 	name := lettersOf(s.name)
-	m[name] = append(m[name], s)
+	m[name], s.forms = append(m[name], s), formsOf(s.name)
 }
 
 func (m streamsByName) remove(s *tableStream) {
@@ -50,11 +61,11 @@ func (m streamsByName) remove(s *tableStream) {
 // namesakesOf returns the older tables that have the plain name of a new stream, at most one for each kind of target. A table
 // that has such a namesake itself does not count, since it got a name with a hash.
 func (m streamsByName) namesakesOf(s *tableStream) (names []tablestream.Name) {
-	others := m[lettersOf(s.name)]
+	others, own := m[lettersOf(s.name)], formsOf(s.name)
 	for _, collides := range collisions {
-		isRival := func(name tablestream.Name) bool { return collides(name, s.name) }
+		isRival := func(name tablestream.Name) bool { return collides(formsOf(name), own) }
 		holder := slices.IndexFunc(others, func(other *tableStream) bool {
-			return other != s && isRival(other.name) && !slices.ContainsFunc(other.namesakes, isRival)
+			return other != s && collides(other.forms, own) && !slices.ContainsFunc(other.namesakes, isRival)
 		})
 		if holder >= 0 && !slices.Contains(names, others[holder].name) {
 			names = append(names, others[holder].name)

@@ -63,7 +63,7 @@ func (st *StatusTable) SetLoadsWaiting(reason string) {
 func (st *StatusTable) publishIfDue(now time.Time) {
 	const timePerTable = 500 * time.Microsecond // since each list has all tables
 	minInterval := max(250*time.Millisecond, time.Duration(len(st.streams.byTopic))*timePerTable)
-	maxInterval := max(5*time.Second, 2*minInterval)
+	maxInterval := max(5*time.Second, 8*minInterval)
 
 	isLoading := st.scheduler.IsBusy()
 	isAwaited := st.wasLoading != isLoading // copiers wait for the first load, and a command may wait for the last

@@ -68,6 +68,7 @@ type tableStream struct {
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
 	namesakes  []tablestream.Name      // see tablestream.Definition
+	forms      *nameForms              // see namesakes.go
 	isMerged   bool
 	isSilent   bool // see silentSuffix
 

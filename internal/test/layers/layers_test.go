@@ -82,7 +82,7 @@ var everywhere = []string{
 	"internal/legacy", "internal/limits/cellimits", "internal/format/textfile", "internal/format/textfile/yamlfile", "internal/installation",
 	"internal/format/parquetfile", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/format/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",
-	"internal/brokerinfo/producers", "internal/pipeline/follow", "internal/settingname",
+	"internal/brokerinfo/producers", "internal/brokerinfo/topicwatch", "internal/pipeline/follow", "internal/settingname",
 	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",
 	"internal/pipeline/calls/migrations",
 	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",

@@ -59,7 +59,12 @@ type Pacing struct {
 	excused map[Key]int64         // the bytes that a table has left to read because of its last load; never changed
 	givenUp map[Key]int64         // the offsets of the mirrors whose backlogs were given up; never changed
 	sweepAt time.Time
+
+	hasMoreDeletions bool // than one call returns
 }
+
+// IsSettled reports whether nothing is left to do before the next sweep, unless the backlogs change.
+func (p Pacing) IsSettled() bool { return !p.IsThrottled && !p.IsExhausted && !p.hasMoreDeletions }
 
 type targetPace struct {
 	committed  int64     // the sum of its offsets
@@ -110,6 +115,7 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 
 	largestFirst := func(x, y string) int { return cmp.Compare(b.Topics[y].Bytes, b.Topics[x].Bytes) }
 	if topics := slices.SortedFunc(maps.Keys(deleteBefore), largestFirst); len(topics) > maxDeletions {
+		next.hasMoreDeletions = true
 		for _, topic := range topics[maxDeletions:] {
 			delete(deleteBefore, topic)
 		}

@@ -45,7 +45,12 @@ type State struct {
 	tables      map[Key]tableState // never changed
 	failures    map[Key]string     // the causes of the tables that have failed, and have not streamed since; never changed
 	loadedRows  map[Key]int64      // see followLoads; never changed
+
+	isSettled bool
 }
+
+// IsSettled reports whether further steps do nothing until the flow changes.
+func (s State) IsSettled() bool { return s.isSettled }
 
 // tableState is what the controller remembers of a table in a target.
 type tableState struct {
@@ -143,7 +148,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 	// While many tables are loaded, there is always one that the source has finished and a sink has not reported yet. Such tables
 	// wait for a later barrier, which most of them no longer need.
 	signals := append(p.loadSignals(), p.scoped...)
-	count := len(f.Source.Tables)
+	count, isWaiting := len(f.Source.Tables), p.unanswered > 0 || len(p.awaiting) > 0
 	if len(signals) == 0 && count >= manyTables && now.Sub(s.sentAt) < time.Duration(count)*timePerTable {
 		p.awaiting = nil
 	}
@@ -165,6 +170,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		state.awaited = s.Barrier
 		p.next[key] = state
 	}
+	s.isSettled = len(signals) == 0 && len(s.tables) == 0 && len(p.next) == 0 && !isWaiting
 	s.tables = p.next
 	return s, signals
 }
@@ -289,7 +295,7 @@ func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
 		}
 	}
 
-	s.sentAt = now
+	s.sentAt, s.isSettled = now, false
 	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), maxResendDelay)
 	s.postponeResend(f, now)
 	return tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: s.Barrier}

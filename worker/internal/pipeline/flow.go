@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +38,7 @@ type Side struct {
 	IsRunning     bool                              // a task of it runs
 	IsUnreachable bool                              // a task of it waits for its server
 	Failure       string                            // why a task of it does not run
-	Tables        map[string]connectapi.TableStatus // by topic; nil: no task has listed any
+	Tables        map[string]connectapi.TableStatus // by topic, and never changed; nil: no task has listed any
 
 	// These are for the source.
 	Log        runtime.LogReport
@@ -57,6 +58,25 @@ func (f Flow) AllTables() map[string]connectapi.TableStatus {
 	}
 	maps.Copy(all, f.Source.Tables)
 	return all
+}
+
+// HasSameStates reports whether two observations differ at most in what the source says of its log. That takes no time for
+// each table unless a task has reported in between.
+func (f Flow) HasSameStates(other Flow) bool {
+	if !f.Source.hasSameStates(other.Source) || !slices.EqualFunc(f.Targets, other.Targets, Side.hasSameStates) {
+		return false
+	}
+	f.Source, f.Targets, other.Source, other.Targets = Side{}, nil, Side{}, nil
+	return reflect.DeepEqual(f, other)
+}
+
+func (s Side) hasSameStates(other Side) bool {
+	isSameMap := reflect.ValueOf(s.Tables).Pointer() == reflect.ValueOf(other.Tables).Pointer()
+	if !isSameMap && (s.Tables == nil || other.Tables == nil || !maps.Equal(s.Tables, other.Tables)) {
+		return false
+	}
+	s.Tables, other.Tables, s.Log, s.ReportedAt = nil, nil, other.Log, other.ReportedAt
+	return reflect.DeepEqual(s, other)
 }
 
 // CommitsTopic returns the topic that tells transactional targets where transactions end.

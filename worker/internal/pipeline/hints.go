@@ -18,6 +18,8 @@ import (
 type Hints struct {
 	part     namedPart
 	isLegacy bool // the connector does not know the names
+
+	known map[string]string // the results of AddTo, since thousands of tables may have the same cause; may be nil
 }
 
 // HintsFor returns the hints for a target of a pipeline, or for pipelinefile.SourceName.
@@ -33,9 +35,21 @@ func HintsFor(p topics.Pipeline, name string, classes []*plugins.ConnectorClass)
 
 // AddTo returns a message of the connector, followed by its hints.
 func (h Hints) AddTo(message string) string {
-	if h.part.class == nil {
+	if h.part.class == nil || message == "" {
 		return message
 	}
+	if explained, isKnown := h.known[message]; isKnown {
+		return explained
+	}
+
+	explained := h.explain(message)
+	if h.known != nil {
+		h.known[message] = explained
+	}
+	return explained
+}
+
+func (h Hints) explain(message string) string {
 	names, keys := h.part.names, h.part.class.Config
 	if h.isLegacy {
 		message = legacy.RenameSettings(message, names, keys)
@@ -67,6 +81,7 @@ func (h Hints) AddTo(message string) string {
 // ExplainStatus adds hints to all messages of a status, and removes the conditions that would tell its user nothing new.
 func ExplainStatus(status *api.PipelineStatus, p topics.Pipeline, classes []*plugins.ConnectorClass) {
 	source := HintsFor(p, pipelinefile.SourceName, classes)
+	source.known = map[string]string{}
 	source.explainConnector(&status.Source)
 	for i, server := range status.Sources {
 		HintsFor(p, pipelinefile.SourcePart(server.Name), classes).explainConnector(&status.Sources[i])
@@ -75,6 +90,7 @@ func ExplainStatus(status *api.PipelineStatus, p topics.Pipeline, classes []*plu
 	for i := range status.Targets {
 		name := status.Targets[i].Name
 		target := HintsFor(p, name, classes)
+		target.known = map[string]string{}
 		target.explainConnector(&status.Targets[i])
 
 		for _, table := range status.Tables {

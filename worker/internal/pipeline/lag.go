@@ -163,6 +163,22 @@ func earliest(times ...time.Time) (first time.Time) {
 	return first
 }
 
+// IsCaughtUp reports whether no change waits in a topic, so that no lag of a topic grows with time.
+func (l Lags) IsCaughtUp() bool {
+	for _, t := range l.tables {
+		if t.search.Next < t.end || !t.search.Time.IsZero() {
+			return false
+		}
+	}
+	return true
+}
+
+// Renewed returns the next measurement of a flow that is caught up, and whose topics and tables have not changed.
+func (l Lags) Renewed(f Flow, now time.Time) Lags {
+	l.at, l.capturedUntil = now, capturedUntil(l, f.Source, now)
+	return l
+}
+
 // Oldest returns the topic with the oldest change that a target lacks, and the time of that change. The topic is "" if there is none.
 func (l Lags) Oldest() (topic string, at time.Time) {
 	for key, t := range l.tables {

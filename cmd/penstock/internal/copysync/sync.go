@@ -132,7 +132,9 @@ func (s *session) sync(ctx context.Context, server pipelineclient.PreparedServer
 		if server.RESTAddress != "" {
 			s.Notef("The console and the REST API are at %s.", server.RESTAddress)
 		}
-		status, err = s.Follow(ctx, file.Name, func(now api.PipelineStatus) (bool, error) {
+		shown := pipelineclient.NewProgress(s.Stderr, &s.Causes)
+		shown.IsEndless = true
+		status, err = s.FollowWith(ctx, file.Name, shown, func(now api.PipelineStatus) (bool, error) {
 			return now.State == api.PipelineCutOver && len(now.Problems) == 0, nil
 		})
 		if status.State == api.PipelineCutOver && err == nil {

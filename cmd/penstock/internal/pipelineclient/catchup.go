@@ -76,6 +76,13 @@ func (s *Session) FollowWith(
 		} else if changed != nil { // it also signals that a target has caught up, but not each step of a start
 			longest = max(longest, min(time.Since(pacer.began)/20, maxStatusPause))
 		}
+		if shown.IsEndless && status.State == api.TableStreaming {
+			shortest = max(shortest, min(2*maxStatusPause+time.Duration(len(status.Tables))*streamingPausePerTable, maxStreamingPause))
+			longest = shortest
+			if changed != nil && status.LagMillis == 0 {
+				longest = 3 * shortest
+			}
+		}
 		if !wait.Sleep(ctx, shortest) {
 			return last, ctx.Err()
 		}
@@ -95,6 +102,10 @@ func isLoading(status api.PipelineStatus) bool {
 }
 
 const maxStatusPause = 250 * time.Millisecond
+
+// A command that waits for nothing only needs the status for its display, and each status has all tables. While they stream
+// without a lag, its own server signals what happens to them, apart from what no task can report, such as a full disk.
+const streamingPausePerTable, maxStreamingPause = 8 * time.Millisecond, 15 * time.Second
 
 // statusPacer decides when a command asks for the next status. A short run should end soon after its work, and a long one with many
 // tables should cost little.

@@ -38,7 +38,8 @@ type Progress struct {
 
 	width int // of the terminal
 
-	IsOfCopy bool // a table that has all its rows is "loaded"
+	IsOfCopy  bool // a table that has all its rows is "loaded"
+	IsEndless bool // the command runs until it is stopped
 
 	slots   []*bar
 	summary *bar

@@ -317,7 +317,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		useOneReplica(properties)
 		options.BundledBroker = n.broker.AdvertisedAddr()
 		options.CheckTopicSetting, options.IsTopicSettingOnlyStored = topic.CheckSetting, topic.IsOnlyStored
-		options.Dialer = n.dialBroker
+		options.Dialer, options.TopicWatcher = n.dialBroker, n.broker.TopicWatcher()
 		options.NodeCheck = n.broker.Health
 		options.DataDir = n.settings.Get("data-dir", DefaultDataDir)
 		options.BackupDirs = kafka.SplitList(properties["broker.backup.dirs"])

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	icebergtable "github.com/apache/iceberg-go/table"
 
@@ -49,6 +50,11 @@ func storedIn(t *tables.Table) (s stored, isOurs bool, err error) {
 
 // Inspect reads the state from the table's properties.
 func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
+	if last, isKnown := t.inspections.Get(name); isKnown && last.stamp.IsCurrent() {
+		return true, last.state, nil
+	}
+
+	began := time.Now()
 	loaded, err := t.catalog.Load(ctx, name.String(), icebergtable.MainBranch)
 	if errors.Is(err, tables.ErrNoSuchTable) {
 		return false, replica.State{}, nil
@@ -58,7 +64,17 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.
 
 	s, isOurs, err := storedIn(loaded)
 	isDamaged := isRolledBack(loaded, s) || !tables.HasSources(loaded.Spec(), loaded.Schema())
-	return !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State, IsDamaged: isDamaged}, err
+	exists, state := !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State, IsDamaged: isDamaged}
+	if stamp, hasStamp := t.catalog.StampOf(loaded, began); hasStamp && exists && err == nil {
+		t.inspections.Add(name, inspection{stamp, state})
+	}
+	return exists, state, err
+}
+
+// inspection is what Inspect has found of a table that exists. A task inspects all its idle tables again and again.
+type inspection struct {
+	stamp tables.Stamp
+	state replica.State
 }
 
 func (t *Target) load(ctx context.Context, of *replica.Table) (*tables.Table, error) {

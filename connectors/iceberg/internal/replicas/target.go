@@ -45,15 +45,18 @@ type Target struct {
 	losses   sync.Map                                // by table, the location of the metadata for which isFirstLoss was called last
 	damaged  sync.Map                                // the names of the tables for which isFirstDamage has returned true
 
+	inspections *lru.Cache[replica.Name, inspection]
+
 	indexing sync.Mutex
 	indexes  *keyindex.Store // nil until it is needed
 }
 
 // New returns the target for a catalog.
 func New(catalog *tables.Catalog, options Options) *Target {
-	const maxCachedContents = 128
+	const maxCachedContents, maxInspections = 128, 20_000
 	contents, _ := lru.New[[2]string, *tables.Contents](maxCachedContents) // fails only for a size below 1
-	return &Target{options: options, catalog: catalog, contents: contents}
+	inspections, _ := lru.New[replica.Name, inspection](maxInspections)
+	return &Target{options: options, catalog: catalog, contents: contents, inspections: inspections}
 }
 
 // Close closes the index and the catalog.

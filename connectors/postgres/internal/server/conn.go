@@ -44,6 +44,7 @@ type Conn struct {
 	host       host
 	startedAt  string // of the server; it tells two servers behind one address apart
 	searchPath string // of the user
+	cache      catalogCache
 
 	pg     *pgconn.PgConn
 	socket net.Conn // below TLS

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"hash/fnv"
 	"slices"
 )
 
@@ -18,6 +19,18 @@ type Storage struct {
 	IsNative   bool   // it was created as a partition, so that all its rows came through its table
 
 	Columns map[int64]StoredColumn // by their numbers
+
+	hash uint64 // 0 until Hash is called
+}
+
+// Hash returns a hash of all fields, which must not change afterwards.
+func (s *Storage) Hash() uint64 {
+	if s.hash == 0 {
+		h := fnv.New64a()
+		fmt.Fprint(h, *s)
+		s.hash = h.Sum64()
+	}
+	return s.hash
 }
 
 // StoredColumn is a column of a [Storage].
@@ -75,8 +88,7 @@ FROM pg_attribute a LEFT JOIN LATERAL (
 ) missing ON true
 WHERE a.attrelid IN (%s) AND a.attnum > 0 AND NOT a.attisdropped`
 
-// StorageOf returns the storage of tables by their OIDs. That of a table that does not exist is missing.
-func (c *Conn) StorageOf(oids ...uint32) (map[uint32]*Storage, error) {
+func (c *Conn) readStorage(oids []uint32) (map[uint32]*Storage, error) {
 	storage := map[uint32]*Storage{}
 	for some := range slices.Chunk(oids, 1000) {
 		list := join(some, formatOID)

@@ -263,11 +263,12 @@ func (c *Conn) Survey(main string, others ...string) (*Survey, error) {
 }
 
 func (c *Conn) surveyTables(s *Survey) error {
-	rows, err := c.Query(fmt.Sprintf(tablesQuery, c.Version >= 18))
+	rows, err := c.querySurvey(fmt.Sprintf(tablesQuery, c.Version >= 18))
 	if err != nil {
 		return err
 	}
 
+	c.cache.tableCount = len(rows)
 	parents := make([]uint32, len(rows))
 	for i, row := range rows {
 		f := fields(row)
@@ -350,7 +351,7 @@ func (c *Conn) readMembers(p *Publication) error {
 			FROM pg_publication_namespace m JOIN pg_namespace n ON n.oid = pnnspid WHERE pnpubid = %[1]d`, p.OID)
 	}
 
-	rows, err := c.Query(query)
+	rows, err := c.querySurvey(query)
 	for _, row := range rows {
 		f := fields(row)
 		schema, table := f.text(), f.oid()

@@ -144,7 +144,9 @@ func (c *Conn) ReadBriefly(read func() error) error {
 func (c *Conn) InSnapshot(read func(Visibility) error) error {
 	seen, err := c.Begin()
 	if err == nil {
+		c.cache.snapshot = &seen
 		err = read(seen)
+		c.cache.snapshot = nil
 	}
 	return cmp.Or(err, c.Exec("ROLLBACK"))
 }

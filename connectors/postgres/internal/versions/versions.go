@@ -98,10 +98,10 @@ func ComputesGenerated(mode string, known cdc.Version, oid uint32, d *server.Def
 func (c *Catalog) Fingerprint() uint64 {
 	h := fnv.New64a()
 	t := c.Table
-	fmt.Fprint(h, t.ID, t.Identity, t.IdentityIndex, *c.Storage, c.membership(), c.hashLabels(^uint32(0)))
+	fmt.Fprint(h, t.ID, t.Identity, t.IdentityIndex, c.Storage.Hash(), c.membership(), c.hashLabels(^uint32(0)))
 	fmt.Fprint(h, c.Publication != nil && c.Publication.HasGenerated, c.Leaves)
 	for _, oid := range slices.Sorted(maps.Keys(c.Partitions)) {
-		fmt.Fprint(h, oid, *c.Partitions[oid])
+		fmt.Fprint(h, oid, c.Partitions[oid].Hash())
 	}
 	return h.Sum64()
 }

@@ -18,6 +18,10 @@ const (
 	// is flushed at once.
 	FlushInterval = 5 * time.Millisecond
 
+	// steadyInterval is the least average time between two flushes of a pipeline's changes. Each flush wakes three processes, and
+	// leads to a sync of the broker and a commit of the target. A short series may be ahead of the interval by steadyBurst.
+	steadyInterval, steadyBurst = 36 * time.Millisecond, 120 * time.Millisecond
+
 	// backlogInterval counts instead for changes that are older than backlogAge. A flush costs the worker as much as hundreds of rows.
 	backlogInterval, backlogAge = 50 * time.Millisecond, 2 * time.Second
 )
@@ -62,6 +66,8 @@ type Outbox struct {
 	free    chan *Buffer
 	err     error // passed to Close
 
+	steadyPause time.Duration // what is left of steadyInterval after FlushedAt; negative while a series may go on
+
 	isInTransaction bool // belongs to Read
 }
 
@@ -103,6 +109,8 @@ func (o *Outbox) Flush(ctx context.Context) error {
 	}
 
 	err := o.send(ctx, checkpoint)
+	quiet := min(time.Since(o.FlushedAt), time.Hour) // the first flush comes after the zero time
+	o.steadyPause = min(max(o.steadyPause-quiet, -steadyBurst), 0) + steadyInterval
 	o.FlushedAt, o.CommittedAt = time.Now(), time.Time{}
 	return err
 }
@@ -126,6 +134,8 @@ func (o *Outbox) FlushIfDue(ctx context.Context, patience time.Duration) (time.D
 	interval := FlushInterval
 	if !o.CommittedAt.IsZero() && o.FlushedAt.Sub(o.CommittedAt) > backlogAge {
 		interval = backlogInterval
+	} else if isHurried := patience <= FlushInterval; !o.CommittedAt.IsZero() && !isHurried {
+		interval = max(interval, o.steadyPause)
 	}
 	if left := interval - time.Since(o.FlushedAt); left > 0 && size < bufferBytes*3/4 {
 		return min(left, patience), nil

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,7 +34,7 @@ func (c *copiers) openEventSession(connector string) connectapi.Scanner {
 }
 
 // addRefusals fails the tables of a target whose events its follower can't deliver.
-func (s *flowSet) addRefusals(side pipeline.Side, config map[string]string) {
+func (s *flowSet) addRefusals(side *pipeline.Side, config map[string]string) {
 	if !runtime.WritesEvents(config) {
 		return
 	}
@@ -47,6 +48,11 @@ func (s *flowSet) addRefusals(side pipeline.Side, config map[string]string) {
 			}
 		}
 	}
+	if len(causes) == 0 {
+		return
+	}
+
+	side.Tables = maps.Clone(side.Tables)
 	for topic, table := range side.Tables {
 		if cause := cmp.Or(causes[spec.QueuePrefix()+table.Table], causes[table.Table]); cause != "" {
 			table.State, table.Cause = connectapi.TableFailed, cause

@@ -112,6 +112,10 @@ func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaus
 	defer cancel()
 
 	flow, began := s.observe(m), time.Now()
+	if s.staysIdle(f, flow, began) {
+		return nil
+	}
+
 	backlogs, err := s.measureBacklogs(ctx, flow)
 	if err == nil {
 		backlogs.Connector, err = s.measureConnector(ctx, flow)
@@ -125,7 +129,12 @@ func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaus
 		s.measureRetention(ctx, f)
 		return nil
 	}
-	return errors.Join(s.pace(ctx, f, flow, backlogs, isPaused), s.liftRetention(ctx, f, flow, backlogs))
+
+	err = errors.Join(s.pace(ctx, f, flow, backlogs, isPaused), s.liftRetention(ctx, f, flow, backlogs))
+	if err == nil {
+		s.noteIdleness(f, flow, backlogs, began)
+	}
+	return err
 }
 
 // pace deletes the records that all targets have from the bundled broker, and decides whether the source has to wait. On a Kafka

@@ -32,7 +32,8 @@ type flowSet struct {
 	started   time.Time
 	reconcile func(ctx context.Context, pipeline string) error
 
-	wake wait.Signal // the flows may have changed
+	wake     wait.Signal // the flows may have changed
+	reported reportedTables
 
 	mu    sync.Mutex
 	flows map[string]*flow // by source
@@ -67,6 +68,7 @@ type flow struct {
 	state   pipeline.State
 	pacing  pipeline.Pacing
 	lags    pipeline.Lags
+	idle    *idleFlow           // nil unless it is idle
 	backlog api.PipelineBacklog // on a Kafka cluster
 	stop    context.CancelFunc  // nil: its controller does not run yet
 }
@@ -93,6 +95,7 @@ func (s *flowSet) run(ctx context.Context) {
 			}
 		}
 		s.update(ctx, wanted, &running)
+		s.reported.forgetDeleted(s.configs)
 
 		select {
 		case <-changed:
@@ -202,7 +205,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 		if s.herder.Capabilities(connector.Config).AppendsOnly == connectapi.Always && !isExport { // it has that mode without the setting
 			side.Mode = "history"
 		}
-		s.addRefusals(side, connector.Config)
+		s.addRefusals(&side, connector.Config)
 		f.Targets = append(f.Targets, side)
 	}
 
@@ -224,6 +227,8 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 	status, _ := s.statuses.Connector(name)
 	noteFailure(status)
 
+	var current []*topics.TableReport
+	var tasks []topics.Status // of those reports
 	reports, fingerprint := s.statuses.TableReports(name), runtime.Fingerprint(connector.Config)
 	for _, task := range s.statuses.Tasks(name) {
 		if task.ID >= len(connector.Tasks) {
@@ -243,21 +248,17 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 			continue
 		}
 
-		tables, err := report.Tables()
-		if err != nil {
+		if _, err := report.Tables(); err != nil {
 			side.Failure = cmp.Or(side.Failure, err.Error())
 			continue
 		}
 		side.Log, side.ReportedAt = report.Log, report.At
-		if side.Tables == nil {
-			side.Tables = make(map[string]connectapi.TableStatus, len(tables))
-		}
-		for _, table := range tables {
-			if other, isShared := side.Tables[table.Topic]; !isShared || table.Barrier > other.Barrier { // it has just moved
-				side.Tables[table.Topic] = table
-			}
-		}
-		addModelWaits(side.Tables, task.Status, connector.Config)
+		current, tasks = append(current, report), append(tasks, task.Status)
+	}
+
+	side.Tables = s.reported.of(name, current)
+	for _, task := range tasks {
+		addModelWaits(&side, task, connector.Config)
 	}
 	return side
 }
@@ -287,9 +288,22 @@ func (s *flowSet) isThrottled(source string) bool { return s.pacingOf(source).Is
 // control sends barriers and loads until ctx ends.
 func (s *flowSet) control(ctx context.Context, f *flow) {
 	backoff := wait.Backoff{First: time.Second, Max: 30 * time.Second}
+	var last pipeline.Flow
+	stepUnlessSettled := func(state pipeline.State, flow pipeline.Flow, now time.Time) (pipeline.State, []tablestream.Signal) {
+		isUnchanged := state.IsSettled() && flow.HasSameStates(last)
+		last = flow
+		if isUnchanged {
+			return state, nil
+		}
+		return pipeline.Step(state, flow, now)
+	}
+
 	for {
 		changed, began := s.statuses.Changed(), time.Now()
-		_, err := s.step(ctx, f, pipeline.Step)
+		_, err := s.step(ctx, f, stepUnlessSettled)
+		if err != nil { // the state is that of an earlier flow
+			last = pipeline.Flow{}
+		}
 
 		took := time.Since(began)
 		pause := max(5*time.Millisecond, min(4*took, time.Second)) // with many tables, it must not keep a CPU busy

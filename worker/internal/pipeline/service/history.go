@@ -47,6 +47,7 @@ type history struct {
 	// These belong to recordHistories.
 	lagSeconds float64
 	lagIsDue   time.Time
+	lookedAt   time.Time
 	counters   map[api.TaskID]float64 // the rows that each task had stored at the last entry
 }
 
@@ -69,12 +70,13 @@ func (r *recorder) recordHistories(ctx context.Context) {
 
 func (r *recorder) record(p topics.Pipeline, tasks []traffic.Task) {
 	h := r.historyOf(p)
+	isUnchanged := h.lagSeconds == 0 && r.pipelines.flows.isIdleSince(p, h.lookedAt)
 	if began := time.Now(); !r.herder.Leads() {
 		h.lagSeconds = traffic.Unknown
-	} else if began.After(h.lagIsDue) {
+	} else if began.After(h.lagIsDue) && !isUnchanged {
 		status := r.pipelines.describePipeline(p)
 		r.recordEvents(h, status)
-		h.lagSeconds = float64(status.LagMillis) / 1000
+		h.lagSeconds, h.lookedAt = float64(status.LagMillis)/1000, began
 		h.lagIsDue = began.Add(min(lagPauseFactor*time.Since(began), time.Minute))
 	}
 

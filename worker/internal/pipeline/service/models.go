@@ -80,13 +80,15 @@ func (e *environment) endpointOf(p topics.Pipeline, model string) (embedding.End
 
 // addModelWaits shows in the tables of a sink that the worker holds back their changes, which the plugin does not know. If the sink
 // keeps transactions whole, its other streaming tables wait too.
-func addModelWaits(tables map[string]connectapi.TableStatus, task topics.Status, config map[string]string) {
+func addModelWaits(side *pipeline.Side, task topics.Status, config map[string]string) {
 	isTransactional := config[tablestream.ConsistencyKey] == tablestream.Transactional
 	for _, c := range task.TaskConditions() {
 		if c.Code != embedding.CodeModelWaiting && c.Code != embedding.CodeModelFailed {
 			continue
 		}
 
+		tables := maps.Clone(side.Tables)
+		side.Tables = tables
 		holdsOthers := isTransactional && tables[c.Subject.Topic].State == connectapi.TableStreaming
 		for topic, table := range tables {
 			isWaiting := topic == c.Subject.Topic || holdsOthers && table.State == connectapi.TableStreaming

@@ -46,8 +46,9 @@ func (m members) on(server string) members {
 // The whole pipeline has the tables of all, for the requests of users.
 func (s *flowSet) focus(f *pipeline.Flow, m members) {
 	if m.server != "" {
-		for _, target := range f.Targets {
-			maps.DeleteFunc(target.Tables, func(topic string, _ connectapi.TableStatus) bool {
+		for i, target := range f.Targets {
+			f.Targets[i].Tables = maps.Clone(target.Tables)
+			maps.DeleteFunc(f.Targets[i].Tables, func(topic string, _ connectapi.TableStatus) bool {
 				return f.ServerOf(topic) != m.server
 			})
 		}
@@ -58,6 +59,7 @@ func (s *flowSet) focus(f *pipeline.Flow, m members) {
 		connector, _ := s.configs.Get(name)
 		if side := s.observeSide(name, connector); f.Source.Tables == nil {
 			f.Source = side
+			f.Source.Tables = maps.Clone(side.Tables)
 		} else {
 			maps.Copy(f.Source.Tables, side.Tables)
 		}

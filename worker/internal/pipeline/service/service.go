@@ -12,6 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -125,6 +126,7 @@ type environment struct {
 	runtime  connectorRuntime
 	admin    *kadm.Client
 	clients  *kafka.Clients
+	watcher  topicwatch.Watcher // nil on a Kafka cluster
 	peers    *peer.Client
 	secrets  providers.Resolver
 
@@ -172,6 +174,9 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		hasBundledBroker: cfg.Info.BundledBroker != "",
 		backlogLimits:    cfg.Backlog,
 		onlyPlans:        cfg.OnlyPlans,
+	}
+	if cfg.Clients != nil {
+		env.watcher = cfg.Clients.Watcher()
 	}
 	flows := &flowSet{
 		environment: env,

@@ -17,9 +17,12 @@ type Survey struct {
 	MayHaveMark map[string]bool               // of a cutover
 }
 
+// postgreSQLTablesQuery finds the schema first, since hundreds of schemas may have tables with the same names.
 const postgreSQLTablesQuery = `
-SELECT relname, c.oid::text, relispartition::text FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND (nspname = $2 OR $2 = '' AND pg_table_is_visible(c.oid)) AND relname = ANY ($1)`
+SELECT relname, c.oid::text, relispartition::text FROM pg_namespace n, unnest($1::text[]) wanted, LATERAL (
+	SELECT oid, relname, relkind, relispartition FROM pg_class WHERE relname = wanted::name AND relnamespace = n.oid OFFSET 0) c
+WHERE nspname = ANY (CASE WHEN $2::text = '' THEN current_schemas(true) ELSE ARRAY[$2::text::name] END)
+	AND relkind IN ('r', 'p', 'v', 'm', 'f') AND ($2::text <> '' OR pg_table_is_visible(c.oid))`
 
 // SurveyNamespace inspects tables with a number of queries that does not depend on theirs, unless the server folds their names.
 func (s *Store) SurveyNamespace(ctx context.Context, namespace string, tables []string) (Survey, error) {
