@@ -104,8 +104,13 @@ func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (
 		return own, err
 	}
 
-	for _, name := range names {
-		t, err := s.catalog.inspect(ctx, name)
+	found, err := s.catalog.calls.inspectAll(ctx, names)
+	if err != nil {
+		return own, fmt.Errorf("reading the states of the tables: %w", err)
+	}
+
+	for i, name := range names {
+		t, err := s.catalog.tableOf(name, found[i])
 		switch {
 		case err != nil:
 			return own, fmt.Errorf("table %s: %w", name, err)

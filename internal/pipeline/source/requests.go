@@ -76,13 +76,21 @@ func (q *requestQueue) forgetEnds() {
 	}
 }
 
-// step accepts at most one new request, and runs the requests that are due.
-func (q *requestQueue) step(ctx context.Context, log Log) error {
-	select {
-	case work := <-q.arriving:
-		q.waiting, q.arrivedAt = append(q.waiting, work), time.Now()
-	default:
+// accept takes the requests that are arriving. Each caller waits for its result, so there are only as many as callers.
+func (q *requestQueue) accept() {
+	for {
+		select {
+		case work := <-q.arriving:
+			q.waiting, q.arrivedAt = append(q.waiting, work), time.Now()
+		default:
+			return
+		}
 	}
+}
+
+// step accepts new requests, and runs the requests that are due.
+func (q *requestQueue) step(ctx context.Context, log Log) error {
+	q.accept()
 
 	for i := 0; i < len(q.waiting); i++ {
 		work := q.waiting[i]
@@ -109,6 +117,11 @@ func (q *requestQueue) isDue(work *request, log Log) (isDue bool, err error) {
 	if work.isReached == nil {
 		if work.isReached, err = log.FindEnd(); err != nil {
 			return false, err
+		}
+		for _, other := range q.waiting { // they have all arrived before this end was found
+			if other.isReached == nil {
+				other.isReached = work.isReached
+			}
 		}
 	}
 	isDue, err = work.isReached()

@@ -46,7 +46,7 @@ type verification struct {
 	done   chan struct{}
 }
 
-// tableInTarget is what is verified at a time.
+// tableInTarget is what gets one verdict.
 type tableInTarget struct {
 	pipeline.Key
 	name, server string
@@ -138,30 +138,7 @@ func (v *verifier) start(p topics.Pipeline, request api.VerifyRequest, work []ta
 }
 
 func (v *verifier) verify(ctx context.Context, p topics.Pipeline, request api.VerifyRequest, work []tableInTarget, run *verification) {
-	local := v.openLocal(p)
-	defer local.close()
-
-	roomForRows := 4 << 20 // bytes, so that the report can be forwarded
-	var results []api.TableVerification
-	for _, table := range work {
-		local.members = local.members.on(table.server)
-		result := verify.Run(ctx, local, table.Key, request)
-		if ctx.Err() != nil {
-			break
-		}
-
-		result.Table = table.name
-		encoded, _ := json.Marshal(result.Rows) // texts always can be
-		if roomForRows -= len(encoded); roomForRows < 0 {
-			result.Rows = nil
-		}
-		results = append(results, result)
-		v.store(ctx, p, result)
-
-		v.runs.mu.Lock()
-		run.report.Done++
-		v.runs.mu.Unlock()
-	}
+	results := v.verifyTables(ctx, p, request, work, run)
 	slices.SortStableFunc(results, func(a, b api.TableVerification) int { return cmp.Compare(a.Table, b.Table) })
 
 	status := v.pipelines.describePipeline(p)
@@ -183,6 +160,74 @@ func (v *verifier) verify(ctx context.Context, p topics.Pipeline, request api.Ve
 		run.report.State = api.VerificationDone
 		run.report.IsEqual = slices.ContainsFunc(results, isRight) && !slices.ContainsFunc(results, isInDoubt)
 	}
+}
+
+// verifyTables returns the results of the tables that were verified before ctx has ended, and stores their verdicts.
+func (v *verifier) verifyTables(
+	ctx context.Context, p topics.Pipeline, request api.VerifyRequest, work []tableInTarget, run *verification,
+) (results []api.TableVerification) {
+	local := v.openLocal(p)
+	defer local.close()
+
+	roomForRows := 4 << 20 // bytes, so that the report can be forwarded
+	for _, tables := range groupByRoute(work) {
+		keys := make([]pipeline.Key, len(tables))
+		for i, table := range tables {
+			keys[i] = table.Key
+		}
+
+		local.members = local.members.on(tables[0].server)
+		verify.RunAll(ctx, &sharedObserver{Pipeline: local}, keys, request, func(i int, result api.TableVerification) {
+			result.Table = tables[i].name
+			v.store(ctx, p, result)
+			encoded, _ := json.Marshal(result.Rows) // texts always can be
+
+			v.runs.mu.Lock()
+			defer v.runs.mu.Unlock()
+			if roomForRows -= len(encoded); roomForRows < 0 {
+				result.Rows = nil
+			}
+			results = append(results, result)
+			run.report.Done++
+		})
+	}
+	return results
+}
+
+// groupByRoute returns a group for the tables that have the same server and the same target. The targets keep their order.
+func groupByRoute(work []tableInTarget) (groups [][]tableInTarget) {
+	for _, table := range work {
+		i := slices.IndexFunc(groups, func(group []tableInTarget) bool {
+			return group[0].server == table.server && group[0].Target == table.Target
+		})
+		if i < 0 {
+			i, groups = len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], table)
+	}
+	return groups
+}
+
+// sharedObserver lets the tables that are verified at once share an observation, whose cost grows with the tables.
+type sharedObserver struct {
+	verify.Pipeline
+
+	mu         sync.Mutex
+	flow       pipeline.Flow
+	changed    <-chan struct{}
+	observedAt time.Time
+}
+
+func (o *sharedObserver) Observe() (pipeline.Flow, <-chan struct{}) {
+	const maxAge = 200 * time.Millisecond // a new configuration does not close the channel
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	if time.Since(o.observedAt) > maxAge || wait.IsClosed(o.changed) {
+		o.flow, o.changed = o.Pipeline.Observe()
+		o.observedAt = time.Now()
+	}
+	return o.flow, o.changed
 }
 
 func isRight(r api.TableVerification) bool {

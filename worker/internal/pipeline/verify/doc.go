@@ -5,6 +5,7 @@
 //   - digests.go finds the suspects: the keys whose rows have other hashes in one scan of each side.
 //   - recheck.go decides which suspects really differ.
 //   - verify.go turns that into a verdict, and repairs.
+//   - many.go verifies small tables concurrently.
 //   - exceptions.go adds to a report what no comparison can see.
 //   - cascade.go repairs the rows that foreign keys have changed, as the source asks for it.
 //   - migration.go verifies and repairs a table that an online migration has replaced.

@@ -19,7 +19,8 @@ const (
 // findings collects the differences of a table.
 type findings struct {
 	*Table
-	report api.TableVerification
+	report         api.TableVerification
+	isOnlyForSmall bool
 
 	differing  []tablescan.Tuple // the keys that a repair has to send
 	deletes    int64             // about how many rows a repair would delete

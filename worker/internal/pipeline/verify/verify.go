@@ -53,14 +53,15 @@ type verification struct {
 	// reasonForAll is set if the target stands for all. It is the reason for a resync, which all of them then get.
 	reasonForAll string
 
-	isForCascade bool // it does not wait for cascades
+	isForCascade   bool // it does not wait for cascades
+	isOnlyForSmall bool // it fails for a table with more than maxSmallRows
 }
 
 // attempt verifies the table, and repairs its rows. It starts again if the table is altered in place meanwhile.
 func (v verification) attempt(ctx context.Context) (report api.TableVerification, needsResync bool) {
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
-		f := &findings{}
+		f := &findings{isOnlyForSmall: v.isOnlyForSmall}
 		err := v.whileStreaming(ctx, func(ctx context.Context) (err error) {
 			if f.Table, err = Open(ctx, v.pipeline, v.key.Topic, v.key.Target); err != nil {
 				return err
@@ -166,16 +167,27 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 	source, target := newDigests()
 	defer source.close()
 	defer target.close()
+
 	scans, scanCtx := errgroup.WithContext(ctx)
+	addToSource, addToTarget := source.add, target.add
+	if f.isOnlyForSmall {
+		addToSource, addToTarget = failIfLarge(source.add), failIfLarge(target.add)
+		scans.SetLimit(1) // a lake may need much memory before the first row of a large table
+	}
 	scans.Go(func() error {
-		exceptions, err := f.Source.DigestsWithExceptions(scanCtx, rowsPerSecond, source.add)
+		exceptions, err := f.Source.DigestsWithExceptions(scanCtx, rowsPerSecond, addToSource)
 		for _, e := range exceptions {
 			described := api.Exception{Kind: string(e.Kind), Column: e.Column, Reason: e.Reason, Count: e.Count}
 			f.report.Exceptions = append(f.report.Exceptions, described)
 		}
 		return inSource(err)
 	})
-	scans.Go(func() error { return inTarget(f.Target.Digests(scanCtx, 0, target.add)) })
+	scans.Go(func() error {
+		if err := scanCtx.Err(); err != nil {
+			return err
+		}
+		return inTarget(f.Target.Digests(scanCtx, 0, addToTarget))
+	})
 	if err := scans.Wait(); err != nil {
 		return err
 	}

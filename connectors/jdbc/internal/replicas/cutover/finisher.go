@@ -5,6 +5,7 @@ package cutover
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -94,36 +95,43 @@ func (f *Finisher) AddDeferred(ctx context.Context, tables []*replica.Table) ([]
 
 // HandOver implements [replica.Finisher].
 func (f *Finisher) HandOver(ctx context.Context, tables []*replica.Table) error {
-	for namespace, names := range namesByNamespace(tables) {
-		err := f.InTransaction(ctx, func(tx *batches.Transaction) error { return f.markCutover(ctx, tx, namespace, names) })
-		if err != nil {
-			return fmt.Errorf("marking the tables as the application's: %w", err)
-		}
+	if err := f.inEachNamespace(ctx, tables, f.markCutover); err != nil {
+		return fmt.Errorf("marking the tables as the application's: %w", err)
 	}
 	return f.release(ctx, tables)
 }
 
-func namesByNamespace(tables []*replica.Table) map[string][]replica.Name {
+type namespaceStep func(ctx context.Context, tx *batches.Transaction, namespace string, names []replica.Name) error
+
+// inEachNamespace runs a step in one transaction for each namespace of some tables.
+func (f *Finisher) inEachNamespace(ctx context.Context, tables []*replica.Table, step namespaceStep) error {
 	names := map[string][]replica.Name{}
 	for _, t := range tables {
 		names[t.Name.Namespace] = append(names[t.Name.Namespace], t.Name)
 	}
-	return names
+
+	namespaces := slices.Sorted(maps.Keys(names))
+	return f.EachOverlapped(ctx, len(namespaces), func(ctx context.Context, i int) error {
+		return f.InTransaction(ctx, func(tx *batches.Transaction) error {
+			return step(ctx, tx, namespaces[i], names[namespaces[i]])
+		})
+	})
 }
 
 // release removes the columns, staging tables and states that the pipeline has added for some tables.
 func (f *Finisher) release(ctx context.Context, tables []*replica.Table) error {
-	for _, t := range tables {
-		if err := f.dropOwnObjects(ctx, t); err != nil {
-			return fmt.Errorf("removing Penstock's columns from table %s: %w", t.Name, err)
+	err := f.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) error {
+		if err := f.dropOwnObjects(ctx, tables[i]); err != nil {
+			return fmt.Errorf("removing Penstock's columns from table %s: %w", tables[i].Name, err)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 
-	for namespace, names := range namesByNamespace(tables) {
-		err := f.InTransaction(ctx, func(tx *batches.Transaction) error { return f.dropStates(ctx, tx, namespace, names) })
-		if err != nil {
-			return fmt.Errorf("removing the states of the tables: %w", err)
-		}
+	if err := f.inEachNamespace(ctx, tables, f.dropStates); err != nil {
+		return fmt.Errorf("removing the states of the tables: %w", err)
 	}
 	return nil
 }

@@ -3,6 +3,8 @@ package cutover
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -62,13 +64,22 @@ func (f *Finisher) markCutover(ctx context.Context, tx *batches.Transaction, nam
 		return err
 	}
 
+	const marksPerStatement = 400
 	now := time.Now().UTC().Format(time.RFC3339)
-	insert := "INSERT INTO " + marks + " (name, cut_over_at) VALUES (" + d.Param(1) + ", " + d.Param(2) + ")"
-	for _, name := range names {
-		if _, err := tx.ExecContext(ctx, "DELETE FROM "+marks+" WHERE name = "+d.Param(1), name.Table); err != nil {
+	for chunk := range slices.Chunk(names, marksPerStatement) {
+		var tables, rows []string
+		var values []any
+		for i, name := range chunk {
+			tables, values = append(tables, name.Table), append(values, name.Table, now)
+			rows = append(rows, "("+d.Param(2*i+1)+", "+d.Param(2*i+2)+")")
+		}
+
+		list, args := f.OneOf(tables)
+		if _, err := tx.ExecContext(ctx, "DELETE FROM "+marks+" WHERE name "+list, args...); err != nil {
 			return err
 		}
-		if _, err := tx.ExecContext(ctx, insert, name.Table, now); err != nil {
+		insert := "INSERT INTO " + marks + " (name, cut_over_at) VALUES " + strings.Join(rows, ", ")
+		if _, err := tx.ExecContext(ctx, insert, values...); err != nil {
 			return err
 		}
 	}

@@ -27,13 +27,24 @@ func (f *Finisher) Tidy(ctx context.Context, tables replica.OwnTables) ([]tables
 	if f.DB.Dialect.IsMySQL() {
 		analyze = "ANALYZE TABLE "
 	}
-	for _, t := range tables.Current {
-		cause, err := store.Attempt(ctx, f.InTransaction, func(tx *batches.Transaction) error {
+
+	causes := make([]error, len(tables.Current))
+	err = f.EachOverlapped(ctx, len(tables.Current), func(ctx context.Context, i int) (err error) {
+		t := tables.Current[i]
+		causes[i], err = store.Attempt(ctx, f.InTransaction, func(tx *batches.Transaction) error {
 			return tx.ExecAll(ctx, analyze+f.Quoted(t))
 		})
 		if err != nil {
-			return nil, fmt.Errorf("analyzing table %s: %w", t.Name, err)
-		} else if cause != nil {
+			return fmt.Errorf("analyzing table %s: %w", t.Name, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	for i, t := range tables.Current {
+		if causes[i] != nil {
 			gap := tablescan.SchemaGap{Table: t.Name}
 			gap.Object, gap.Reason = "its statistics", "the server has refused ANALYZE"
 			gaps = append(gaps, gap)

@@ -30,13 +30,19 @@ type Expectation struct {
 	HandOver []string
 }
 
-// ExpectationFor returns the expectation for a table, or nil if the table does not have the full schema.
-func (m *Manager) ExpectationFor(ctx context.Context, t *replica.Table) (*Expectation, error) {
-	record, err := m.ReadRecord(ctx, m.DB, t.Name)
-	if err != nil || !t.IsFull || record.Structure == nil {
-		return nil, err
+// ExpectationsFor returns the expectations for those of some tables that have the full schema, by their names in the source.
+func (m *Manager) ExpectationsFor(ctx context.Context, tables []*replica.Table) (map[replica.Name]*Expectation, error) {
+	records, err := m.ReadRecords(ctx, m.DB, tables)
+	all := map[replica.Name]*Expectation{}
+	for i, record := range records {
+		if tables[i].IsFull && record.Structure != nil {
+			all[record.Structure.Table] = m.expectationFor(tables[i], record)
+		}
 	}
+	return all, err
+}
 
+func (m *Manager) expectationFor(t *replica.Table, record *Record) *Expectation {
 	e, d := &Expectation{Table: t, Source: record.Structure}, m.DB.Dialect
 	e.HasOmissions = len(ddl.NewDesign(m.SchemaServer(), t, e.Source, nil).Omitted) > 0 ||
 		slices.ContainsFunc(e.Source.Omissions, func(o tablestream.Omission) bool { return !o.IsOfDatabase })
@@ -63,5 +69,5 @@ func (m *Manager) ExpectationFor(ctx context.Context, t *replica.Table) (*Expect
 			e.HandOver = append(e.HandOver, ddl.ChangeInPostgreSQL(ddl.Change{Table: t.Name, Adds: []ddl.Object{o}}, nil, "")...)
 		}
 	}
-	return e, nil
+	return e
 }

@@ -21,44 +21,29 @@ import (
 // FinishConstraints creates the objects that are still missing, and checks the rows against all constraints. Its error names
 // those that the rows violate. It only tries the deferred foreign keys, since the pipeline may go on after all.
 func (m *Manager) FinishConstraints(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
-	var all []*reconciler
-	for _, t := range tables {
-		if !t.IsFull {
-			continue
-		}
-
-		r, err := m.newReconciler(ctx, t)
-		if err != nil {
-			return nil, err
-		}
-		if r.record.Structure == nil || !r.record.IsReady {
-			return nil, fmt.Errorf("table %s has not got its indexes and constraints yet. Let the pipeline catch up", t.Name)
-		}
-
-		r.isFinal = true
-		design, err := r.reconcile(ctx, r.record.Structure)
-		if err != nil {
-			return nil, fmt.Errorf("completing the schema of table %s: %w", t.Name, err)
-		}
-
-		if !hasOrderOf(t, columnNames(r.present.Description)) {
-			const reason = "a new column was added at the end. That matters to SELECT *, and to an INSERT that names no columns"
-			design.Omitted = append(design.Omitted, tablestream.Omission{Object: "the source's order of columns", Reason: reason})
-		}
-
-		for _, omitted := range slices.Concat(design.Omitted, r.record.Structure.Omissions) {
+	tables = withFullSchema(tables)
+	all, omissions := make([]*reconciler, len(tables)), make([][]tablestream.Omission, len(tables))
+	err := m.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) (err error) {
+		all[i], omissions[i], err = m.complete(ctx, tables[i])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, t := range tables {
+		for _, omitted := range omissions[i] {
 			gaps = append(gaps, tablescan.SchemaGap{Table: t.Name, Omission: omitted})
 		}
-		all = append(all, r)
+	}
+
+	violated, err := m.findAllViolated(ctx, all)
+	if err != nil {
+		return nil, err
 	}
 
 	var violations []error
-	for _, r := range all {
-		violated, err := r.findViolated(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("validating the constraints of table %s: %w", r.table.Name, err)
-		}
-		for _, object := range violated {
+	for i, r := range all {
+		for _, object := range violated[i] {
 			violations = append(violations, fmt.Errorf("rows of table %s violate the %s", r.table.Name, object))
 		}
 		for _, refused := range r.refusals {
@@ -73,6 +58,57 @@ func (m *Manager) FinishConstraints(ctx context.Context, tables []*replica.Table
 		return nil, errors.Join(append(violations[:min(len(violations), maxNamed)], advice)...)
 	}
 	return gaps, nil
+}
+
+func withFullSchema(tables []*replica.Table) []*replica.Table {
+	return slices.DeleteFunc(slices.Clone(tables), func(t *replica.Table) bool { return !t.IsFull })
+}
+
+// complete creates the missing objects of a table, apart from its foreign keys. It also returns what no replica can have.
+func (m *Manager) complete(ctx context.Context, t *replica.Table) (*reconciler, []tablestream.Omission, error) {
+	r, err := m.newReconciler(ctx, t)
+	if err != nil {
+		return nil, nil, err
+	}
+	if r.record.Structure == nil || !r.record.IsReady {
+		return nil, nil, fmt.Errorf("table %s has not got its indexes and constraints yet. Let the pipeline catch up", t.Name)
+	}
+
+	r.isFinal = true
+	design, err := r.reconcile(ctx, r.record.Structure)
+	if err != nil {
+		return nil, nil, fmt.Errorf("completing the schema of table %s: %w", t.Name, err)
+	}
+
+	if !hasOrderOf(t, columnNames(r.present.Description)) {
+		const reason = "a new column was added at the end. That matters to SELECT *, and to an INSERT that names no columns"
+		design.Omitted = append(design.Omitted, tablestream.Omission{Object: "the source's order of columns", Reason: reason})
+	}
+	return r, slices.Concat(design.Omitted, r.record.Structure.Omissions), nil
+}
+
+// findAllViolated returns the result of findViolated for each table. It first reads their catalogs again, since completing
+// a table may have dropped the foreign keys of others.
+func (m *Manager) findAllViolated(ctx context.Context, all []*reconciler) ([][]string, error) {
+	err := m.EachGrouped(ctx, len(all), func(ctx context.Context, i int) error {
+		if err := all[i].readCatalog(ctx); err != nil {
+			return fmt.Errorf("reading the constraints of table %s: %w", all[i].table.Name, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	violated := make([][]string, len(all))
+	return violated, m.EachOverlapped(ctx, len(all), func(ctx context.Context, i int) (err error) {
+		r, refusals := all[i], all[i].refusals
+		if violated[i], err = r.findViolated(ctx); err != nil {
+			r.present, r.refusals = nil, refusals // for the next attempt
+			return fmt.Errorf("validating the constraints of table %s: %w", r.table.Name, err)
+		}
+		return nil
+	})
 }
 
 // isAvoidable reports whether the user can remove the cause of the refusal. The user can't if the target's rows differ
@@ -143,9 +179,12 @@ func (m *Manager) addDeferred(ctx context.Context, t *replica.Table) ([]refusal,
 // left out instead.
 func (r *reconciler) findViolated(ctx context.Context) (violated []string, _ error) {
 	d := r.DB.Dialect
-	if err := r.readCatalog(ctx); err != nil {
-		return nil, err
+	if r.present == nil {
+		if err := r.readCatalog(ctx); err != nil {
+			return nil, err
+		}
 	}
+
 	before := r.present
 	if _, err := r.link(ctx, nil); err != nil {
 		return nil, err
@@ -232,15 +271,28 @@ func (m *Manager) DropColumnsInSQLite(ctx context.Context, t *replica.Table, col
 
 // AddDeferred creates the objects that have waited for the cutover, and returns those that the server has refused.
 func (m *Manager) AddDeferred(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
-	for _, t := range tables {
-		if !t.IsFull {
-			continue
+	tables = withFullSchema(tables)
+	records, err := m.ReadRecords(ctx, m.DB, tables)
+	if err != nil {
+		return nil, err
+	}
+
+	refusals := make([][]refusal, len(tables))
+	err = m.EachOverlapped(ctx, len(tables), func(ctx context.Context, i int) (err error) {
+		if !slices.ContainsFunc(records[i].Objects, func(o ddl.Object) bool { return o.IsDeferred }) {
+			return nil
 		}
-		refusals, err := m.addDeferred(ctx, t)
-		if err != nil {
-			return nil, fmt.Errorf("creating the last constraints of table %s: %w", t.Name, err)
+		if refusals[i], err = m.addDeferred(ctx, tables[i]); err != nil {
+			return fmt.Errorf("creating the last constraints of table %s: %w", tables[i].Name, err)
 		}
-		for _, refused := range refusals {
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	for i, t := range tables {
+		for _, refused := range refusals[i] {
 			gaps = append(gaps, tablescan.SchemaGap{Table: t.Name, Omission: refused.omission(), IsRefused: true})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -83,6 +84,38 @@ func (m *Manager) ReadRecord(ctx context.Context, q sqldb.Querier, name replica.
 		return nil, m.Explain(err)
 	}
 	return decodeSchemaRecord(name, text)
+}
+
+// ReadRecords is like ReadRecord for tables that have states. It takes one query for many tables of a namespace.
+func (m *Manager) ReadRecords(ctx context.Context, q sqldb.Querier, tables []*replica.Table) ([]*Record, error) {
+	const namesPerQuery = 500
+	records := make([]*Record, len(tables))
+	places := map[string]map[string]int{} // by the table of states, and the name of the record
+	for i, t := range tables {
+		states := m.StateTable(t.Name)
+		if places[states] == nil {
+			places[states] = map[string]int{}
+		}
+		records[i], places[states][schemaRecordName(t.Name)] = &Record{}, i
+	}
+
+	for states, placeOf := range places {
+		for names := range slices.Chunk(slices.Sorted(maps.Keys(placeOf)), namesPerQuery) {
+			list, args := m.OneOf(names)
+			rows, err := sqldb.Texts(ctx, q, "SELECT name, state FROM "+states+" WHERE name "+list, args...)
+			if err != nil {
+				return nil, m.Explain(err)
+			}
+
+			for _, row := range rows {
+				i := placeOf[row[0]]
+				if records[i], err = decodeSchemaRecord(tables[i].Name, []byte(row[1])); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return records, nil
 }
 
 func decodeSchemaRecord(name replica.Name, text []byte) (*Record, error) {

@@ -110,12 +110,15 @@ type nameChange struct {
 func (m *Manager) RestoreNamesInPostgreSQL(
 	ctx context.Context, tx *batches.Transaction, tables replica.OwnTables,
 ) (gaps []tablescan.SchemaGap, _ error) {
+	records, err := m.ReadRecords(ctx, tx, tables.Current)
+	if err != nil {
+		return nil, err
+	}
+
 	var owners, renames []nameChange
-	for _, t := range tables.Current {
-		record, err := m.ReadRecord(ctx, tx, t.Name)
-		if err != nil {
-			return nil, err
-		} else if !t.IsFull || record.Structure == nil {
+	for i, t := range tables.Current {
+		record := records[i]
+		if !t.IsFull || record.Structure == nil {
 			continue
 		}
 
@@ -138,16 +141,20 @@ func (m *Manager) RestoreNamesInPostgreSQL(
 		return nil, err
 	}
 
-	for _, change := range slices.Concat(owners, moves, renames) {
-		cause, err := store.TrySavepoint(ctx, tx, func() error { return tx.ExecAll(ctx, change.statements...) })
-		if err != nil {
-			return nil, err
-		} else if cause != nil {
-			omission := refusal{object: change.object, cause: cause}.omission()
-			gaps = append(gaps, tablescan.SchemaGap{Table: change.table, Omission: omission, IsRefused: true})
+	changes := slices.Concat(owners, moves, renames)
+	statements := make([][]string, len(changes))
+	for i, change := range changes {
+		statements[i] = change.statements
+	}
+
+	causes, err := store.TryEach(ctx, tx, statements)
+	for i, cause := range causes {
+		if cause != nil {
+			omission := refusal{object: changes[i].object, cause: cause}.omission()
+			gaps = append(gaps, tablescan.SchemaGap{Table: changes[i].table, Omission: omission, IsRefused: true})
 		}
 	}
-	return gaps, nil
+	return gaps, err
 }
 
 // planMoves returns the changes that move some tables with their partitions into new schemas.

@@ -22,15 +22,17 @@ func (m *Manager) SetSequences(ctx context.Context, tables []*replica.Table, val
 		byTable[value.Table] = append(byTable[value.Table], value)
 	}
 
-	for _, t := range tables {
+	tables = slices.DeleteFunc(slices.Clone(tables), func(t *replica.Table) bool { return byTable[t.Source] == nil })
+	return m.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) error {
+		t := tables[i]
 		for _, value := range byTable[t.Source] {
 			err := m.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return m.setSequence(ctx, tx, t, value) })
 			if err != nil {
 				return fmt.Errorf("setting the sequence of column %s of table %s: %w", value.Column, t.Name, err)
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // sequenceQuery selects the sequence that the column $2 of the table $1 owns or uses. Of several, it prefers the name $3.

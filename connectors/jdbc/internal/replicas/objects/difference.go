@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -86,15 +85,3 @@ func notCompared(what string, cause any) string {
 
 // expectations has the tables with the full schema, by their names in the source.
 type expectations map[replica.Name]*fullschema.Expectation
-
-func readExpectations(ctx context.Context, full *fullschema.Manager, tables replica.OwnTables) (expectations, error) {
-	all := expectations{}
-	for _, t := range tables.Current {
-		if e, err := full.ExpectationFor(ctx, t); err != nil {
-			return nil, err
-		} else if e != nil {
-			all[e.Source.Table] = e
-		}
-	}
-	return all, nil
-}

@@ -110,18 +110,19 @@ func (k *Keeper) isSameKind(d *dbobjects.Database) bool {
 
 // checkMarks returns an error if the database belongs to an application, whose objects must stay as they are.
 func (k *Keeper) checkMarks(ctx context.Context, d *dbobjects.Database) error {
-	for _, o := range d.Objects {
-		if o.Kind != dbobjects.Table || o.LeftOut != "" {
-			continue
-		}
+	isLeftOut := func(o dbobjects.Object) bool { return o.Kind != dbobjects.Table || o.LeftOut != "" }
+	tables := slices.DeleteFunc(slices.Clone(d.Objects), isLeftOut)
+
+	return k.store.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) error {
+		o := tables[i]
 		if mark, err := k.marks.FindCutoverMark(ctx, k.store.TableName(o.Name)); err != nil {
 			return err
 		} else if mark != nil {
 			return fmt.Errorf("a cutover has handed table %s over to an application at %.40s. To give up the application's "+
 				"database, remove the cutover's marks in the target, as in %s", o.Name, mark.Time, mark.Removal)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // record is what a target stores between the steps. docs/internals/formats/database-objects.md describes it.

@@ -32,7 +32,7 @@ func (p postgreSQL) newRehearsal(ctx context.Context, request dbobjects.Request)
 	if err != nil {
 		return nil, err
 	}
-	tables, err := readExpectations(ctx, p.full, own)
+	tables, err := p.full.ExpectationsFor(ctx, own.Current)
 	return &rehearsal{postgreSQL: p, request: request, own: own, tables: tables}, err
 }
 
@@ -160,12 +160,14 @@ func (h *rehearsal) handOver(ctx context.Context, r *restorer) ([]tablescan.Sche
 		return nil, err
 	}
 
+	var changes [][]string
 	for _, table := range h.tables {
 		for _, statement := range table.HandOver {
-			if _, err := r.try(ctx, statement); err != nil {
-				return nil, err
-			}
+			changes = append(changes, []string{statement})
 		}
+	}
+	if _, err := store.TryEach(ctx, r.tx, changes); err != nil {
+		return nil, err
 	}
 	return gaps, r.readPresent(ctx)
 }

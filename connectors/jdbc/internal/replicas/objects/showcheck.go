@@ -59,7 +59,7 @@ func (m mySQL) checkTables(ctx context.Context, r dbobjects.Request) (response d
 	if err != nil {
 		return response, err
 	}
-	tables, err := readExpectations(ctx, m.full, own)
+	tables, err := m.full.ExpectationsFor(ctx, own.Current)
 	if err != nil {
 		return response, err
 	}

@@ -68,7 +68,7 @@ func (s *Store) surveyTogether(ctx context.Context, namespace string, tables []s
 		if !survey.Tables[from].Exists {
 			return nil, nil
 		}
-		list, args := s.listOf(tables)
+		list, args := s.OneOf(tables)
 		quoted := s.DB.Dialect.QuoteTable(s.SQLName(replica.Name{Namespace: namespace, Table: from}))
 		return sqldb.Texts(ctx, s.DB, "SELECT "+columns+" FROM "+quoted+" WHERE name "+list, args...)
 	}
@@ -97,13 +97,13 @@ func (s *Store) listTables(ctx context.Context, namespace string, tables []strin
 		return sqldb.Texts(ctx, s.DB, postgreSQLTablesQuery, tables, namespace)
 	}
 
-	list, args := s.listOf(tables)
+	list, args := s.OneOf(tables)
 	return sqldb.Texts(ctx, s.DB, "SELECT table_name, '', '' FROM information_schema.tables WHERE table_name "+list+
 		" AND table_schema = COALESCE(NULLIF(?, ''), DATABASE())", append(args, namespace)...)
 }
 
-// listOf returns what follows a column in the condition that it has one of some texts, and the first arguments of that query.
-func (s *Store) listOf(texts []string) (list string, args []any) {
+// OneOf returns what follows a column in the condition that it has one of some texts, and the first arguments of that query.
+func (s *Store) OneOf(texts []string) (list string, args []any) {
 	if s.DB.Dialect == sqldb.PostgreSQL {
 		return "= ANY ($1)", []any{texts}
 	}

@@ -1,0 +1,134 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/internal/pipeline"
+)
+
+// Verifying a small table consists of round trips and the wait for a barrier, so several tables are verified at once. Doing
+// that with large tables would multiply the load on both databases, and nothing reliable tells the size of a table in
+// advance. So the concurrent pass is only a first attempt. It gives up on a table that turns out to be large, needs a repair,
+// or meets an error such as a limit of connections. Those tables are then verified one after another.
+
+const (
+	concurrentTables = 16
+	maxSmallRows     = 20_000
+
+	// tablesPerSession bounds what a plugin caches about the tables that a session has read.
+	tablesPerSession = 64
+)
+
+var errLarge = errors.New("the table is too large to be verified beside others")
+
+// RunAll is like [Run] for some tables of one target. It calls report with the index and the result of each table, possibly
+// from several goroutines at once. When ctx ends, the remaining tables get no result.
+func RunAll(
+	ctx context.Context, p Pipeline, keys []pipeline.Key, request api.VerifyRequest, report func(int, api.TableVerification),
+) {
+	isDecided := make([]bool, len(keys))
+	if len(keys) > 1 && request.RowsPerSecond == 0 {
+		runSmall(ctx, p, keys, func(i int, result api.TableVerification) {
+			switch result.Verdict {
+			case api.VerdictEqual, api.VerdictSkipped, api.VerdictUndecided:
+				isDecided[i] = true
+			case api.VerdictDiffers:
+				isDecided[i] = !request.Repairs
+			}
+			if isDecided[i] {
+				report(i, result)
+			}
+		})
+	}
+
+	for i, key := range keys {
+		if isDecided[i] || ctx.Err() != nil {
+			continue
+		}
+		if result := Run(ctx, p, key, request); ctx.Err() == nil {
+			report(i, result)
+		}
+	}
+}
+
+// runSmall is the concurrent pass.
+func runSmall(ctx context.Context, p Pipeline, keys []pipeline.Key, report func(int, api.TableVerification)) {
+	var begun atomic.Int64
+	next := func() int { return int(begun.Add(1)) - 1 }
+
+	var running sync.WaitGroup
+	for range min(concurrentTables, len(keys)) {
+		running.Go(func() {
+			reusing := &reusingPipeline{Pipeline: p}
+			defer reusing.closeTarget()
+
+			for i := next(); i < len(keys); i = next() {
+				result := verification{pipeline: reusing, key: keys[i], isOnlyForSmall: true}.run(ctx)
+				if ctx.Err() != nil {
+					return
+				}
+				report(i, result)
+			}
+		})
+	}
+	running.Wait()
+}
+
+// failIfLarge returns a function that passes digests on to add, and returns errLarge after too many.
+func failIfLarge(add func([]byte, uint64) error) func([]byte, uint64) error {
+	rows := 0
+	return func(key []byte, hash uint64) error {
+		if rows++; rows > maxSmallRows {
+			return errLarge
+		}
+		return add(key, hash)
+	}
+}
+
+// reusingPipeline keeps its session with a target for the next table, since connecting takes more round trips than reading
+// a small table. It serves one table at a time, and only one target.
+type reusingPipeline struct {
+	Pipeline
+	target *keptSession // or nil
+}
+
+func (p *reusingPipeline) OpenTarget(ctx context.Context, name string) (connectapi.Scanner, error) {
+	if p.target == nil || p.target.hasFailed || p.target.tables == tablesPerSession {
+		p.closeTarget()
+		scanner, err := p.Pipeline.OpenTarget(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		p.target = &keptSession{scanner: scanner}
+	}
+
+	p.target.tables++
+	return p.target, nil
+}
+
+func (p *reusingPipeline) closeTarget() {
+	if p.target != nil {
+		_ = p.target.scanner.Close(context.Background()) // a session has nothing to store
+		p.target = nil
+	}
+}
+
+// keptSession is a session that stays open when its table is closed.
+type keptSession struct {
+	scanner   connectapi.Scanner
+	tables    int
+	hasFailed bool
+}
+
+func (s *keptSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	result, err := s.scanner.Scan(ctx, request, send)
+	s.hasFailed = s.hasFailed || err != nil
+	return result, err
+}
+
+func (*keptSession) Close(context.Context) error { return nil }
