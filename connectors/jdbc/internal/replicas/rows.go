@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -66,6 +67,10 @@ func (r *Target) writeBatch(ctx context.Context, tx *batches.Transaction, t *rep
 		if err := readLabels(ctx, tx, l.Shape.Table); err != nil {
 			return err
 		}
+	}
+
+	if r.DB.Dialect.IsMySQL() && b.Op == replica.Upsert && len(b.Rows) > batches.MaxMySQLRows {
+		return r.upsertManyInMySQL(ctx, tx, t, l, b)
 	}
 	return r.writeRows(ctx, tx, l, b)
 }
@@ -192,6 +197,11 @@ func (r *Target) describeForRows(ctx context.Context, tx *batches.Transaction, t
 
 // encodeMore adds as many rows to a batch as it takes.
 func encodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource) error {
+	return encodeUpTo(ctx, into, usual, b, math.MaxInt)
+}
+
+// encodeUpTo is like encodeMore with a limit for the changes in the batch.
+func encodeUpTo(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *rowSource, maxChanges int) error {
 	statement := statements.Statement{Verb: verbs[b.Op], Shape: usual.Shape}
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
 		// An upsert would be refused for the columns that allow no null.
@@ -204,7 +214,7 @@ func encodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 		vectors = usual.PlanVectors(b.vectors)
 	}
 
-	for b.hasMore() && !into.IsFull() {
+	for b.hasMore() && !into.IsFull() && len(into.Changes) < maxChanges {
 		if vectors != nil && into.AddLoadedAt(vectors, b.next) {
 			b.next++
 			continue

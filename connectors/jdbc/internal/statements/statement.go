@@ -25,6 +25,7 @@ const (
 	Remove
 	Truncate
 	RemoveEqual // removes one row with the same values, in PostgreSQL or MySQL
+	UpdateRange // updates rows with consecutive integer keys, in MySQL
 )
 
 // Statement is what a verb does with the rows of a shape.
@@ -56,6 +57,8 @@ func (s Statement) SQL(d sqldb.Dialect, rows int) string {
 		return w.removeEqualInMySQL()
 	case d == sqldb.PostgreSQL:
 		return w.withArrays()
+	case s.Verb == UpdateRange:
+		return w.updateRange(rows)
 	case s.Verb == Update:
 		return w.update()
 	case s.Verb == Remove:
