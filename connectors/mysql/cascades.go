@@ -34,6 +34,11 @@ func (t *task) readForeignKeys() error {
 		}
 	}
 
+	known, err := t.cascadingKeysOfAll(unread)
+	if err != nil {
+		return err
+	}
+
 	var all []cdc.ForeignKey
 	read := map[schema.TableID][]schema.ForeignKey{}
 	for ; len(unread) > 0; unread = unread[1:] {
@@ -41,9 +46,11 @@ func (t *task) readForeignKeys() error {
 		if _, isRead := read[id]; isRead {
 			continue
 		}
-		keys, err := t.cascadingKeysOf(id)
-		if err != nil {
-			return err
+		keys, isKnown := known[id]
+		if !isKnown {
+			if keys, err = t.cascadingKeysOf(id); err != nil {
+				return err
+			}
 		}
 
 		read[id] = keys
@@ -63,6 +70,25 @@ func (t *task) readForeignKeys() error {
 	t.foreignKeys = read
 	t.replicas.SetForeignKeys(all)
 	return nil
+}
+
+// cascadingKeysOfAll reads the keys of those of some tables that the task does not know yet.
+func (t *task) cascadingKeysOfAll(ids []schema.TableID) (_ map[schema.TableID][]schema.ForeignKey, err error) {
+	var unknown []schema.TableID
+	for _, id := range ids {
+		id = t.conn.Dialect.Normalize(id)
+		if _, isKnown := t.foreignKeys[id]; !isKnown {
+			unknown = append(unknown, id)
+		}
+	}
+
+	keys := map[schema.TableID][]schema.ForeignKey{}
+	for _, id := range t.conn.EachTable(unknown, server.DefinitionQuery) {
+		if keys[id], err = t.cascadingKeysOf(id); err != nil {
+			return nil, err
+		}
+	}
+	return keys, nil
 }
 
 // cascadingKeysOf returns none for a table that is gone, or that the user can't see.

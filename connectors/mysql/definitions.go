@@ -62,7 +62,8 @@ func (t *task) readDefinitions(
 		return d, err
 	}
 
-	for _, id := range ids {
+	t.estimateAhead(ids)
+	for _, id := range t.conn.EachTable(ids, server.DefinitionQuery) {
 		definition, err := t.conn.DefinitionOf(id)
 		switch {
 		case err == nil:

@@ -47,7 +47,7 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 
 	inventory.Domain = table.Domain{HasInvalidDates: true, OnlyFiniteNumbers: true, OnlyUsualYears: true}
 	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
-	for _, id := range captured {
+	for _, id := range t.conn.EachTable(captured, server.SizeQuery, server.DefinitionQuery) {
 		size, err := t.conn.SizeOf(id)
 		if err != nil {
 			return inventory, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 
@@ -97,6 +98,17 @@ func (s *polledSession) List(context.Context) (objects []polling.Object, _ error
 		objects = append(objects, polling.Object{ID: schema.ToCDC(id), IsView: i >= len(tables), IsLeftOut: !s.settings.IsCaptured(id)})
 	}
 	return objects, err
+}
+
+// DescribeAhead prefetches the queries of Describe.
+func (s *polledSession) DescribeAhead(_ context.Context, objects []polling.Object) iter.Seq2[int, polling.Object] {
+	return server.Prefetching(s.conn, objects, func(o polling.Object) []string {
+		if o.IsView || o.SQL != "" {
+			return nil
+		}
+		id := schema.FromCDC(o.ID)
+		return []string{server.DefinitionQuery(id), server.ColumnsQuery(id), server.SizeQuery(id)}
+	})
 }
 
 var autoIncrement = regexp.MustCompile(` AUTO_INCREMENT=\d+`)

@@ -72,12 +72,17 @@ type rangeSession struct {
 	visible  cdc.Place        // queries are known to see all transactions before it
 }
 
+// rangeSettings returns the statements that prepare the connection of a reader.
+func rangeSettings() []string {
+	return []string{"SET lock_wait_timeout=1", "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"}
+}
+
 func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Status) (cdc.RangeSession, error) {
 	conn, err := server.Connect(ctx, &s.Connection)
 	if err != nil {
 		return nil, err
 	}
-	if err := conn.Exec("SET lock_wait_timeout=1", "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"); err != nil {
+	if err := conn.Exec(rangeSettings()...); err != nil {
 		conn.Close()
 		return nil, err
 	}

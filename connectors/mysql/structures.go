@@ -2,8 +2,9 @@ package mysql
 
 import (
 	"cmp"
-	"errors"
 	"slices"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -15,17 +16,26 @@ import (
 var _ cdc.StructureReader = (*task)(nil)
 
 // ReadStructures implements [cdc.StructureReader].
-func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, error) {
+func (t *task) ReadStructures(tables []cdc.TableRef) (structures []*tablestream.Structure, _ error) {
+	err := t.conn.UnlessLocked(func() (err error) {
+		structures, err = t.readStructures(tables)
+		return err
+	})
+	return structures, err
+}
+
+func structureQueries(table cdc.TableRef) []string {
+	id := schema.FromCDC(table.ID)
+	return []string{server.DefinitionQuery(id), server.CollationsQuery(id)}
+}
+
+func (t *task) readStructures(tables []cdc.TableRef) ([]*tablestream.Structure, error) {
 	var firstErr error
 	structures := make([]*tablestream.Structure, len(tables))
-	for i, table := range tables {
-		var s *schema.Structure
-		err := t.conn.UnlessLocked(func() (err error) {
-			s, err = t.conn.StructureOf(schema.FromCDC(table.ID))
-			return err
-		})
+	for i, table := range server.Prefetching(t.conn, tables, structureQueries) {
+		s, err := t.conn.StructureOf(schema.FromCDC(table.ID))
 		switch {
-		case errors.Is(err, server.ErrLocked) || server.IsMissing(err) || server.IsDenied(err):
+		case server.Code(err) == mysql.ER_LOCK_WAIT_TIMEOUT || server.IsMissing(err) || server.IsDenied(err):
 			continue
 		case err != nil && t.Classify(err) == cdc.Transient:
 			return nil, err
@@ -58,7 +68,7 @@ func (t *task) noteAltered(statement *schema.Statement) {
 
 // ReadSequences implements [cdc.StructureReader].
 func (t *task) ReadSequences(tables []cdc.TableRef) (values []tablescan.Sequence, _ error) {
-	for _, table := range tables {
+	for _, table := range server.Prefetching(t.conn, tables, structureQueries) {
 		s, err := t.conn.StructureOf(schema.FromCDC(table.ID))
 		if err != nil {
 			return nil, err

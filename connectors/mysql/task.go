@@ -43,6 +43,8 @@ type task struct {
 	tables  *captures.Tables
 	history *history.Topic
 
+	estimates rowEstimates
+
 	definedCatalog *schema.Catalog                        // see defineCatalog
 	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the replicator needs none
 
@@ -222,12 +224,6 @@ func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]cdc.TableID, er
 		tables = append(tables, schema.ToCDC(id))
 	}
 	return tables, err
-}
-
-// EstimateRows implements [cdc.Catalog].
-func (t *task) EstimateRows(table cdc.TableID) (int64, error) {
-	size, err := t.conn.SizeOf(schema.FromCDC(table))
-	return size.Rows, err
 }
 
 // Checkpoint implements [cdc.Log].

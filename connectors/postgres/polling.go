@@ -65,6 +65,8 @@ type polledSession struct {
 	status   *cdc.Status
 	tables   map[cdc.TableID]*server.Table // of the last call of List
 	snapshot string                        // that each transaction imports; may be empty
+
+	described map[cdc.TableID]*polledScan // see DescribeAhead
 }
 
 func (s *polledSession) Structures() cdc.StructureReader {
@@ -182,11 +184,25 @@ func (s *polledSession) List(context.Context) (objects []polling.Object, _ error
 	return objects, err
 }
 
-func (s *polledSession) Describe(ctx context.Context, o polling.Object) (*polling.Table, error) {
+func (s *polledSession) listOnce(ctx context.Context) (err error) {
 	if s.tables == nil {
-		if _, err := s.List(ctx); err != nil {
-			return nil, err
+		if _, err = s.List(ctx); err != nil {
+			s.tables = nil
 		}
+	}
+	return err
+}
+
+func (s *polledSession) newPolledScan(o polling.Object, t *server.Table) *polledScan {
+	scan := &polledScan{polled: s, object: o}
+	scan.tableScan = tableScan{conn: s.conn, table: t, needsOriginals: o.NeedsOriginals}
+	scan.session, scan.translate = s.rangeSession, scan.translateError
+	return scan
+}
+
+func (s *polledSession) Describe(ctx context.Context, o polling.Object) (*polling.Table, error) {
+	if err := s.listOnce(ctx); err != nil {
+		return nil, err
 	}
 	t := s.tables[o.ID]
 	if o.SQL != "" {
@@ -195,11 +211,12 @@ func (s *polledSession) Describe(ctx context.Context, o polling.Object) (*pollin
 		return nil, tablescan.ErrChanged
 	}
 
-	scan := &polledScan{polled: s, object: o}
-	scan.tableScan = tableScan{conn: s.conn, table: t, needsOriginals: o.NeedsOriginals}
-	scan.session, scan.translate = s.rangeSession, scan.translateError
-	if err := s.inTransaction(scan.describe); err != nil {
-		return nil, scan.explain(err)
+	scan := s.described[o.ID]
+	if scan == nil {
+		scan = s.newPolledScan(o, t)
+		if err := s.inTransaction(scan.describe); err != nil {
+			return nil, scan.explain(err)
+		}
 	}
 
 	return &polling.Table{
@@ -249,6 +266,15 @@ func (s *polledScan) describe() (err error) {
 		return cmp.Or(err, server.ErrTableChanged)
 	}
 
+	if err := s.useDefinition(); err != nil {
+		return err
+	}
+	s.chunker, err = s.conn.NewChunker(s.table, s.definition, s.definition.Key)
+	return err
+}
+
+// useDefinition makes the capture.
+func (s *polledScan) useDefinition() (err error) {
 	d, settings := s.definition, s.polled.settings
 	s.table.AssumeFullIdentity()
 	shape := shapes.Shape{Relation: d.Relation(s.table, nil), Definition: d, JSONArrays: slices.Collect(maps.Keys(s.object.Misfits))}
@@ -258,8 +284,7 @@ func (s *polledScan) describe() (err error) {
 	}
 
 	s.chunkRows = chunkRows(settings, s.table, d)
-	s.chunker, err = s.conn.NewChunker(s.table, d, d.Key)
-	return err
+	return nil
 }
 
 // translateError returns nil for an error that means the same as in a pipeline with a slot.

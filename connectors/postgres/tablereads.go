@@ -58,16 +58,15 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 
 	first := s.conn
 	read.needsOriginals, read.capture.KeepsDimensions = r.NeedsOriginals, true
-	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) (err error) {
-		if read.conn, err = first.Sibling(ctx); err != nil {
-			return err
-		}
-		defer read.conn.Close()
-		defer context.AfterFunc(ctx, read.conn.Abort)()
+	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+		err := first.WithSibling(ctx, func(conn *server.Conn) error {
+			read.conn = conn
+			if err := read.awaitVisibility(ctx); err != nil {
+				return err
+			}
+			return cdc.ReadChunks(ctx, read, r.ChunkRows, emit)
+		})
 
-		if err = read.awaitVisibility(ctx); err == nil {
-			err = cdc.ReadChunks(ctx, read, r.ChunkRows, emit)
-		}
 		switch isDataException := strings.HasPrefix(server.Code(err), "22"); {
 		case errors.Is(err, server.ErrTableChanged):
 			return tablescan.ErrChanged

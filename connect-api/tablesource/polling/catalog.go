@@ -119,9 +119,15 @@ func (c *catalog) read() (listing, error) {
 	}
 
 	tables, problems := map[cdc.TableID]*polledTable{}, map[cdc.TableID]error{}
-	for _, o := range l.captured {
-		p := c.track(o)
-		tables[o.ID], p.openedIn = p, c.conn.session
+	objects := make([]Object, len(l.captured)) // with their misfits
+	for i, o := range l.captured {
+		tables[o.ID] = c.track(o)
+		objects[i] = tables[o.ID].Object
+	}
+
+	for _, o := range eachToDescribe(c.conn.ctx, c.conn.session, objects) {
+		p := tables[o.ID]
+		p.openedIn = c.conn.session
 		if p.opened, problems[o.ID] = c.conn.session.Describe(c.conn.ctx, p.Object); problems[o.ID] != nil {
 			if err := c.conn.reconnect(); err != nil {
 				return l, err

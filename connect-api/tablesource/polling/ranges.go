@@ -70,7 +70,8 @@ func (s *System) openRanges(ctx context.Context, status *cdc.Status) (cdc.RangeS
 	return &rangeSession{system: s, ctx: ctx, status: status}, nil
 }
 
-func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+// connectFor opens the session unless it is open, and returns the object of a table.
+func (s *rangeSession) connectFor(t cdc.RangeTable) (none Object, _ error) {
 	var d rangeDetails
 	if err := json.Unmarshal(t.Details, &d); err != nil {
 		return none, fmt.Errorf("reading the description of table %s: %w", t.ID, err)
@@ -82,8 +83,16 @@ func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.Ran
 		}
 		s.session = session
 	}
+	return d.Object, nil
+}
 
-	opened, err := describeAs(ctx, s.session, d.Object, noteOf(t.Version).Shape)
+func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+	o, err := s.connectFor(t)
+	if err != nil {
+		return none, err
+	}
+
+	opened, err := describeAs(ctx, s.session, o, noteOf(t.Version).Shape)
 	if err != nil {
 		return none, err
 	}

@@ -37,7 +37,7 @@ func (s *System) validate(ctx context.Context) error {
 	}
 
 	var outlines []cdc.Outline
-	for _, o := range listed.captured {
+	for _, o := range eachToDescribe(ctx, session, listed.captured) {
 		outline := cdc.Outline{ID: o.ID}
 		if t, err := session.Describe(ctx, o); err == nil {
 			outline.Columns, outline.Key = t.columnNames(), t.Key

@@ -38,6 +38,15 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 		return nil, errors.New("the request has no tables to plan")
 	}
 
+	var names []contract.Name
+	for _, stream := range r.Streams {
+		if stream.Definition != nil && !pl.catalog.ignores(stream.Definition.Name) {
+			names = append(names, stream.Definition.Name)
+		}
+	}
+	pl.catalog.prefetch(ctx, names)
+	defer pl.catalog.forgetPrefetched()
+
 	replicas := map[string]tablescan.PlannedReplica{}
 	for _, stream := range r.Streams {
 		if stream.Definition == nil || pl.catalog.ignores(stream.Definition.Name) {

@@ -45,15 +45,22 @@ func (c *answerConn) Read(p []byte) (int, error) {
 		return c.Conn.Read(p)
 	}
 
-	const headerBytes, threeByteNumber, eightByteNumber = 4, 0xfd, 0xfe
 	n, err := io.ReadAtLeast(c.Conn, p, headerBytes+1)
 	if err != nil {
 		return 0, err
 	}
-	if first := p[headerBytes]; first == threeByteNumber || first == eightByteNumber {
+	if hasTooManyColumns(p) {
 		return 0, errMalformed
 	}
 
 	c.isChecked = true
 	return n, nil
+}
+
+const headerBytes = 4 // of a packet
+
+// hasTooManyColumns reports whether the first bytes of a result announce more than 65,535 columns.
+func hasTooManyColumns(start []byte) bool {
+	const threeByteNumber, eightByteNumber = 0xfd, 0xfe
+	return start[headerBytes] == threeByteNumber || start[headerBytes] == eightByteNumber
 }

@@ -35,6 +35,7 @@ type Conn struct {
 	socket       *limitedConn
 	defaultModes []string // the sql_mode with which the session has begun
 	stopWatching func() bool
+	prefetched   map[string]prefetchedResult // by their queries; each serves once
 
 	aborted context.Context // ends with Abort
 	abort   context.CancelFunc
@@ -306,25 +307,46 @@ func (c *Conn) Exec(statements ...string) error {
 	return nil
 }
 
-// Rows returns so many columns of each row of a result, as text. Null, and a column that is not there, are empty.
-func (c *Conn) Rows(columns int, query string) ([][]string, error) {
+const maxResultBytes = 32 << 20
+
+// limitResult limits the time and the bytes of the next result.
+func (c *Conn) limitResult() {
 	if c.cfg.QueryTimeout > 0 {
 		_ = c.socket.SetDeadline(time.Now().Add(c.cfg.QueryTimeout))
-		defer func() { _ = c.socket.SetDeadline(time.Time{}) }()
+	}
+	c.socket.limitTo(maxResultBytes)
+}
+
+func (c *Conn) liftResultLimits() {
+	if c.cfg.QueryTimeout > 0 {
+		_ = c.socket.SetDeadline(time.Time{})
+	}
+	c.socket.limitTo(math.MaxInt64)
+}
+
+func (c *Conn) execute(query string) (*mysql.Result, error) {
+	if ahead, isPrefetched := c.prefetched[query]; isPrefetched {
+		delete(c.prefetched, query)
+		return ahead.result, ahead.err
 	}
 
-	const maxResultBytes = 32 << 20
-	c.socket.limitTo(maxResultBytes)
+	c.limitResult()
+	defer c.liftResultLimits()
 	result, err := protocol.Execute(c.Client, query)
 	if c.socket.isOverLimit() {
 		c.Abort()
 		return nil, fmt.Errorf("the result of a statement has more than %d MiB", maxResultBytes>>20)
 	}
-	c.socket.limitTo(math.MaxInt64)
 
 	if err != nil && Code(err) == 0 {
 		err = fmt.Errorf("%w: %w", mysql.ErrBadConn, err) // such as the server's last words, which come out of turn
 	}
+	return result, err
+}
+
+// Rows returns so many columns of each row of a result, as text. Null, and a column that is not there, are empty.
+func (c *Conn) Rows(columns int, query string) ([][]string, error) {
+	result, err := c.execute(query)
 	if err != nil {
 		return nil, err
 	}

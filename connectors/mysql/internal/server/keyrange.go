@@ -34,7 +34,7 @@ type Range struct {
 // NewChunker returns a chunker for the rows that meet a condition, which may be empty. The key need not be unique. It
 // ends before the first column by which rows can't be divided. Without a key, the table is one chunk.
 func NewChunker(conn *Conn, table *schema.Table, key []string, condition string) (*Chunker, error) {
-	rows, err := conn.Rows(3, "SHOW FULL COLUMNS FROM "+QuoteTable(table.ID))
+	rows, err := conn.Rows(3, ColumnsQuery(table.ID))
 	if err != nil {
 		return nil, err
 	}

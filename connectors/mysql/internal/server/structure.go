@@ -15,10 +15,7 @@ func (c *Conn) StructureOf(id schema.TableID) (*schema.Structure, error) {
 		return nil, err
 	}
 
-	database, name := QuoteText(id.Database), QuoteText(id.Name)
-	ofTable := " WHERE table_schema = " + database + " AND table_name = " + name
-	rows, err := c.Rows(2, "SELECT column_name, collation_name FROM information_schema.columns"+ofTable+
-		" UNION ALL SELECT '', table_collation FROM information_schema.tables"+ofTable)
+	rows, err := c.Rows(2, CollationsQuery(id))
 	if err != nil {
 		return nil, fmt.Errorf("reading the collations of table %s: %w", id, err)
 	}

@@ -90,8 +90,7 @@ type Size struct {
 
 // SizeOf returns the size of a table, which is zero if the table does not exist.
 func (c *Conn) SizeOf(id schema.TableID) (Size, error) {
-	row, err := c.Row(2, "SELECT table_rows, avg_row_length FROM information_schema.tables "+
-		"WHERE table_schema = "+QuoteText(id.Database)+" AND table_name = "+QuoteText(id.Name))
+	row, err := c.Row(2, SizeQuery(id))
 	if err != nil {
 		return Size{}, fmt.Errorf("asking for the size of table %s: %w", id, err)
 	}
@@ -106,7 +105,7 @@ type Definition struct {
 
 // DefinitionOf returns the present definition of a table. Use ChangesSince to learn since when it is valid.
 func (c *Conn) DefinitionOf(id schema.TableID) (Definition, error) {
-	row, err := c.Row(2, "SHOW CREATE TABLE "+QuoteTable(id))
+	row, err := c.Row(2, DefinitionQuery(id))
 	if err != nil {
 		return Definition{}, fmt.Errorf("reading the definition of table %s: %w", id, err)
 	}
@@ -223,7 +222,7 @@ func (c *Conn) LogsCascades() (bool, error) {
 
 // ForeignKeysOf returns the present foreign keys of a table.
 func (c *Conn) ForeignKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
-	row, err := c.Row(2, "SHOW CREATE TABLE "+QuoteTable(id))
+	row, err := c.Row(2, DefinitionQuery(id))
 	if err != nil {
 		return nil, fmt.Errorf("reading the foreign keys of table %s: %w", id, err)
 	}

@@ -333,7 +333,7 @@ func (c *checker) checkTables() {
 
 	c.columns = map[cdc.TableID][]string{}
 	deadline := time.Now().Add(tableCheckTime)
-	for _, id := range ids {
+	for _, id := range c.conn.EachTable(ids, server.DefinitionQuery, selectAllQuery) {
 		if len(c.findings) >= maxFindings || time.Now().After(deadline) {
 			if !c.IsReplica { // a pipeline shows what is wrong with each table
 				c.warn("table.include.list", "table %s and those after it were not checked", id)
@@ -359,9 +359,17 @@ func (c *checker) checkReplicas(captured []schema.TableID) {
 
 	outlines := make([]cdc.Outline, len(captured))
 	deadline := time.Now().Add(tableCheckTime)
-	for i, id := range captured {
+	needsColumns := func() bool { return c.ReplicaRules != "" && time.Now().Before(deadline) }
+	queriesOf := func(id schema.TableID) []string {
+		if !needsColumns() {
+			return nil
+		}
+		return []string{server.DefinitionQuery(id)}
+	}
+
+	for i, id := range server.Prefetching(c.conn, captured, queriesOf) {
 		outlines[i].ID = schema.ToCDC(id)
-		if c.ReplicaRules == "" || time.Now().After(deadline) {
+		if !needsColumns() {
 			continue
 		}
 		if definition, err := c.conn.DefinitionOf(id); err == nil { // checkTable explains an error
@@ -437,6 +445,16 @@ func (c *checker) checkDecimals(id schema.TableID, column string) {
 	}
 }
 
+func selectAllQuery(id schema.TableID) string {
+	return "SELECT * FROM " + server.QuoteTable(id) + " LIMIT 0"
+}
+
+// mayReadAllColumns reports whether a query that can be prefetched proves the user's privilege for each column.
+func (c *checker) mayReadAllColumns(id schema.TableID, d server.Definition) bool {
+	hasHiddenColumns := strings.Contains(d.SQL, "INVISIBLE") || strings.Contains(d.SQL, "SYSTEM VERSIONING")
+	return !hasHiddenColumns && c.conn.Exec(selectAllQuery(id)) == nil
+}
+
 // checkTable checks a captured table, and returns its CREATE TABLE.
 func (c *checker) checkTable(id schema.TableID) (sql string) {
 	const key = "table.include.list"
@@ -447,7 +465,7 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 		rules := c.RulesFor(schema.ToCDC(id), definition.Table.ColumnNames(), relational.Lineage{})
 		table, err = captures.NewCapture(c.Settings, definition.Table, rules, c.ValueOptions(c.conn.Dialect), connectapi.StringSchema)
 	}
-	if err == nil && c.ReadsRows {
+	if err == nil && c.ReadsRows && !c.mayReadAllColumns(id, definition) {
 		err = c.conn.Exec("SELECT " + table.Values.SelectList() + " FROM " + server.QuoteTable(id) + " LIMIT 0")
 	}
 

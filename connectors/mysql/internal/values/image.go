@@ -1,6 +1,7 @@
 package values
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -262,7 +263,11 @@ func (r *ImageReader) decodeImage(img *image, data []byte) (*cdc.Row, error) {
 		var err error
 		switch cell := img.cells[c.index]; cell.state {
 		case cellValue:
-			dst, err = c.appendField(dst, r.decoders[i], data[cell.start:cell.end])
+			if img == &r.after && c.family == jsonFamily && r.isUnchanged(c, data) {
+				dst = append(dst, r.before.row.Value(i)...)
+			} else {
+				dst, err = c.appendField(dst, r.decoders[i], data[cell.start:cell.end])
+			}
 		case cellNull:
 			dst = c.appendNull(dst)
 		case cellDiffs:
@@ -282,6 +287,14 @@ func (r *ImageReader) decodeImage(img *image, data []byte) (*cdc.Row, error) {
 
 	img.row.Data, img.row.Ends = dst, ends
 	return &img.row, nil
+}
+
+// isUnchanged reports whether the field of the before image also serves the after image. Printing JSON is the largest cost of
+// reading an update, and most updates leave it as it is.
+func (r *ImageReader) isUnchanged(c *column, data []byte) bool {
+	before, after := r.before.cells[c.index], r.after.cells[c.index]
+	hasPlainBefore := r.before.count > 0 && r.rowEnd < 0 && before.state == cellValue && len(r.before.row.Originals) == 0
+	return hasPlainBefore && bytes.Equal(data[before.start:before.end], data[after.start:after.end])
 }
 
 // isHistory reports whether the end of a row is less than the highest possible value.

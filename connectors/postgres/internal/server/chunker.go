@@ -41,8 +41,30 @@ WITH RECURSIVE tree(oid) AS (
 
 // NewChunker returns the chunker for the rows that meet all conditions. Empty ones are ignored. The session must be in
 // the transaction that the definition was read in.
-func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...string) (_ *Chunker, err error) {
-	k := &Chunker{table: t, definition: d, key: key}
+func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...string) (*Chunker, error) {
+	files, err := c.Value(fmt.Sprintf(filesQuery, t.OID, t.IsHypertable))
+	if err != nil {
+		return nil, err
+	}
+	return NewChunkerOfFiles(t, d, key, files, conditions...), nil
+}
+
+// FilesOf returns the results of filesQuery for some tables without partitions, by OID.
+func (c *Conn) FilesOf(oids []uint32) (map[uint32]string, error) {
+	rows, err := c.Query("SELECT oid, oid || ':' || relfilenode FROM pg_class WHERE oid = ANY ('{" + join(oids, formatOID) + "}')")
+
+	files := map[uint32]string{}
+	for _, row := range rows {
+		f := fields(row)
+		oid := f.oid()
+		files[oid] = f.text()
+	}
+	return files, err
+}
+
+// NewChunkerOfFiles is like [Conn.NewChunker] for a table whose files were read together with its definition.
+func NewChunkerOfFiles(t *Table, d *Definition, key []int, files string, conditions ...string) *Chunker {
+	k := &Chunker{table: t, definition: d, key: key, files: files}
 	if slices.ContainsFunc(key, func(i int) bool { return !d.Columns[i].IsComparable() }) {
 		k.key = nil
 	}
@@ -51,11 +73,7 @@ func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...stri
 			k.conditions = append(k.conditions, "("+condition+"\n)") // it may end with a comment
 		}
 	}
-
-	if k.files, err = c.Value(fmt.Sprintf(filesQuery, t.OID, t.IsHypertable)); err != nil {
-		return nil, err
-	}
-	return k, nil
+	return k
 }
 
 // Where returns a chunker for the rows that also meet a condition, unless that is empty.

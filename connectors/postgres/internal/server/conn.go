@@ -46,10 +46,12 @@ type Conn struct {
 	searchPath string // of the user
 	cache      catalogCache
 
-	pg     *pgconn.PgConn
-	socket net.Conn // below TLS
-	ctx    context.Context
-	abort  context.CancelFunc
+	pg           *pgconn.PgConn
+	socket       net.Conn   // below TLS
+	idleSiblings chan *Conn // see WithSibling
+
+	ctx   context.Context
+	abort context.CancelFunc
 }
 
 // Connect opens a session on the first host that is of the right kind. Its statements end when ctx does.
@@ -110,6 +112,7 @@ func (t *Target) connectTo(ctx context.Context, h host, parameters map[string]st
 	if encrypted, isTLS := c.socket.(*tls.Conn); isTLS {
 		c.socket = encrypted.NetConn()
 	}
+	c.idleSiblings = make(chan *Conn)
 	c.ctx, c.abort = context.WithCancel(ctx)
 	isReplication := parameters["replication"] != ""
 	if !isReplication { // a pooler never shares a replication session

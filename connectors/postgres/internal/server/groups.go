@@ -10,20 +10,37 @@ import (
 // BeginHolding is like Begin, but first locks some tables against DDL, so that the snapshot has their present definitions. It
 // never waits for one lock while it holds others, and each later statement has two seconds.
 func (c *Conn) BeginHolding(tables []*Table) (Visibility, error) {
-	names := join(tables, func(t *Table) string { return "ONLY " + QuoteTable(t.ID) })
-	row, err := firstRow(c.query(beginSQL + "; SET LOCAL statement_timeout = '2s'; LOCK TABLE " + names +
-		" IN ACCESS SHARE MODE NOWAIT; SELECT pg_catalog.pg_current_snapshot()"))
+	row, err := firstRow(c.query(beginSQL + "; " + holdAllSQL(tables) + "; SELECT pg_catalog.pg_current_snapshot()"))
 	if err != nil {
 		return Visibility{}, err
 	}
 	return parseVisibility(row.text()), nil
 }
 
+func holdAllSQL(tables []*Table) string {
+	names := join(tables, func(t *Table) string { return "ONLY " + QuoteTable(t.ID) })
+	return "SET LOCAL statement_timeout = '2s'; LOCK TABLE " + names + " IN ACCESS SHARE MODE NOWAIT"
+}
+
+// HoldUnchanged locks some tables in a transaction whose snapshot is older than the locks. It is then like SizesOf, but also
+// leaves out a table that has got another file since the snapshot, or in which somebody has tried to change a column.
+func (c *Conn) HoldUnchanged(tables []*Table) (map[uint32]int64, error) {
+	if err := c.Exec(holdAllSQL(tables)); err != nil {
+		return nil, err
+	}
+	return c.sizesWhere(tables, `relfilenode = pg_relation_filenode(oid)
+		AND NOT EXISTS (SELECT FROM pg_attribute a WHERE attrelid = wanted.oid AND a.xmax::text <> '0')`)
+}
+
 // SizesOf returns the bytes of some tables with their TOAST values, by OID. It leaves out a table whose name means another one now.
 func (c *Conn) SizesOf(tables []*Table) (map[uint32]int64, error) {
+	return c.sizesWhere(tables, "true")
+}
+
+func (c *Conn) sizesWhere(tables []*Table, condition string) (map[uint32]int64, error) {
 	list := join(tables, func(t *Table) string { return fmt.Sprintf("(%d::oid, %s)", t.OID, QuoteText(QuoteTable(t.ID))) })
 	rows, err := c.Query(`SELECT oid, pg_relation_size(oid) + coalesce(pg_relation_size(reltoastrelid), 0)
-		FROM (VALUES ` + list + `) AS wanted (oid, name) JOIN pg_class USING (oid) WHERE to_regclass(name) = oid`)
+		FROM (VALUES ` + list + `) AS wanted (oid, name) JOIN pg_class USING (oid) WHERE to_regclass(name) = oid AND ` + condition)
 
 	sizes := map[uint32]int64{}
 	for _, row := range rows {

@@ -1,0 +1,62 @@
+package values
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/go-mysql-org/go-mysql/client"
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+)
+
+// Fetched is a result that is in memory, and not yet decoded.
+type Fetched struct {
+	fields  []*mysql.Field
+	packets [][]byte
+}
+
+var errNoRoom = errors.New("the result does not fit into memory")
+
+// Fetch reads the result of a query into memory. It calls reserve with the bytes of each row, and fails if that returns
+// false. After an error, the connection is of no use.
+func Fetch(conn *client.Conn, query string, reserve func(bytes int) bool) (*Fetched, error) {
+	statement, fields, err := startQuery(conn, query)
+	if err != nil {
+		return nil, err
+	}
+
+	f := &Fetched{fields: fields}
+	for {
+		switch packet, err := conn.ReadPacket(); {
+		case err != nil:
+			return nil, err
+		case len(packet) == 0 || packet[0] != mysql.OK_HEADER:
+			return f, errors.Join(readEndOfRows(conn, packet), statement.Close())
+		case !reserve(len(packet)):
+			return nil, errNoRoom
+		default:
+			f.packets = append(f.packets, packet)
+		}
+	}
+}
+
+// Len returns the number of rows.
+func (f *Fetched) Len() int { return len(f.packets) }
+
+// ReadFetched is like [Table.Select] for a result in memory.
+func (t *Table) ReadFetched(f *Fetched, each func(*cdc.Row) error) error {
+	r := t.newResultReader(f.fields)
+	for _, packet := range f.packets {
+		if err := r.splitRow(packet); err != nil {
+			return fmt.Errorf("reading a row of %s: %w", t.definition.ID, err)
+		}
+		if err := r.encodeCells(packet); err != nil {
+			return err
+		}
+		if err := each(&r.row); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package mysql
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// A group of small tables is read as ranges.go describes, but many tables share a transaction, and take their locks and check
+// their definitions in one request. The rows still cost two round trips for each table, since only a prepared statement returns
+// exact values. So a few connections share the group. A table that meets any obstacle is left to the usual readers.
+
+const (
+	maxGroupReaders    = 8
+	minTablesPerReader = 16
+	maxGroupedRows     = 4000 // of a table, whose estimate may be far too low
+)
+
+// groupedScan is the [cdc.Scan] of a table whose rows are in memory.
+type groupedScan struct {
+	capture *captures.Capture
+	index   int             // in its group
+	rows    *values.Fetched // nil until they are read
+}
+
+func (*groupedScan) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil }
+
+func (g *groupedScan) Read(_ context.Context, _ cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	return g.capture.Values.ReadFetched(g.rows, func(row *cdc.Row) error { return emit(g.capture.Events, row) })
+}
+
+// ReadGroup implements [cdc.GroupReader].
+func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, isExact []bool) ([]cdc.Scan, cdc.Place, error) {
+	wanted := make([]*captures.Capture, len(tables))
+	for i, t := range tables {
+		var definition *schema.Table
+		if isExact[i] || json.Unmarshal(t.Details, &definition) != nil || definition == nil {
+			continue
+		}
+		if err := s.awaitPlace(t.Place); err != nil {
+			return nil, cdc.Place{}, err
+		}
+		if capture, err := s.captureOf(definition); err == nil {
+			wanted[i] = capture
+		}
+	}
+
+	scans := s.fetchGroup(ctx, wanted)
+	end, err := s.logEnd()
+	return scans, end, err
+}
+
+// FetchTables is ReadGroup for a copy.
+func (s *polledSession) FetchTables(ctx context.Context, scans []cdc.Scan) ([]cdc.Scan, error) {
+	wanted := make([]*captures.Capture, len(scans))
+	for i, scan := range scans {
+		if polled, isOpen := scan.(*polledScan); isOpen && !s.isFrozen {
+			wanted[i] = polled.capture
+		}
+	}
+	return s.fetchGroup(ctx, wanted), nil
+}
+
+// fetchGroup returns a scan or nil for each capture, which may be nil too.
+func (s *rangeSession) fetchGroup(ctx context.Context, wanted []*captures.Capture) []cdc.Scan {
+	var group []*groupedScan
+	for i, capture := range wanted {
+		if capture != nil && !capture.Values.HasComputedColumns() && s.settings.SnapshotChunkRows == 0 {
+			group = append(group, &groupedScan{capture: capture, index: i})
+		}
+	}
+
+	var fetchedBytes atomic.Int64
+	reserve := func(bytes int) bool { return fetchedBytes.Add(int64(bytes)) <= cdc.ChunkBytes }
+
+	var running sync.WaitGroup
+	for share := range slices.Chunk(group, max(minTablesPerReader, (len(group)+maxGroupReaders-1)/maxGroupReaders)) {
+		running.Go(func() { _ = s.fetchShare(ctx, share, reserve) }) // a table meets its error again when it is read alone
+	}
+	running.Wait()
+
+	scans := make([]cdc.Scan, len(wanted))
+	for _, g := range group {
+		if g.rows != nil && g.rows.Len() <= maxGroupedRows {
+			scans[g.index] = g
+		}
+	}
+	return scans
+}
+
+// fetchShare reads some tables in one transaction. Its snapshot begins with the first rows, and so is newer than all locks.
+func (s *rangeSession) fetchShare(ctx context.Context, share []*groupedScan, reserve func(int) bool) error {
+	conn, err := s.conn.Another(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	if err := conn.Exec(append(rangeSettings(), "START TRANSACTION READ ONLY")...); err != nil {
+		return err
+	}
+
+	ids := make([]schema.TableID, len(share))
+	for i, g := range share {
+		ids[i] = g.capture.Definition.ID
+	}
+	for i, id := range conn.EachTable(ids, touchTableSQL, server.DefinitionQuery) {
+		if err := explainRead(conn, share[i].capture.Definition, conn.Exec(touchTableSQL(id))); err != nil {
+			return err
+		}
+	}
+
+	for i, g := range share {
+		query := fmt.Sprintf("SELECT %s FROM %s LIMIT %d", g.capture.Values.SelectList(), server.QuoteTable(ids[i]), maxGroupedRows+1)
+		rows, err := values.Fetch(conn.Client, query, reserve)
+		if err != nil {
+			return err
+		}
+		g.rows = rows
+	}
+	return nil
+}
