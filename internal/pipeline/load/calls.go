@@ -125,6 +125,7 @@ func (s *Scheduler) grant(l *load, request leaseRequest, now time.Time) assignme
 	} else {
 		a.Read.Range = Range{Number: l.SplitRanges, Member: l.nextMember(), After: l.After, Order: l.Order}
 		a.Read.IsOpenEnded, a.Read.MaxRows, a.Read.Hint = true, maxRows, l.hint
+		a.Read.IsWide = l.isWide
 	}
 
 	s.workers.charge(le, min(int64(maxRows), l.expectedRows), now)

@@ -30,6 +30,7 @@ type ReadRequest struct {
 	IsOpenEnded bool `json:"open_ended,omitempty"`
 	MaxRows     int  `json:"max_rows,omitempty"`
 	Hint        int  `json:"hint,omitempty"`
+	IsWide      bool `json:"wide,omitempty"` // MaxRows may exceed the reader's estimate
 
 	RowsPerSecond int `json:"rows_per_second,omitempty"` // for a range that is too long to be throttled between ranges
 

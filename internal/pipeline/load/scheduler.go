@@ -128,6 +128,7 @@ type load struct {
 	version    int64  // of the journal, which must be stored before a range is written (I2)
 
 	rangeRows, hint int   // for the next range; see ReadRequest
+	isWide          bool  // see wideranges.go
 	largeRows       int64 // see LargeRanges.MaxRows
 	snapshot        *Place
 	avoidsSharing   bool               // its shared snapshot has failed
@@ -610,7 +611,13 @@ func (l *load) adapt(start Start, r Report) {
 		return
 	}
 
+	maxBytes := float64(rangeBytes)
+	l.isWide = r.isWide()
+	if l.isWide {
+		maxBytes *= WideRangeFactor
+	}
+
 	const maxGrowth = 2
-	excess := max(r.Seconds/wantedSeconds, float64(r.Bytes)/rangeBytes, 1.0/maxGrowth)
+	excess := max(r.Seconds/wantedSeconds, float64(r.Bytes)/maxBytes, 1.0/maxGrowth)
 	l.rangeRows = max(int(float64(start.Rows)/excess), min(minRows, start.Rows))
 }

@@ -67,8 +67,13 @@ func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
 		return start, nil
 	}
 
+	mostRows := scan.Rows
+	if request.IsWide && scan.HasIntegerKey { // that also shows that no user has set the size
+		mostRows *= load.WideRangeFactor
+	}
+
 	const maxDocuments = 20_000 // they are larger than their roots
-	start.Rows = max(min(cmp.Or(request.MaxRows, scan.Rows), scan.Rows), 1)
+	start.Rows = max(min(cmp.Or(request.MaxRows, scan.Rows), mostRows), 1)
 	if r.document != nil {
 		start.Rows = min(start.Rows, maxDocuments)
 	} else if isCut, err := r.cutHeap(scan, &start); isCut || err != nil {
