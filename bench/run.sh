@@ -78,6 +78,8 @@ part idle "an idle server" program idle
 part sync-matrix "loads of fourteen shapes of tables on several routes, and copies of files, beside DuckDB and apitap" program path -only sync-matrix -rows 2000000 -rounds 1
 part sync-far "100 tables with a server that is 20 ms away, beside pg_dump" program path -only sync-far -rounds 1
 part sync-kinds "backlogs of several kinds of changes, beside a native subscription" program path -only sync-kinds -rows 200000 -rounds 1
+part sync-replica "backlogs between two MySQL servers, beside MySQL's own replica" program path -only sync-replica -rows 600000 -rounds 3
+part sync-sizes "the disk space of a key in Iceberg's index, and of a waiting change" program path -only sync-sizes -rows 1000000
 part sync-backlog "a backlog between two PostgreSQL servers, beside apitap" program path -only sync-backlog -rounds 3
 part sync-mysql "a load by penstock sync --once, beside connectorx" program path -only sync-mysql -rows 3000000 -rounds 3
 part sync-postgres "the same, and into PostgreSQL beside pg_dump" program path -only sync-postgres -rows 3000000 -rounds 3

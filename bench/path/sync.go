@@ -18,6 +18,8 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-matrix":       matrixSection,
 	"sync-far":          farSection,
 	"sync-kinds":        kindsOfChangesSection,
+	"sync-replica":      mysqlReplicaSection,
+	"sync-sizes":        sizesSection,
 	"sync-backlog":      fastestBacklog,
 	"sync-search":       loadIntoSearch,
 	"sync-clickhouse":   loadIntoClickHouse,

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +30,7 @@ import (
 var (
 	farTables    = flag.Int("tables", 100, "how many tables of 100 rows the section sync-far has")
 	farVerifies  = flag.Bool("verify", true, "whether the section sync-far also measures verify and the cutover")
+	farSteps     = flag.String("steps", "", "a regular expression for the steps of sync-far besides the first load")
 	farRoundTrip = flag.Duration("round-trip", 20*time.Millisecond, "how far away a server is in the section sync-far")
 )
 
@@ -143,7 +145,7 @@ func farSection(_, _ int) (err error) {
 }
 
 func (b *farBench) measure() (err error) {
-	if b.syncRun, err = newSyncRunWith("postgres", "mysql", "jdbc", "iceberg", "elasticsearch"); err != nil {
+	if b.syncRun, err = newSyncRunWith(b.from, b.to, "jdbc"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(b.dir)
@@ -159,26 +161,34 @@ func (b *farBench) measure() (err error) {
 	if far := map[string]*farSystem{"source": &b.source, "target": &b.target}[b.far]; far != nil {
 		err = far.moveAway()
 	}
-	steps := []func() error{
-		b.createTables,
-		b.measureDump,
-		b.timed("the first load", "sync", "--once"),
-		b.timed("a run with nothing to do", "sync", "--once"),
-		func() error { return b.inEachTable("update # set n = n + 1; update # set n = n + 1") },
-		b.timed("a start, and 200 updates a table", "sync", "--once"),
-		b.measureLag,
+	if err == nil {
+		err = b.createTables()
 	}
-	if *farVerifies {
-		steps = append(steps, b.timed("verify", "verify"))
-	}
-	if *farVerifies && slices.Contains(b.flags, "full") {
-		steps = append(steps, b.timed("the cutover", "cutover"))
-	}
-	for i := 0; i < len(steps) && err == nil; i++ {
-		err = steps[i]()
+
+	for _, step := range []struct {
+		name    string
+		applies bool
+		run     func(name string) error
+	}{
+		{"pg_dump | psql", b.source.dump != nil && b.target.dump != nil, b.measureDump},
+		{"copy", b.to == "postgres" && !slices.Contains(b.flags, "transactional"), b.measureCopy},
+		{firstLoad, true, b.timed("sync", "--once")},
+		{"a run with nothing to do", true, b.timed("sync", "--once")},
+		{"a start, and 200 updates a table", true, b.measureBacklog},
+		{"the median lag", b.target.read != nil, b.measureLag},
+		{"verify", *farVerifies, b.timed("verify")},
+		{"the cutover", *farVerifies && slices.Contains(b.flags, "full"), b.timed("cutover")},
+	} {
+		isChosen, _ := regexp.MatchString(*farSteps, step.name) // a wrong expression matches nothing
+		if err == nil && step.applies && (isChosen || step.name == firstLoad) {
+			err = step.run(step.name)
+		}
 	}
 	return err
 }
+
+// firstLoad is the step that the later ones need.
+const firstLoad = "the first load"
 
 func (b *farBench) inEachTable(statements string) (err error) {
 	for i := 0; i < *farTables && err == nil; i++ {
@@ -204,28 +214,44 @@ func (b *farBench) commandFor(args ...string) *exec.Cmd {
 	return b.command(slices.Concat(args, []string{b.source.url, b.target.url}, b.flags)...)
 }
 
-func (b *farBench) timed(name string, args ...string) func() error {
-	return func() error { return printSeconds(name, b.commandFor(args...)) }
+func (b *farBench) timed(args ...string) func(string) error {
+	return func(name string) error { return printSeconds(name, b.commandFor(args...)) }
 }
 
-func (b *farBench) measureDump() error {
-	if b.source.dump == nil || b.target.dump == nil {
-		return nil
-	}
-	if err := printSeconds("pg_dump | psql", b.source.dump(b.source.url, b.target.url)); err != nil {
+func (b *farBench) measureDump(name string) error {
+	return b.measureOneOff(name, b.source.dump(b.source.url, b.target.url))
+}
+
+func (b *farBench) measureCopy(name string) error {
+	return b.measureOneOff(name, exec.Command(b.program, append([]string{"copy", b.source.url, b.target.url}, b.flags...)...))
+}
+
+// measureOneOff times a command that copies the tables into PostgreSQL, and drops them there.
+func (b *farBench) measureOneOff(name string, command *exec.Cmd) error {
+	if err := printSeconds(name, command); err != nil {
 		return err
 	}
+	for table := range *farTables {
+		if _, err := b.target.read(table); err != nil {
+			return err
+		}
+	}
+
 	_, err := b.target.db.Exec("drop schema shop cascade")
 	return err
 }
 
+func (b *farBench) measureBacklog(name string) error {
+	if err := b.inEachTable("update # set n = n + 1; update # set n = n + 1"); err != nil {
+		return err
+	}
+	return printSeconds(name, b.commandFor("sync", "--once"))
+}
+
 // measureLag updates random tables 200 times a second. Meanwhile it times updates of one random table after another, from their commits
 // until the target shows them.
-func (b *farBench) measureLag() error {
+func (b *farBench) measureLag(name string) error {
 	const warmUp, length = 3, 8 * time.Second
-	if b.target.read == nil {
-		return nil
-	}
 	running := b.commandFor("sync")
 	if err := running.Start(); err != nil {
 		return err
@@ -254,7 +280,7 @@ func (b *farBench) measureLag() error {
 	stop()
 
 	if err = errors.Join(err, writing.Wait()); err == nil {
-		fmt.Printf("  %-36s %6.2f s, at most %.2f s, of %d\n", "the median lag", stats.Median(lags[warmUp:]), slices.Max(lags[warmUp:]), len(lags)-warmUp)
+		fmt.Printf("  %-36s %6.2f s, at most %.2f s, of %d\n", name, stats.Median(lags[warmUp:]), slices.Max(lags[warmUp:]), len(lags)-warmUp)
 	}
 	return err
 }
