@@ -21,6 +21,7 @@ type requestQueue struct {
 	// These belong to the task's goroutine.
 	waiting   []*request
 	arrivedAt time.Time
+	nextEndAt time.Time // see findEnd
 }
 
 type request struct {
@@ -109,19 +110,36 @@ func (q *requestQueue) step(ctx context.Context, log Log) error {
 	return nil
 }
 
+// findEnd finds one end of the log for all requests that have none. That may read the whole catalog. So it rests for a while
+// after each call, and the requests of concurrent sessions gather meanwhile.
+func (q *requestQueue) findEnd(log Log) error {
+	const restFactor, maxRest = 3, 100 * time.Millisecond
+	began := time.Now()
+	if began.Before(q.nextEndAt) {
+		return nil
+	}
+
+	isReached, err := log.FindEnd()
+	if err != nil {
+		return err
+	}
+	for _, work := range q.waiting {
+		if work.isReached == nil {
+			work.isReached = isReached
+		}
+	}
+	q.nextEndAt = time.Now().Add(min(restFactor*time.Since(began), maxRest))
+	return nil
+}
+
 func (q *requestQueue) isDue(work *request, log Log) (isDue bool, err error) {
 	if !work.needsEnd {
 		return true, nil
 	}
 
 	if work.isReached == nil {
-		if work.isReached, err = log.FindEnd(); err != nil {
+		if err := q.findEnd(log); err != nil || work.isReached == nil {
 			return false, err
-		}
-		for _, other := range q.waiting { // they have all arrived before this end was found
-			if other.isReached == nil {
-				other.isReached = work.isReached
-			}
 		}
 	}
 	isDue, err = work.isReached()

@@ -36,6 +36,7 @@ type member struct {
 	statements chan Statement // closed when the job has ended
 	results    chan *pgconn.Result
 	aborted    <-chan struct{}
+	shared     *sync.Map // of its group, see Once
 	err        error
 }
 
@@ -51,6 +52,17 @@ func IsMember(ctx context.Context) bool { return memberOf(ctx) != nil }
 
 // Aside returns a context whose statements belong to no group. The other members wait meanwhile.
 func Aside(ctx context.Context) context.Context { return context.WithValue(ctx, memberKey{}, nil) }
+
+// Once calls work only for the first member of a group that asks for a key, and gives its result to the others too. The
+// statements of work must run [Aside]. Outside a group, Once just calls work.
+func Once[T any](ctx context.Context, key string, work func() (T, error)) (T, error) {
+	m := memberOf(ctx)
+	if m == nil {
+		return work()
+	}
+	first, _ := m.shared.LoadOrStore(key, sync.OnceValues(work))
+	return first.(func() (T, error))()
+}
 
 // Exec runs a statement of a member. The values in its result are texts.
 func Exec(ctx context.Context, s Statement) (*pgconn.Result, error) {
@@ -74,10 +86,11 @@ func Exec(ctx context.Context, s Statement) (*pgconn.Result, error) {
 func Run(ctx context.Context, conn *pgconn.PgConn, first []string, jobs []Job) ([]error, error) {
 	jobCtx, abort := context.WithCancel(ctx)
 	members := make([]*member, len(jobs))
+	var shared sync.Map
 	var running sync.WaitGroup
 	for i, job := range jobs {
 		m := &member{statements: make(chan Statement), results: make(chan *pgconn.Result, 1), aborted: jobCtx.Done()}
-		members[i] = m
+		members[i], m.shared = m, &shared
 		running.Go(func() {
 			defer close(m.statements)
 			m.err = job(context.WithValue(jobCtx, memberKey{}, m))

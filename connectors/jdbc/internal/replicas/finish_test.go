@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -119,4 +122,45 @@ func TestSQLiteKeepsConstraintsWhenColumnsAreDropped(t *testing.T) {
 
 	f.Expect("SELECT * FROM children", "7")
 	f.Expect(`SELECT "table" FROM pragma_foreign_key_list('children')`, "parents")
+}
+
+func TestAJobThatFailsBesideOthersRunsAgainAlone(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.MustExec("CREATE TABLE done (n int)")
+	target := newFirstLoad(db).newTask(t)
+
+	var attempts [20]int
+	err := target.EachGrouped(t.Context(), len(attempts), func(ctx context.Context, i int) error {
+		divisor := 1
+		if attempts[i]++; i == 7 && attempts[i] < 3 {
+			divisor = 0
+		}
+		_, err := target.DB.ExecContext(ctx, fmt.Sprintf("INSERT INTO done VALUES (%d / %d)", i, divisor))
+		return err
+	})
+
+	must(t, err)
+	db.Expect("SELECT count(*) || '/' || count(DISTINCT n) FROM done", "20/20")
+}
+
+func TestOnlyTheRefusedOfManyChangesAreUndone(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.MustExec("CREATE TABLE done (n int)")
+	var changes [][]string
+	for i := range 7 {
+		changes = append(changes, []string{fmt.Sprintf("INSERT INTO done VALUES (%d)", i), fmt.Sprint("SELECT 1 / ", i%4)})
+	}
+
+	var causes []error
+	must(t, newFirstLoad(db).newTask(t).InTransaction(t.Context(), func(tx *batches.Transaction) (err error) {
+		causes, err = store.TryEach(t.Context(), tx, changes)
+		return err
+	}))
+
+	db.Expect("SELECT string_agg(n::text, '' ORDER BY n) FROM done", "12356")
+	for i := range changes {
+		if (causes[i] != nil) != (i%4 == 0) {
+			t.Errorf("change %d has the cause %v", i, causes[i])
+		}
+	}
 }

@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/penstockio/penstock/internal/test/testenv/delayproxy"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -28,76 +29,187 @@ func behindProxy(t *testing.T, address string) (string, *delayproxy.Proxy) {
 	return u.String(), proxy
 }
 
-// roundTrips are those of one run. On a slow machine, more of them are polls.
-type roundTrips struct{ count, polls int }
+// The sum of a run's round trips depends on the machine, since a slow one polls more often and splits groups. That adds a few
+// requests of many kinds. Code that takes a round trip for each table instead repeats one kind of request as often as there
+// are tables. So the test counts each kind, and divides by the tables.
 
-// countRoundTrips returns the round trips of some runs of a pipeline with so many tables, of which every fifth has no key.
-// A slow machine splits groups, which only adds round trips. So the fewest of an odd number of rounds count.
-func countRoundTrips(t *testing.T, tables, rounds int, options string) map[string]roundTrips {
-	db := newDatabase(t, postgres)
-	db.exec("CREATE TYPE mood AS ENUM ('sad', 'glad')")
-	var changes []string
-	for i := range tables {
-		columns, identity := "id int PRIMARY KEY, code int UNIQUE", "DEFAULT"
-		if i%5 == 0 {
+const manyTables = 120
+
+// requestCounter counts the requests to a server by their kinds.
+type requestCounter struct {
+	mu      sync.Mutex
+	counts  map[string]int
+	isKnown map[string]bool // from earlier steps
+}
+
+// countRequests returns a URL for a server whose requests are counted.
+func countRequests(t *testing.T, address string) (string, *requestCounter) {
+	proxied, proxy := behindProxy(t, address)
+	c := &requestCounter{counts: map[string]int{}, isKnown: map[string]bool{}}
+	proxy.Observe(func(request []byte) {
+		kind := kindOfRequest(request)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.counts[kind]++
+	})
+	return proxied, c
+}
+
+// wordOfRequest matches the words without digits, which leaves out the tables, and the names of pgx's prepared statements.
+var wordOfRequest = regexp.MustCompile(`\b[A-Za-z_]{3,}\b|stmtcache_\w{8}`)
+
+func kindOfRequest(request []byte) string {
+	const headerBytes, maxBytes, maxWords = 5, 400, 10
+	return strings.Join(wordOfRequest.FindAllString(string(request[min(headerBytes, len(request)):min(maxBytes, len(request))]), maxWords), " ")
+}
+
+func (c *requestCounter) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.counts)
+	clear(c.isKnown)
+}
+
+// takePerTable returns the round trips for each table since its last call, and describes the requests.
+func (c *requestCounter) takePerTable(b budget) (perTable int, requests string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	total := 0
+	for _, kind := range slices.Sorted(maps.Keys(c.counts)) {
+		count := c.counts[kind]
+		total += count
+
+		// The driver pings a connection that has rested for a second.
+		isOfBarrier := b.hasOwnBarriers && c.isKnown[kind] && !strings.HasPrefix(kind, "stmtcache")
+		if kind != "ping" && !isOfBarrier {
+			perTable += (count + manyTables/5) / manyTables // a few tables may take another way
+		}
+		c.isKnown[kind] = true
+		if count >= manyTables/8 {
+			requests += fmt.Sprintf("\n%6d %s", count, kind)
+		}
+	}
+	clear(c.counts)
+	return perTable, fmt.Sprint(total, " in all", requests)
+}
+
+// countedPipeline is a pipeline into PostgreSQL whose round trips are counted.
+type countedPipeline struct {
+	*pipeline
+	copied             *sqlTarget
+	toSource, toTarget *requestCounter
+}
+
+func newCountedPipeline(db *database, options string) (c countedPipeline) {
+	p, targets := newSQLPipeline(db, postgres)
+	sourceURL, toSource := countRequests(db.t, db.url)
+	targetURL, toTarget := countRequests(db.t, targets[0].url)
+	p.useFile(db, fmt.Sprintf("{name: shop, source: {url: '%s'}, targets: {a: {url: '%s', %s}}}", sourceURL, targetURL, options))
+	return countedPipeline{p, targets[0], toSource, toTarget}
+}
+
+// budget has the round trips that a step may take for each table.
+type budget struct {
+	source, target int
+
+	// Each table waits for a barrier, and chance decides how many share one. So the requests that earlier runs have also sent
+	// for their barriers do not count.
+	hasOwnBarriers bool
+}
+
+// expectPerTable fails the test if a step takes more round trips for each table than allowed.
+func (c countedPipeline) expectPerTable(name string, b budget, step func()) {
+	c.t.Helper()
+	step()
+
+	ofSource, sourceRequests := c.toSource.takePerTable(b)
+	ofTarget, targetRequests := c.toTarget.takePerTable(b)
+	c.t.Logf("%s, for each table %d to the source: %s\nand %d to the target: %s", name, ofSource, sourceRequests, ofTarget, targetRequests)
+	if ofSource > b.source || ofTarget > b.target {
+		c.t.Errorf("for each table, %s takes %d round trips to the source and %d to the target, want %d and %d",
+			name, ofSource, ofTarget, b.source, b.target)
+	}
+}
+
+// createManyTables creates the tables from one number up to another, and returns changes to them. Those after the first
+// manyTables have no key.
+func createManyTables(db *database, first, end int) (changes []string) {
+	for i := first; i < end; i++ {
+		columns, identity := "id serial PRIMARY KEY, code int UNIQUE", "DEFAULT"
+		if i >= manyTables {
 			columns, identity = "id int, code int", "FULL"
 		}
 		db.exec(fmt.Sprintf(`CREATE TABLE t%d (%s, mood mood, page text); ALTER TABLE t%[1]d ALTER page SET STORAGE EXTERNAL, REPLICA IDENTITY %[3]s;
 			INSERT INTO t%[1]d SELECT n, n, 'sad', repeat('x', 3000) FROM generate_series(1, 6) n`, i, columns, identity))
-		changes = append(changes, fmt.Sprintf(`UPDATE t%d SET code = -code, mood = 'glad' WHERE id < 3 AND (%[1]d %% 5 > 0 OR id = 1);
-			DELETE FROM t%[1]d WHERE id >= 6; INSERT INTO t%[1]d VALUES (7, 7)`, i))
+		changes = append(changes, fmt.Sprintf(`UPDATE t%d SET code = -code, mood = 'glad' WHERE id < 3 AND (%t OR id = 1);
+			DELETE FROM t%[1]d WHERE id >= 6; INSERT INTO t%[1]d VALUES (7, 7)`, i, i < manyTables))
 	}
-
-	p, targets := newSQLPipeline(db, postgres)
-	sourceURL, source := behindProxy(t, db.url)
-	targetURL, target := behindProxy(t, targets[0].url)
-	p.useFile(db, fmt.Sprintf("{name: shop, source: {url: '%s'}, targets: {a: {url: '%s', %s}}}", sourceURL, targetURL, options))
-	counts := map[string]roundTrips{}
-	run := func(name string) {
-		const maxPollsPerSecond = 10
-		ofSource, ofTarget, began := source.RoundTrips(), target.RoundTrips(), time.Now()
-		p.once()
-
-		polls := int(time.Since(began).Seconds() * maxPollsPerSecond)
-		for side, count := range map[string]int{"source": source.RoundTrips() - ofSource, "target": target.RoundTrips() - ofTarget} {
-			key := name + " in the " + side
-			if fewest, isKnown := counts[key]; !isKnown || count-polls < fewest.count-fewest.polls {
-				counts[key] = roundTrips{count, polls}
-			}
-		}
-	}
-
-	run("the first load")
-	for range rounds {
-		run("an idle run")
-		db.exec(strings.Join(changes, "; "))
-		run("a backlog")
-	}
-
-	for i := range tables {
-		want := map[bool]string{false: "15016", true: "15020"}[i%5 == 0]
-		targets[0].expectRows(fmt.Sprint("SELECT sum(code) + sum(length(page)) FROM @t", i), want)
-	}
-	return counts
+	return changes
 }
 
 func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 	tier.In(t, tier.Full)
-	for _, options := range []string{"mode: mirror", "schema: full, consistency: transactional"} {
+	for options, keyless := range map[string]int{"mode: mirror": manyTables, "schema: full, consistency: transactional": 5} {
 		t.Run(options, func(t *testing.T) {
-			few, many := countRoundTrips(t, 10, 1, options), countRoundTrips(t, 100, 3, options)
-			t.Logf("10 tables: %v\n100 tables: %v", few, many)
+			db := newDatabase(t, postgres)
+			db.exec("CREATE TYPE mood AS ENUM ('sad', 'glad')")
+			changes := createManyTables(db, 0, manyTables)
+			p := newCountedPipeline(db, options)
+			p.expectPerTable("the first load", budget{}, p.once)
 
-			for _, name := range slices.Sorted(maps.Keys(few)) {
-				allowed := 75
-				if strings.HasPrefix(name, "the first load") { // a table alone takes 15 to 40, and there is only one round
-					allowed = 800
-				} else if strings.Contains(options, "schema: full") { // a longer run may pass over all tables once more
-					allowed = 170
+			// Tables without a key only share a load while no other test writes to the server.
+			changes = append(changes, createManyTables(db, manyTables, manyTables+keyless)...)
+			p.once()
+			p.toSource.reset()
+			p.toTarget.reset()
+
+			p.expectPerTable("an idle run", budget{}, p.once)
+			db.exec(strings.Join(changes, "; "))
+			p.expectPerTable("a backlog", budget{}, p.once)
+
+			// On each side of the cutover, pg_dump takes two round trips for a table with a sequence.
+			if strings.Contains(options, "schema: full") {
+				p.expectPerTable("verify", budget{source: 7, target: 9, hasOwnBarriers: true}, p.expectVerified)
+				p.expectPerTable("the cutover", budget{source: 4, target: 6}, func() { p.cutOver(0, "is cut over") })
+			}
+
+			for i := range manyTables + keyless {
+				want := map[bool]string{false: "15016", true: "15020"}[i >= manyTables]
+				p.copied.expectRows(fmt.Sprint("SELECT sum(code) + sum(length(page)) FROM @t", i), want)
+			}
+		})
+	}
+}
+
+func TestSmallTablesShareRoundTripsInACopyAndFromMySQL(t *testing.T) {
+	tier.In(t, tier.Full)
+	for kind, perTable := range map[string]int{postgres: 0, mariaDB: 2} { // MySQL prepares a query, and then runs it
+		t.Run(kind, func(t *testing.T) {
+			db := newDatabase(t, kind)
+			db.url += db.either("?ssl-mode=disabled", "")
+			for i := range manyTables {
+				db.exec(fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, n int); INSERT INTO t%[1]d VALUES (1, %[1]d), (2, NULL)", i))
+			}
+
+			// The estimate of this table is far too low.
+			db.exec(db.either("ALTER TABLE t7 STATS_AUTO_RECALC = 0", "ALTER TABLE t7 SET (autovacuum_enabled = off); ANALYZE t7"),
+				"INSERT INTO t7 SELECT seq + 2, 0 FROM "+db.either("seq_1_to_20000", "generate_series(1, 20000) seq"), db.either("FLUSH TABLE t7", "SELECT"))
+			expectCopied := func(p countedPipeline) {
+				for i := range manyTables {
+					p.copied.expectRows(fmt.Sprint("SELECT sum(n) FROM @t", i), strconv.Itoa(i))
 				}
-				if many[name].count-many[name].polls >= few[name].count+allowed {
-					t.Errorf("%s has taken %+v for 10 tables, and %+v for 100", name, few[name], many[name])
-				}
+				p.copied.expectRows("SELECT count(*) FROM @t7", "20002")
+			}
+
+			p := newCountedPipeline(db, "mode: mirror")
+			p.expectPerTable("a copy", budget{source: perTable}, func() { p.copy(0, "Copied") })
+			expectCopied(p)
+
+			if kind != postgres {
+				p = newCountedPipeline(db, "schema: full")
+				p.expectPerTable("the first load", budget{source: perTable}, p.once)
+				expectCopied(p)
 			}
 		})
 	}

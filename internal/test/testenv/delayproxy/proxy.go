@@ -14,6 +14,7 @@ type Proxy struct {
 	listener   net.Listener
 	delay      time.Duration
 	roundTrips atomic.Int64
+	observer   atomic.Pointer[func(request []byte)]
 }
 
 // Start starts a proxy for a port of 127.0.0.1.
@@ -38,6 +39,9 @@ func (p *Proxy) Port() int { return p.listener.Addr().(*net.TCPAddr).Port }
 // RoundTrips returns how often a client has sent something after a response, over all connections.
 func (p *Proxy) RoundTrips() int { return int(p.roundTrips.Load()) }
 
+// Observe has a function called with the first bytes of each later round trip, possibly from several goroutines at once.
+func (p *Proxy) Observe(observer func(request []byte)) { p.observer.Store(&observer) }
+
 // Close stops listening. Open connections end with their clients.
 func (p *Proxy) Close() { p.listener.Close() }
 
@@ -49,16 +53,20 @@ func (p *Proxy) serve(client net.Conn, address string) {
 	}
 
 	var awaitsResponse atomic.Bool
-	go p.pass(server, client, func() { awaitsResponse.Store(false) })
-	p.pass(client, server, func() {
-		if !awaitsResponse.Swap(true) {
-			p.roundTrips.Add(1)
+	go p.pass(server, client, func([]byte) { awaitsResponse.Store(false) })
+	p.pass(client, server, func(data []byte) {
+		if awaitsResponse.Swap(true) {
+			return
+		}
+		p.roundTrips.Add(1)
+		if observer := p.observer.Load(); observer != nil {
+			(*observer)(data)
 		}
 	})
 }
 
 // pass copies one direction, and calls onRead for each piece.
-func (p *Proxy) pass(from, to net.Conn, onRead func()) {
+func (p *Proxy) pass(from, to net.Conn, onRead func([]byte)) {
 	type piece struct {
 		data []byte
 		due  time.Time
@@ -70,7 +78,7 @@ func (p *Proxy) pass(from, to net.Conn, onRead func()) {
 		defer close(pieces)
 		buffer := make([]byte, pieceBytes)
 		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
-			onRead()
+			onRead(buffer[:n])
 			pieces <- piece{slices.Clone(buffer[:n]), time.Now().Add(p.delay)}
 		}
 	}()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"os"
+	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -24,7 +25,7 @@ const (
 type digests struct {
 	seed    maphash.Seed
 	rows    int64
-	buckets []bucket
+	buckets *bucketArray
 
 	pending [partitions][]byte  // the last block of each
 	blocks  [partitions][]int64 // the offsets of the others; each begins with its length
@@ -39,14 +40,22 @@ type bucket struct {
 
 const lengthBytes = 4
 
+type bucketArray [partitions * bucketsPerPartition]bucket
+
+// emptyBuckets are reused, since allocating them costs more than verifying a small table.
+var emptyBuckets = sync.Pool{New: func() any { return new(bucketArray) }}
+
 // newDigests returns those of the source and of the target.
 func newDigests() (source, target *digests) {
 	seed := maphash.MakeSeed()
-	return &digests{seed: seed, buckets: make([]bucket, partitions*bucketsPerPartition)},
-		&digests{seed: seed, buckets: make([]bucket, partitions*bucketsPerPartition)}
+	return &digests{seed: seed, buckets: emptyBuckets.Get().(*bucketArray)}, &digests{seed: seed, buckets: emptyBuckets.Get().(*bucketArray)}
 }
 
 func (d *digests) close() {
+	clear(d.buckets[:])
+	emptyBuckets.Put(d.buckets)
+	d.buckets = nil
+
 	if d.file != nil {
 		_ = d.file.Close() // it has no name, and is not read again
 	}

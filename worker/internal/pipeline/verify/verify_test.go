@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -104,7 +106,7 @@ func (s *session) handle(_ context.Context, r *tablescan.Request, out *tablescan
 			}
 		}
 	case tablescan.OpBarrier:
-		if s.barrier, result.Barrier = r.Barrier, r.Barrier; s.atBarrier != nil {
+		if s.barrier, result.Barrier = max(s.barrier, r.Barrier), r.Barrier; s.atBarrier != nil {
 			s.atBarrier()
 		}
 	case tablescan.OpRepair:
@@ -247,5 +249,67 @@ func TestSuspectsAreFoundInTheSpillFile(t *testing.T) {
 	err := findSuspects(source, target, func(s suspect) error { got[s] = true; return nil })
 	if err != nil || !maps.Equal(got, want) || source.size == 0 {
 		t.Errorf("%d of %d suspects were found in %d bytes: %v", len(got), len(want), source.size, err)
+	}
+}
+
+// crowded is a pipeline whose target allows only so many sessions at once.
+type crowded struct {
+	*fake
+	slots  chan struct{}
+	opened atomic.Int64
+}
+
+type crowdedSession struct {
+	*session
+	slots chan struct{}
+}
+
+func (c *crowded) OpenTarget(context.Context, string) (connectapi.Scanner, error) {
+	select {
+	case c.slots <- struct{}{}:
+		c.opened.Add(1)
+		return crowdedSession{&session{fake: c.fake}, c.slots}, nil
+	default:
+		return nil, errors.New("too many connections")
+	}
+}
+
+func (s crowdedSession) Close(context.Context) error {
+	<-s.slots
+	return nil
+}
+
+func TestEachOfManyTablesGetsOneVerdict(t *testing.T) {
+	for name, c := range map[string]struct {
+		tables, rows, slots, maxSessions, repaired int
+	}{
+		"small tables":    {tables: 40, rows: 5, slots: concurrentTables, maxSessions: concurrentTables},
+		"few connections": {tables: 40, rows: 5, slots: 1, maxSessions: 40},
+		"large tables":    {tables: 2, rows: maxSmallRows + 1, slots: 2, maxSessions: 4},
+		"a repair":        {tables: 2, rows: 5, slots: 2, maxSessions: 4, repaired: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := &crowded{fake: newFake(c.rows), slots: make(chan struct{}, c.slots)}
+			if c.repaired > 0 {
+				p.target["3"] = "b"
+			}
+			keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, c.tables)
+
+			got := make([]string, c.tables)
+			RunAll(t.Context(), p, keys, api.VerifyRequest{Repairs: true}, func(i int, r api.TableVerification) {
+				got[i] += fmt.Sprint(r.Verdict, r.TargetRows)
+			})
+
+			want := slices.Repeat([]string{fmt.Sprint(api.VerdictEqual, c.rows)}, c.tables)
+			if c.repaired > 0 {
+				want[0] = fmt.Sprint(api.VerdictRepaired, c.rows)
+			}
+			if !slices.Equal(got, want) || p.repaired != c.repaired {
+				t.Errorf("the verdicts are %q, and %d rows were repaired", got, p.repaired)
+			}
+			if opened := int(p.opened.Load()); opened > c.maxSessions || len(p.slots) > 0 {
+				t.Errorf("%d sessions were opened, and %d are still open", opened, len(p.slots))
+			}
+		})
 	}
 }

@@ -103,9 +103,16 @@ func (m *Manager) prepareTypes(
 func (m *Manager) changeType(
 	ctx context.Context, object string, inputs any, change func(context.Context, *batches.Transaction) (difference, err error),
 ) ([]refusal, error) {
-	ctx = lockstep.Aside(ctx)
 	key, _ := json.Marshal(inputs) // texts and numbers always can be
-	result, err, _ := m.typeChanges.Do(string(key), func() (any, error) {
+	return lockstep.Once(ctx, string(key), func() ([]refusal, error) {
+		return m.runTypeChange(lockstep.Aside(ctx), object, string(key), change)
+	})
+}
+
+func (m *Manager) runTypeChange(
+	ctx context.Context, object, key string, change func(context.Context, *batches.Transaction) (difference, err error),
+) ([]refusal, error) {
+	result, err, _ := m.typeChanges.Do(key, func() (any, error) {
 		var difference error
 		cause, err := store.Attempt(ctx, m.InSeparateTransaction, func(tx *batches.Transaction) (err error) {
 			if err = tx.ExecAll(ctx, LockTypes); err == nil {

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -143,14 +144,40 @@ func (p postgreSQL) checkTables(ctx context.Context, request dbobjects.Request) 
 			if _, err := h.handOver(ctx, r); err != nil {
 				return err
 			}
-			if _, err := createAll(assumed, create); err != nil {
+			left, err := r.alterTables(ctx, assumed)
+			if err != nil {
 				return err
 			}
-			_, err := h.compareDumps(ctx, r)
+			if _, err := createAll(left, create); err != nil {
+				return err
+			}
+			_, err = h.compareDumps(ctx, r)
 			return err
 		})
 	})
 	return h.response, err
+}
+
+// alterTables tries to give tables all their missing properties in one request. It returns the objects that are left.
+func (r *restorer) alterTables(ctx context.Context, objects []dbobjects.Object) (left []dbobjects.Object, _ error) {
+	var statements []string
+	created := map[string]string{}
+	for _, o := range objects {
+		if strings.HasPrefix(o.SQL, "ALTER TABLE ") && !r.present.has(o) {
+			statements, created[o.Key()] = append(statements, o.SQL), o.SQL
+		} else {
+			left = append(left, o)
+		}
+	}
+	if len(statements) < 2 {
+		return objects, nil
+	}
+
+	if cause, err := r.try(ctx, strings.Join(statements, ";\n")); cause != nil || err != nil {
+		return objects, err
+	}
+	maps.Copy(r.created, created)
+	return left, nil
 }
 
 // handOver gives the tables the source's names, and removes the pipeline's columns. It returns the refused names.
