@@ -43,7 +43,7 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, i
 	wanted := make([]*captures.Capture, len(tables))
 	for i, t := range tables {
 		var definition *schema.Table
-		if isExact[i] || json.Unmarshal(t.Details, &definition) != nil || definition == nil {
+		if isExact[i] || t.IsJoined || json.Unmarshal(t.Details, &definition) != nil || definition == nil {
 			continue
 		}
 		if err := s.awaitPlace(t.Place); err != nil {

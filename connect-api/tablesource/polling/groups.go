@@ -46,7 +46,7 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, _
 
 	scans := make([]cdc.Scan, len(tables))
 	for i, o := range session.DescribeAhead(ctx, objects) {
-		if o.IsView || o.SQL != "" {
+		if o.IsView || o.SQL != "" || tables[i].IsJoined {
 			continue
 		}
 		opened, err := describeAs(ctx, s.session, o, noteOf(tables[i].Version).Shape)
