@@ -1,6 +1,7 @@
 package pipelines
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -60,8 +61,17 @@ var wordOfRequest = regexp.MustCompile(`\b[A-Za-z_]{3,}\b|stmtcache_\w{8}`)
 
 func kindOfRequest(request []byte) string {
 	const headerBytes, maxBytes, maxWords = 5, 400, 10
-	return strings.Join(wordOfRequest.FindAllString(string(request[min(headerBytes, len(request)):min(maxBytes, len(request))]), maxWords), " ")
+	if len(request) < headerBytes {
+		return ""
+	}
+
+	words := wordOfRequest.FindAllString(string(request[headerBytes:min(maxBytes, len(request))]), maxWords)
+	return cmp.Or(strings.Join(words, " "), fmt.Sprint("command ", request[headerBytes-1])) // MySQL's header ends with that
 }
+
+// framing matches the requests to a target that only accompany others. Those of all split groups would add up, and the driver
+// pings a connection that has rested for a second.
+var framing = regexp.MustCompile(`^(ping|begin|commit|SET LOCAL lock_timeout SET LOCAL statement_timeout.*)$`)
 
 func (c *requestCounter) reset() {
 	c.mu.Lock()
@@ -80,9 +90,8 @@ func (c *requestCounter) takePerTable(b budget) (perTable int, requests string) 
 		count := c.counts[kind]
 		total += count
 
-		// The driver pings a connection that has rested for a second.
 		isOfBarrier := b.hasOwnBarriers && c.isKnown[kind] && !strings.HasPrefix(kind, "stmtcache")
-		if kind != "ping" && !isOfBarrier {
+		if !framing.MatchString(kind) && !isOfBarrier {
 			perTable += (count + manyTables/5) / manyTables // a few tables may take another way
 		}
 		c.isKnown[kind] = true
@@ -171,7 +180,7 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 			// On each side of the cutover, pg_dump takes two round trips for a table with a sequence.
 			if strings.Contains(options, "schema: full") {
 				p.expectPerTable("verify", budget{source: 7, target: 9, hasOwnBarriers: true}, p.expectVerified)
-				p.expectPerTable("the cutover", budget{source: 4, target: 6}, func() { p.cutOver(0, "is cut over") })
+				p.expectPerTable("the cutover", budget{source: 4, target: 3}, func() { p.cutOver(0, "is cut over") })
 			}
 
 			for i := range manyTables + keyless {
