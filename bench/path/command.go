@@ -137,8 +137,11 @@ func (r race) run(rounds int) error {
 
 	theirs := slices.MinFunc(medians[len(r.ours):], func(a, b cost) int { return cmp.Compare(a.seconds, b.seconds) })
 	for i, ours := range medians[:len(r.ours)] {
-		fmt.Printf("  %s, divided by the fastest peer: rate %.2f, CPU %.2f\n",
-			arms[i].name, theirs.seconds/ours.seconds, ours.cpuSeconds/theirs.cpuSeconds)
+		fmt.Printf("  %s, divided by the fastest peer: rate %.2f", arms[i].name, theirs.seconds/ours.seconds)
+		if theirs.cpuSeconds > 0 { // a peer within a database has none of its own
+			fmt.Printf(", CPU %.2f", ours.cpuSeconds/theirs.cpuSeconds)
+		}
+		fmt.Println()
 		if r.onRatio != nil {
 			r.onRatio(theirs.seconds / ours.seconds)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -129,12 +130,16 @@ func TestAJobThatFailsBesideOthersRunsAgainAlone(t *testing.T) {
 	db.MustExec("CREATE TABLE done (n int)")
 	target := newFirstLoad(db).newTask(t)
 
-	var attempts [20]int
-	err := target.EachGrouped(t.Context(), len(attempts), func(ctx context.Context, i int) error {
+	// Two jobs fail in the group, and one of them also beside the other.
+	hasOverlapped := false
+	err := target.EachGrouped(t.Context(), 20, func(ctx context.Context, i int) error {
 		divisor := 1
-		if attempts[i]++; i == 7 && attempts[i] < 3 {
+		if lockstep.IsMember(ctx) && (i == 7 || i == 8) {
 			divisor = 0
+		} else if i == 7 && !hasOverlapped {
+			divisor, hasOverlapped = 0, true
 		}
+
 		_, err := target.DB.ExecContext(ctx, fmt.Sprintf("INSERT INTO done VALUES (%d / %d)", i, divisor))
 		return err
 	})
