@@ -30,7 +30,7 @@ import (
 var (
 	farTables    = flag.Int("tables", 100, "how many tables of 100 rows the section sync-far has")
 	farVerifies  = flag.Bool("verify", true, "whether the section sync-far also measures verify and the cutover")
-	farSteps     = flag.String("steps", "", "a regular expression for the steps of sync-far besides the first load")
+	farSteps     = flag.String("far-steps", "", "a regular expression for the steps of sync-far besides the first load")
 	farRoundTrip = flag.Duration("round-trip", 20*time.Millisecond, "how far away a server is in the section sync-far")
 )
 
