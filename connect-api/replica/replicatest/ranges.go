@@ -72,6 +72,9 @@ func (s *source) beginScope(t *sourceTable, targets []string, scope *tablestream
 
 	t.cancelLoad()
 	t.load = l
+	if scope != nil { // as in rewritePartition, also if a restarted source repeats a load that had ended
+		t.seen = unseen
+	}
 	s.mark(l, tablestream.RangeMark{Step: tablestream.StepBegin})
 }
 
