@@ -16,7 +16,7 @@
 //   - A [Worker] runs on each worker of the group. Each of its copiers acquires a range, reads it in one plugin and writes it in the
 //     others. Rows never pass the broker, and only small messages reach the scheduler.
 //   - A [Reader] is a session with a source's plugin, which internal/pipeline/source/tableread implements.
-//   - A [Writer] is a session with a sink's plugin, which package replica implements. That package also has the sink's side of
+//   - A [Writer] is a session with a sink's plugin, which package sink implements. That package also has the sink's side of
 //     the marks.
 //
 // Tables with scattered keys get large ranges (largeranges.go), and tables without a key share a snapshot (snapshots.go).

@@ -287,6 +287,18 @@ func TestANewTableInheritsNoListFromAPausedOne(t *testing.T) {
 	}
 }
 
+func TestACopyOfAPausedTablePausesUnderARuleOfItsOwn(t *testing.T) {
+	set, _ := Parse(`[{"match": "users", "columns": ["id", "email", "contact"], "mask": {"email": "hash"}},
+		{"match": "users_*"}]`, "secret")
+	polled, copied := tableWith("users", "id", "email", "contact"), tableWith("users_bak", "id", "contact")
+	set.Alter(polled, textColumns("id", "contact"), true)
+	copied.MayBeCopy = true
+
+	set.NoteOriginal(copied, polled)
+
+	expectPause(t, set, copied, "email")
+}
+
 func TestExtractFromANumberPausesATableAndCountsInATopic(t *testing.T) {
 	set, _ := parseRule(`"columns": ["id"], ` + city)
 	source, row := newOrders(), rowOf("1", "x", "y")

@@ -183,12 +183,16 @@ func (s *Set) Succeed(t, predecessor *Table) {
 }
 
 // NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
-// If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules. It never
-// gets a list, which would exclude the table's own columns for good.
+// If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules. A list would
+// exclude the table's own columns for good, so a table that pauses as a possible copy anyway gets no rules with a list.
 func (s *Set) NoteOriginal(t, original *Table) {
-	if s.describeLists(original) != nil {
+	hasList := s.describeLists(original) != nil
+	if hasList {
 		s.noteUnlistedOf(t, original)
-	} else if len(original.Lost) > 0 && t.hasColumnsOf(original) {
+	}
+
+	pausesAsCopy := hasList && t.MayBeCopy && s.ruleFor(t.Name).isCatchAll()
+	if len(original.Lost) > 0 && t.hasColumnsOf(original) && !pausesAsCopy {
 		t.FormerNames = addTo(addTo(t.FormerNames, original.Name), original.FormerNames...)
 		t.Lost = addTo(t.Lost, original.Lost...)
 	}

@@ -3,6 +3,8 @@ package rules
 import (
 	"maps"
 	"slices"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // When a list is edited, sinks hide the columns that it has lost in the changes that still wait. The Lists of a definition
@@ -28,19 +30,22 @@ func (s *Set) listsOf(tables []*Table) map[string][]string {
 // listsOfMerged is like listsOf for merged tables, whose projections are not aligned yet. A merged column does not show
 // which rule has taken or added it, so a rule without a list gets the names that it takes from its tables.
 func (s *Set) listsOfMerged(tables []*Table, projections []*Projection) map[string][]string {
-	first := s.ruleFor(tables[0].Name)
-	hasOtherRule := func(t *Table) bool { return s.ruleFor(t.Name) != first }
-	if len(first.Add) == 0 && !slices.ContainsFunc(tables, hasOtherRule) { // that rule takes all columns
+	used := map[*rule]bool{}
+	for _, t := range tables {
+		used[s.ruleFor(t.Name)] = true
+	}
+	if len(used) == 1 && len(s.ruleFor(tables[0].Name).Add) == 0 { // that rule takes all columns
 		return s.listsOf(tables)
 	}
 
 	lists := map[string][]string{}
 	maps.Copy(lists, s.listsOf(tables))
 	for i, t := range tables {
-		r := s.ruleFor(t.Name)
-		for _, o := range projections[i].outputs {
-			if len(r.Columns) == 0 && o.computed == nil {
-				lists[r.Match] = addTo(lists[r.Match], o.NameInRules(), o.Name)
+		own := s.ruleFor(t.Name)
+		for r := range used {
+			mayTakeOver := r != own && tablestream.Matches(r.Match, t.Name) // if an edit reorders the rules
+			if mayTakeOver || r == own && len(r.Columns) == 0 {
+				lists[r.Match] = addTo(lists[r.Match], projections[i].takenNames()...)
 			}
 		}
 	}
@@ -48,6 +53,16 @@ func (s *Set) listsOfMerged(tables []*Table, projections []*Projection) map[stri
 		slices.Sort(names)
 	}
 	return lists
+}
+
+// takenNames returns the names of the columns that come from the source's table, before and after a rename.
+func (p *Projection) takenNames() (names []string) {
+	for _, o := range p.outputs {
+		if o.computed == nil {
+			names = addTo(names, o.NameInRules(), o.Name)
+		}
+	}
+	return names
 }
 
 // ListsOfDocument returns the Lists of the definition for documents.

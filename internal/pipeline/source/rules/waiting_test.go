@@ -42,6 +42,16 @@ func TestAFirstListHidesOnlyItsOwnColumnsOfAMergedTable(t *testing.T) {
 	expectHidden(t, d, fmt.Sprintf(rules, forAll+", ", "", ""), "pin")
 }
 
+func TestAListHidesTheColumnsOfTablesThatItsRuleTakesOver(t *testing.T) {
+	const regional, listed = `{"match": "eu_*", "to": "all"}`, `{"match": "*_vip", "to": "all", "columns": ["id", "x"]}`
+	for _, before := range []string{`{"match": "*_vip", "to": "all"}`, listed} {
+		set, _ := Parse("["+regional+", "+before+"]", "secret")
+		tables := []*Table{tableWith("eu_vip", "id", "x", "pin"), tableWith("us_vip", "id", "x")}
+
+		expectHidden(t, set.Apply(tablestream.Name{Table: "all"}, tables).Definition, "["+listed+", "+regional+"]", "pin")
+	}
+}
+
 func TestADocumentKeepsTheListedColumnsThatItsSourceHasRenamed(t *testing.T) {
 	const rules = `[{"match": "a", "columns": ["id"%s]}, {"match": "b", "columns": ["id"%s]}]`
 	set, _ := Parse(fmt.Sprintf(rules, `, "x", "pin"`, `, "y"`), "secret")
