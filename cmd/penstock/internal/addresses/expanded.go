@@ -16,14 +16,18 @@ import (
 func ExtensionsOf(name string) string { return readableName.FindString(name) }
 
 // JoinExpanded returns the arguments of a copy with one source in the place of the files that a shell has made of a
-// pattern. It takes them for such files if the second exists, and has the extension of the first.
-func JoinExpanded(args []string) ([]string, error) {
+// pattern. It takes them for such files if the second exists, and has the extension of the first. It refuses that for a copy
+// that replaces its targets, since the second may then be the result of the same command.
+func JoinExpanded(args []string, replaces bool) ([]string, error) {
 	if len(args) < 3 || filepath.Ext(args[0]) == "" || filepath.Ext(args[0]) != filepath.Ext(args[1]) || !exists(args[1]) {
 		return args, nil
 	}
 
 	files, target := args[:len(args)-1], args[len(args)-1]
 	source, err := sourceOfFiles(files)
+	if replaces {
+		err = fmt.Errorf("with --replace, %s may be a target", args[1])
+	}
 	if extensionOf(target) == extensionOf(files[0]) && exists(target) {
 		err = fmt.Errorf("%s may be one of them", target)
 	}

@@ -96,7 +96,8 @@ func TestCopyTakesTableForAsAndAnUnquotedPattern(t *testing.T) {
 	p.expectStdout("n\r\n1\r\n2\r\n3\r\n", a, b, c, "-")
 	p.copy(1, "matches no table", a, b, g.url, "--table", "c")
 	p.copy(2, "may be one of them", a, b, c, "--replace")
-	p.copy(2, "the source itself", a, b, p.pathOf("in"), "--format", "csv", "--replace")
+	p.copy(2, "the source itself", a, b, p.pathOf("in"), "--format", "csv")
+	p.copy(2, "may be a target", a, b, g.url, "--replace")
 	p.copy(2, "not all arguments", a, b, p.pathOf("in/misspelled.csv"), g.url)
 	p.copy(2, "another folder", a, p.pathOf("other/d.csv"), g.url)
 }
