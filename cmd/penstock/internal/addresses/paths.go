@@ -179,10 +179,24 @@ func IsOfFiles(text string) bool {
 // GlobTable is the name of the table that all files of a pattern make together.
 const GlobTable = "files"
 
-// IsGlob reports whether the URL of a source has a pattern for files, each of which is a table.
-func IsGlob(text string) bool {
+// CanBeOneTable reports whether the tables of a source may be meant as the parts of one. They are then the files of a
+// pattern, or local folders such as year=2024.
+func CanBeOneTable(text string) bool {
 	u, err := pipelinefile.ParseURL(text)
-	return err == nil && strings.ContainsAny(u.Query["entry"], "*?") && u.Query["table"] == ""
+	if err != nil || u.Query["table"] != "" {
+		return false
+	}
+	if entry := u.Query["entry"]; entry != "" {
+		return strings.ContainsAny(entry, "*?")
+	}
+	return u.Scheme == "file" && hasOnlyPartitions(u.Path)
+}
+
+func hasOnlyPartitions(folder string) bool {
+	entries, _ := os.ReadDir(folder) // the source reports an error
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return skippedName.MatchString(e.Name()) })
+	isOther := func(e os.DirEntry) bool { return !e.IsDir() || !strings.Contains(e.Name(), "=") }
+	return len(entries) > 0 && !slices.ContainsFunc(entries, isOther)
 }
 
 // CheckSourceOfCopy returns the way to read a source that a copy has no plugin for.

@@ -80,7 +80,7 @@ func (r *copyRun) applyFlags(p api.Pipeline) (_ api.Pipeline, err error) {
 
 	takesAll := len(p.Tables) == 0 || o.file == "" && o.targets.Selection.Tables == "" // --columns makes a rule too
 	for _, e := range r.exports {
-		if e.File != "" && takesAll && o.targets.Selection.Excluded == "" && addresses.IsGlob(p.Source.URL) {
+		if e.File != "" && takesAll && o.targets.Selection.Excluded == "" && addresses.CanBeOneTable(p.Source.URL) {
 			p.Source.URL = pipelinefile.WithParameter(p.Source.URL, "table", addresses.GlobTable)
 		}
 	}

@@ -53,10 +53,11 @@ func (s *Session) PipelineToSync(ctx context.Context, path string, args []string
 	}
 
 	chosen := flags.Selection
-	if chosen.name != "" && chosen.Tables == "" && source.Query["entry"] != "" {
-		chosen.Tables = PatternList(tableOfFile(source))
-		if addresses.IsGlob(p.Source.URL) {
+	if chosen.name != "" && chosen.Tables == "" {
+		if addresses.CanBeOneTable(p.Source.URL) {
 			p.Source.URL, chosen.Tables = pipelinefile.WithParameter(p.Source.URL, "table", addresses.GlobTable), addresses.GlobTable
+		} else if source.Query["entry"] != "" {
+			chosen.Tables = PatternList(tableOfFile(source))
 		}
 	}
 	return chosen.applyTo(flags.applyTo(p))

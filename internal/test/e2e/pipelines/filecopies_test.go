@@ -102,6 +102,17 @@ func TestCopyTakesTableForAsAndAnUnquotedPattern(t *testing.T) {
 	p.copy(2, "another folder", a, p.pathOf("other/d.csv"), g.url)
 }
 
+func TestAFolderOfPartitionsCanBeOneTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	p, g := newCopies(t, "files"), newTarget(t, sqlite)
+	p.writeFiles("in/year=2023/a.csv", "n\n1\n", "in/year=2024/a.csv", "n\n2\n", "in/_SUCCESS", "")
+
+	p.copy(0, "2 rows", p.pathOf("in"), g.url, "--as", "hits")
+
+	expectRows(t, openTarget(t, g), "SELECT year || ':' || n FROM hits ORDER BY n", "2023:1 2024:2")
+	p.expectStdout("n,year\r\n1,2023\r\n2,2024\r\n", p.pathOf("in"), "-")
+}
+
 func TestReplacingKeepsTheEmptyLinesThatATableTakesAsNull(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, g := newCopies(t, "files"), newSQLTarget(&database{t: t}, sqlite)
