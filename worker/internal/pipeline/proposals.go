@@ -144,7 +144,8 @@ func proposeExtractions(t tablescan.PlannedTable) (entries []string) {
 			name += "_"
 		}
 		isTaken[name] = true
-		entries = append(entries, fmt.Sprintf("%s: {from: document, path: %s, type: %s}", inYAML(name), inYAML(field.Path), inYAML(field.Type)))
+		entries = append(entries, fmt.Sprintf("%s: {from: document, path: %s, type: %s}",
+			inYAML(name), inYAML(field.Path), inYAML(field.Type)))
 	}
 	return entries
 }

@@ -13,7 +13,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-const exportedCSVAdvice = "Exported CSV always has commas and a header. For another form, export Parquet and convert it with DuckDB's COPY"
+const exportedCSVAdvice = "Exported CSV always has commas and a header. " +
+	"For another form, export Parquet and convert it with DuckDB's COPY"
 
 // copyAdvice says how penstock copy does what the flags of similar programs do.
 var copyAdvice = []struct{ flags, advice string }{
@@ -28,7 +29,8 @@ var copyAdvice = []struct{ flags, advice string }{
 	},
 	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
 	{"mode insert merge on-conflict update", "Choose --append, --upsert or --replace for tables that exist"},
-	{"primary-key pk unique-key", "With --upsert, name the columns with --key. To give a new table a key, use -f with a rule that has key"},
+	{"primary-key pk unique-key", "With --upsert, name the columns with --key. " +
+		"To give a new table a key, use -f with a rule that has key"},
 	{"incremental update-key", "Use penstock sync, or choose the new rows with --query and add --upsert"},
 	{"tgt-schema dest-schema db-schema namespace", "Name the schema in the target with --target-schema"},
 	{"sheet-name worksheet", "Choose a sheet with --sheet"},

@@ -357,7 +357,8 @@ func (m *matching) conflictClause(ctx context.Context, tx *batches.Transaction) 
 		return "", nil
 	}
 
-	found, err := sqldb.Texts(ctx, tx, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE", m.table.Name.Table)
+	const lookup = "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE"
+	found, err := sqldb.Texts(ctx, tx, lookup, m.table.Name.Table)
 	if len(found) > 0 && replacingConstraint.MatchString(found[0][0]) {
 		return "OR ABORT ", err
 	}
