@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -23,6 +24,9 @@ const (
 	maxGroupReaders    = 8
 	minTablesPerReader = 16
 	maxGroupedRows     = 4000 // of a table, whose estimate may be far too low
+
+	// maxShareTime bounds how long an ALTER TABLE waits for a group, and with it the writers of its table.
+	maxShareTime = 2 * time.Second
 )
 
 // groupedScan is the [cdc.Scan] of a table whose rows are in memory.
@@ -108,6 +112,8 @@ func (s *rangeSession) fetchShare(ctx context.Context, share []*groupedScan, res
 	if err := conn.Exec(append(rangeSettings(), "START TRANSACTION READ ONLY")...); err != nil {
 		return err
 	}
+
+	defer time.AfterFunc(maxShareTime, conn.Abort).Stop()
 
 	ids := make([]schema.TableID, len(share))
 	for i, g := range share {

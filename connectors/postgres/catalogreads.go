@@ -56,6 +56,9 @@ func (s *stream) readCatalog(
 	oid, r := table.Relation.OID, &s.catalogs.ahead
 	described, stored := []uint32{oid, table.described.OID}, append(slices.Clip(partitions), oid)
 
+	if time.Since(r.at) > catalogLifetime { // it may have thousands of definitions
+		*r = catalogRead{}
+	}
 	if isVisible = r.serves(s.sender.tx.XID, described, stored); !isVisible {
 		ahead := s.tablesAhead()
 		if len(ahead) == 0 {

@@ -46,7 +46,8 @@ func (s *Session) FollowWith(
 	defer shown.close()
 
 	pacer := statusPacer{began: time.Now()}
-	for answered := time.Now(); ; {
+	var failingSince time.Time
+	for {
 		var changed <-chan struct{}
 		if s.OwnServer != nil {
 			changed = s.OwnServer.StatusChanged()
@@ -63,11 +64,12 @@ func (s *Session) FollowWith(
 		}
 
 		// On a machine that has stalled, the worker has to join its group again. That must not end the pipeline.
+		failingSince = cmp.Or(failingSince, asked)
 		switch {
-		case hasEnded || exit.CodeOf(err) == exit.NotFound || err != nil && asked.Sub(answered) > UnreachablePatience:
+		case hasEnded || exit.CodeOf(err) == exit.NotFound || err != nil && asked.Sub(failingSince) > UnreachablePatience:
 			return last, err
 		case err == nil:
-			answered = time.Now()
+			failingSince = time.Time{}
 		}
 
 		shortest, longest := pacer.pauses(asked, time.Now())

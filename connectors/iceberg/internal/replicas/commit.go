@@ -78,6 +78,8 @@ type inspection struct {
 }
 
 func (t *Target) load(ctx context.Context, of *replica.Table) (*tables.Table, error) {
+	t.inspections.Remove(of.Name) // on a network file system, a stamp may show a commit late
+
 	branch := icebergtable.MainBranch
 	if of.IsStaged {
 		branch = tables.StagingBranch

@@ -21,6 +21,7 @@ import (
 const (
 	minRangeRows    = 1000 // of a batch; fewer would not make up for the query of the highest key
 	minRangePercent = 70   // of the slots that have to be in use
+	minRangeWidth   = 20   // a few large rows must not cost a statement for each of the others
 )
 
 // keyRange has the rows whose keys follow a first one. The slot of a key without a change is nil.
@@ -46,6 +47,9 @@ func hasRangeShape(s statements.Statement) bool {
 func (b *Batch) planRanges(s statements.Statement, rows []*Change) (ranges []keyRange, highest int64) {
 	const keyBits = 62 // no sum overflows
 	width := min(b.rowsPerStatement(s, rows), maxMySQLParameters/len(s.Columns)-1)
+	if width < minRangeWidth {
+		return nil, 0
+	}
 
 	var previous int64
 	var size int

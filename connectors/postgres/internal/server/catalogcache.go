@@ -17,10 +17,10 @@ const (
 	surveyStamp = -1 // the key of the stamp for what belongs to no table
 )
 
-// VACUUM changes relpages without a new xmin. The size only matters roughly, so a stamp has its number of digits.
+// VACUUM changes relpages without a new xmin. The size only matters roughly, so a stamp has its logarithm.
 const stampsQuery = `
 SELECT coalesce(relation::int8 / %d, %d), sum(hashtextextended(version, coalesce(relation::int8, 0))) FROM (
-	SELECT oid, xmin || ' ' || length(relpages::text) FROM pg_class WHERE oid >= 16384
+	SELECT oid, xmin || ' ' || ceil(4 * ln(greatest(relpages, 0)::float8 + 1)) FROM pg_class WHERE oid >= 16384
 	UNION ALL SELECT attrelid, xmin || ' a' || attnum FROM pg_attribute WHERE attrelid >= 16384 AND attnum > 0
 	UNION ALL SELECT indrelid, xmin || ' i' || indexrelid || indisvalid FROM pg_index WHERE indrelid >= 16384
 	UNION ALL SELECT inhrelid, xmin || ' h' || inhparent FROM pg_inherits

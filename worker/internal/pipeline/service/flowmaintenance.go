@@ -130,8 +130,9 @@ func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaus
 		return nil
 	}
 
+	lifted := len(f.retentions.isLifted)
 	err = errors.Join(s.pace(ctx, f, flow, backlogs, isPaused), s.liftRetention(ctx, f, flow, backlogs))
-	if err == nil {
+	if mayLiftMore := len(f.retentions.isLifted) > lifted; err == nil && !mayLiftMore {
 		s.noteIdleness(f, flow, backlogs, began)
 	}
 	return err

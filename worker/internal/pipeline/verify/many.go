@@ -69,7 +69,7 @@ func runSmall(ctx context.Context, p Pipeline, keys []pipeline.Key, report func(
 
 			for i := next(); i < len(keys); i = next() {
 				result := verification{pipeline: reusing, key: keys[i], isOnlyForSmall: true}.run(ctx)
-				if ctx.Err() != nil {
+				if ctx.Err() != nil || result.Verdict == api.VerdictUnreachable { // the others may have got connections
 					return
 				}
 				report(i, result)
