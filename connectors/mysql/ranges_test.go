@@ -119,6 +119,7 @@ func TestARangeWaitsForACommitThatIsOnlyLogged(t *testing.T) {
 				}
 			})
 			testenv.Eventually(t, time.Minute, "the commit waits", func() bool { return f.counter(prefix+"_wait_sessions") != "0" })
+			r.AwaitRows("t", "1") // a load that begins before this change replays it, and need not wait
 
 			r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
 			r.AwaitLoadWaiting("t", "not yet visible")
