@@ -280,7 +280,8 @@ func (b *farBench) measureLag(name string) error {
 	stop()
 
 	if err = errors.Join(err, writing.Wait()); err == nil {
-		fmt.Printf("  %-36s %6.2f s, at most %.2f s, of %d\n", name, stats.Median(lags[warmUp:]), slices.Max(lags[warmUp:]), len(lags)-warmUp)
+		fmt.Printf("  %-36s %6.2f s, at most %.2f s, of %d\n",
+			name, stats.Median(lags[warmUp:]), slices.Max(lags[warmUp:]), len(lags)-warmUp)
 	}
 	return err
 }

@@ -23,7 +23,8 @@ func mysqlBacklogs(rows int) []mysqlBacklog {
 	const shortType, shortText = "varchar(40)", "left(sha2(i, 256), 32)"
 	objects := make([]string, 30)
 	for n := range objects {
-		const object = "json_object('sku', left(sha2(i + %d, 256), 12), 'quantity', i %% 9, 'price', (i + %[1]d) %% 1000 / 4e0, 'gift', false)"
+		const object = "json_object('sku', left(sha2(i + %d, 256), 12), 'quantity', i %% 9, " +
+			"'price', (i + %[1]d) %% 1000 / 4e0, 'gift', false)"
 		objects[n] = fmt.Sprintf(object, n)
 	}
 

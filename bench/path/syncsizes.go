@@ -75,7 +75,8 @@ func awaitSteady(above float64, size func() float64) (float64, error) {
 
 // measureIndex updates one row, for which the sink indexes the whole table.
 func measureIndex(title, url, key string, rows int) error {
-	const create = "create table t as select %s as id, n from generate_series(1, %d) n; alter table t add primary key (id); analyze t"
+	const create = "create table t as select %s as id, n from generate_series(1, %d) n; " +
+		"alter table t add primary key (id); analyze t"
 	if err := execOn(url, fmt.Sprintf(create, key, rows)); err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (b tenantsBench) createTables() error {
 	return nil
 }
 
-// migrate gives every tenth table a column and an update.
+// migrate adds a column to every tenth table, and updates that table.
 func (b tenantsBench) migrate() (err error) {
 	const migration = "alter table %s add w int default 7; update %[1]s set v = 1 where id = 1"
 	for tenant := 0; tenant < b.tenants && err == nil; tenant++ {

@@ -39,7 +39,8 @@ func hasRangeShape(s statements.Statement) bool {
 	}
 
 	key := s.Columns[0]
-	hasIntegerKey := s.KeyCount == 1 && strings.HasSuffix(key.Type, "int") && slices.Equal(s.Table.Description.Key, []string{key.Name})
+	hasIntegerKey := s.KeyCount == 1 && strings.HasSuffix(key.Type, "int") &&
+		slices.Equal(s.Table.Description.Key, []string{key.Name})
 	return hasIntegerKey && len(s.Columns) > 1 && !slices.ContainsFunc(s.Columns, needsOwnType)
 }
 
@@ -130,7 +131,9 @@ func (b *Batch) appendRangeArguments(args []any, s statements.Statement, r keyRa
 }
 
 // updateRange returns the rows that the table lacks.
-func updateRange(ctx context.Context, tx *Transaction, s statements.Statement, r keyRange, args []any) (missing []*Change, _ error) {
+func updateRange(
+	ctx context.Context, tx *Transaction, s statements.Statement, r keyRange, args []any,
+) (missing []*Change, _ error) {
 	s.Verb = statements.UpdateRange
 	prepared, err := tx.prepare(ctx, sqldb.MySQL, s, len(r.slots))
 	if err != nil {

@@ -21,8 +21,8 @@ func (j job) keepProgram(cmd *exec.Cmd) {
 	}
 }
 
-// tuneTools gives the compiler and the linker only the job's share of the cores, and fewer garbage collections. The tests
-// themselves run without these settings.
+// tuneTools sets GOMAXPROCS and GOGC for the compiler and the linker, which saves CPU time while several jobs share the
+// cores. The tests themselves run without these settings.
 func tuneTools(cmd *exec.Cmd, jobsAtOnce int) {
 	wrapper := "-exec=env"
 	for name, value := range map[string]int{"GOGC": 300, "GOMAXPROCS": max(runtime.NumCPU()/jobsAtOnce, 1)} {
