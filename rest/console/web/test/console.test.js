@@ -168,7 +168,7 @@ test('a pasted configuration becomes a connector', async () => {
   await keyboard.button('Create');
   await see(/did you mean tasks.max/i);
   await keyboard.button('Create');
-  await health('Healthy');
+  await health('Has warnings'); // of the mistyped setting
   assert.equal((await api('GET', '/connectors/drain/config'))['topics.regex'], 'clicks\\w*');
 });
 
@@ -292,7 +292,7 @@ test('a position is moved after a preview', async () => {
 
   await keyboard.button('Move');
   await see('The offsets were moved.');
-  await health('Healthy');
+  await health('Has warnings'); // it runs again, still with its mistyped setting
 });
 
 test('a search finds one record, and shows large numbers as they are', async () => {
@@ -457,6 +457,7 @@ test('a pipeline is made from two URLs, shows its tables, and can be paused, res
 
   await visit('pipelines');
   await keyboard.button('New pipeline');
+  await keyboard.button('URL');
   await keyboard.type('Source URL', `mysql://penstock:wrong@127.0.0.1:${process.env.SOURCE_PORT}/depot`);
   await keyboard.button('Continue');
   await see(/denied/i);
@@ -466,6 +467,7 @@ test('a pipeline is made from two URLs, shows its tables, and can be paused, res
   await keyboard.button('Continue');
   await keyboard.type('Joined documents as JSON (optional)', '{"stock": {"root": "pallets"}}');
   await keyboard.button('Continue');
+  await keyboard.button('URL');
   await keyboard.type('Target URL', `postgres://postgres:secret@127.0.0.1:${process.env.TARGET_PORT}/postgres`);
   await keyboard.button('Continue');
   await keyboard.button('Preview');
