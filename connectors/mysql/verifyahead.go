@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"math/bits"
 	"slices"
 	"sync"
 	"time"
@@ -19,7 +20,9 @@ const (
 	minBurst         = 3
 	maxAheadReaders  = 8
 	tablesPerReader  = 8 // at least, since connecting takes about as many round trips
-	maxTablesAhead   = 256
+
+	// Most of thousands of tables rest. So each verification of a burst pays for only so many of them.
+	tablesAheadPerVerification = 40
 )
 
 // verificationBurst counts the verifications that have followed each other without a pause.
@@ -28,23 +31,29 @@ type verificationBurst struct {
 	endedAt time.Time
 }
 
-// note is called after a verification, with its start and the time of one of its round trips. It reports whether more are
-// likely to follow.
-func (b *verificationBurst) note(began time.Time, roundTrip time.Duration) bool {
+// note is called after a verification, with its start and the time of one of its round trips. It returns how many
+// tables may be verified ahead now, which is none unless the length of the burst has doubled.
+func (b *verificationBurst) note(began time.Time, roundTrip time.Duration) (maxTables int) {
 	if b.length++; roundTrip < distantRoundTrip || began.Sub(b.endedAt) > roundTrip {
 		b.length = 1
 	}
 	b.endedAt = time.Now()
-	return b.length%minBurst == 0
+
+	if b.length%minBurst != 0 || bits.OnesCount(uint(b.length/minBurst)) != 1 {
+		return 0
+	}
+	return b.length * tablesAheadPerVerification
 }
 
-// verifyAhead verifies definitions for the rows before a position that the log has reached. A table that differs or can't be
-// read is left to verifyForRows.
-func (s *sender) verifyAhead(ctx context.Context, end binlog.Position) {
+// verifyAhead verifies definitions for the rows before a position that the log has reached, unless more than maxTables
+// need that. A table that differs or can't be read is left to verifyForRows.
+func (s *sender) verifyAhead(ctx context.Context, end binlog.Position, maxTables int) {
 	tables := slices.DeleteFunc(slices.Clone(s.tables.Catalog.Tables()), func(t *schema.Table) bool {
 		return t.IsSequence || !s.settings.IsCaptured(t.ID) || s.conn.Order.IsBefore(s.commit.Start, s.verified[t])
 	})
-	tables = tables[:min(len(tables), maxTablesAhead)]
+	if len(tables) > min(maxTables, maxVerified/2) {
+		return
+	}
 
 	var running sync.WaitGroup
 	present, readers := make([]*schema.Table, len(tables)), min(len(tables)/tablesPerReader, maxAheadReaders)

@@ -15,7 +15,7 @@ func TestOnlyABurstOfDistantVerificationsReadsAhead(t *testing.T) {
 			burst, reads := verificationBurst{}, 0
 			for range 2 * minBurst {
 				time.Sleep(c.pause)
-				if burst.note(time.Now(), c.roundTrip) {
+				if burst.note(time.Now(), c.roundTrip) > 0 {
 					reads++
 				}
 			}
@@ -24,4 +24,15 @@ func TestOnlyABurstOfDistantVerificationsReadsAhead(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestABurstReadsAheadInProportionToItsLength(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		burst, tables := verificationBurst{}, 0
+		for length := 1; length <= 1000; length++ {
+			if tables += burst.note(time.Now(), 20*time.Millisecond); tables > 80*length {
+				t.Fatalf("%d verifications may read %d tables ahead", length, tables)
+			}
+		}
+	})
 }

@@ -48,8 +48,8 @@ func (s *sender) verifyForRows(
 	if !errors.Is(err, errRebuiltLater) { // otherwise the next table map may be from after the change
 		s.verified[table] = end
 	}
-	if s.burst.note(began, roundTrip) {
-		s.verifyAhead(ctx, end)
+	if maxTables := s.burst.note(began, roundTrip); maxTables > 0 {
+		s.verifyAhead(ctx, end, maxTables)
 	}
 	return table, nil
 }
