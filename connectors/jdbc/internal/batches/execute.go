@@ -77,7 +77,7 @@ func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement
 		found, err = int64(len(rows)), b.runLoad(ctx, tx, s, rows)
 	case tx.Kept != nil && mayKeep(s, rows):
 		found, err = int64(len(rows)), b.runKept(ctx, tx.Kept, s, rows)
-	case s.Verb == statements.Upsert && tx.UpdatesRanges && len(rows) >= minRangeRows && hasRangeShape(s):
+	case s.Verb == statements.Upsert && tx.AllowsRanges != nil && len(rows) >= minRangeRows && hasRangeShape(s):
 		found, err = int64(len(rows)), b.upsertRanges(ctx, tx, s, rows)
 	case s.Verb == statements.Insert && s.Table.AllowsCopy:
 		found, err = b.runCopy(ctx, tx, s, rows)

@@ -80,12 +80,12 @@ func (b *Batch) planRanges(s statements.Statement, rows []*Change) (ranges []key
 // upsertRanges upserts rows into MySQL, by ranges if their keys allow it.
 func (b *Batch) upsertRanges(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) error {
 	ranges, highest := b.planRanges(s, rows)
-	if ranges != nil { // new rows usually have keys above all others
-		found, err := sqldb.Texts(ctx, tx, s.SelectKeysFrom(highest, 1))
+	if ranges != nil {
+		mayUpdate, err := mayUpdateUpTo(ctx, tx, s, highest)
 		if err != nil {
 			return err
 		}
-		if len(found) == 0 {
+		if !mayUpdate {
 			ranges = nil
 		}
 	}
@@ -107,6 +107,15 @@ func (b *Batch) upsertRanges(ctx context.Context, tx *Transaction, s statements.
 
 	_, err := b.runPrepared(ctx, tx, s, rows)
 	return err
+}
+
+// mayUpdateUpTo reports whether ranges up to a key are allowed, and likely to exist. New rows usually have the highest keys.
+func mayUpdateUpTo(ctx context.Context, tx *Transaction, s statements.Statement, highest int64) (bool, error) {
+	found, err := sqldb.Texts(ctx, tx, s.SelectKeysFrom(highest, 1))
+	if err != nil || len(found) == 0 {
+		return false, err
+	}
+	return tx.AllowsRanges()
 }
 
 // appendRangeArguments appends the arguments of [statements.UpdateRange].

@@ -33,7 +33,8 @@ type Transaction struct {
 	Loader  *DataLoader     // nil unless it writes a load into MySQL
 	Kept    *KeptStatements // nil unless it writes a group of tables into MySQL
 
-	UpdatesRanges bool // it writes the changes of a replica in MySQL, see keyranges.go
+	// AllowsRanges reports whether updates may replace upserts, see keyranges.go. It is nil except for a backlog into MySQL.
+	AllowsRanges func() (bool, error)
 
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt

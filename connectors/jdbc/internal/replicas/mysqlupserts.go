@@ -3,11 +3,14 @@ package replicas
 import (
 	"cmp"
 	"context"
+	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 // upsertManyInMySQL is writeRows for a backlog, which the server's one thread limits. The next rows are encoded while the server
@@ -20,9 +23,11 @@ func (r *Target) upsertManyInMySQL(
 		return err
 	}
 
-	// A range writes its new rows last, which a unique index may not allow. A user's table may have triggers for inserts.
-	tx.UpdatesRanges = !known.HasUniqueIndex && !t.IsPrepared && !r.DB.IsOceanBase()
-	defer func() { tx.UpdatesRanges = false }()
+	// A range writes its new rows last, which a unique index may not allow.
+	if !known.HasUniqueIndex && !t.IsPrepared && !r.DB.IsOceanBase() {
+		tx.AllowsRanges = sync.OnceValues(func() (bool, error) { return r.lacksInsertTriggers(ctx, tx, r.NameOf(t)) })
+		defer func() { tx.AllowsRanges = nil }()
+	}
 
 	encoded := [...]*batches.Batch{r.takeBatch(), r.takeBatch()}
 	defer r.batches.Put(encoded[0])
@@ -40,4 +45,19 @@ func (r *Target) upsertManyInMySQL(
 		writing.Go(func() error { return runBatch(ctx, tx, next) })
 	}
 	return writing.Wait()
+}
+
+const insertTriggersQuery = `SELECT trigger_name FROM information_schema.triggers
+WHERE event_object_schema = ? AND event_object_table = ? AND event_manipulation = 'INSERT' AND action_timing = 'BEFORE'`
+
+// lacksInsertTriggers reports whether a table is known to have no trigger that an upsert fires, and an update does not.
+func (r *Target) lacksInsertTriggers(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (bool, error) {
+	database := cmp.Or(name.Catalog, r.DB.Database())
+	grants, err := sqldb.Texts(ctx, tx, "SHOW GRANTS")
+	if err != nil || slices.Contains(lackedPrivileges(slices.Concat(grants...), database), "TRIGGER") {
+		return false, err // the server hides triggers from such a user
+	}
+
+	triggers, err := sqldb.Texts(ctx, tx, insertTriggersQuery, database, name.Table)
+	return len(triggers) == 0, err
 }
