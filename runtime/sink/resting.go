@@ -80,7 +80,9 @@ func (t *Task) restQuietTopics(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
-			t.pauseQuietTopics()
+			if t.pauseQuietTopics() > 0 {
+				t.cfg.Log.Debug("quiet topics are no longer fetched", "resting", r.count.Load())
+			}
 		case <-r.hasWoken:
 			began := time.Now()
 			t.resumeWokenTopics()
@@ -94,9 +96,10 @@ func (t *Task) restQuietTopics(ctx context.Context) {
 }
 
 // pauseQuietTopics lets the topics rest that are read to their ends, and have had no record since the last call.
-func (t *Task) pauseQuietTopics() {
+// It returns their number.
+func (t *Task) pauseQuietTopics() int {
 	if t.partitions.count() < minPacedPartitions {
-		return
+		return 0
 	}
 
 	r := &t.resting
@@ -117,6 +120,7 @@ func (t *Task) pauseQuietTopics() {
 		t.client.PauseFetchTopics(quiet...)
 		r.count.Add(int64(len(quiet)))
 	}
+	return len(quiet)
 }
 
 func (t *Task) resumeWokenTopics() {

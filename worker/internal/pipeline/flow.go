@@ -52,7 +52,7 @@ func keepsPastRows(mode string) bool { return mode != "" && mode != "mirror" }
 
 // AllTables returns the tables that the source or a target reports, by their topics.
 func (f Flow) AllTables() map[string]connectapi.TableStatus {
-	all := map[string]connectapi.TableStatus{}
+	all := make(map[string]connectapi.TableStatus, len(f.Source.Tables))
 	for _, target := range f.Targets {
 		maps.Copy(all, target.Tables)
 	}
