@@ -46,7 +46,7 @@ machine() {
 }
 
 declare -A smoke_flags=(
-  [path]="-rows 100000 -rounds 1"
+  [path]="-rows 100000 -rounds 1 -length 2m"
   [registry]="-schemas 1000 -starts 1"
   [pluginwire]="-records 10000 -rounds 1"
   [broker]="-rounds 1 -window 300ms -queues 10,1000"
@@ -116,6 +116,7 @@ part sync-documents "joined documents beside PGSync, and a change to all of them
 part sync-scopes "a dropped partition or a new tenant, beside a whole resync" program path -only sync-scopes -rows 10000000
 part sync-tenants "runs, idle CPU and delays with 500 to 5,000 tables" program path -only sync-tenants
 part sync-steady "CPU and lag under a steady rate of transactions" program path -only sync-steady
+part sync-soak "whether memory, open files and disk space stop growing in two hours" program path -only sync-soak
 part sync-server-loads "a load from two servers, beside one from one" program path -only sync-server-loads -rows 2000000 -rounds 3
 part sync-servers "memory for each of 16 sources in one table" program path -only sync-servers -rows 1600000
 part sync-scale "time, memory and disk as rows, columns and values grow" program path -only sync-scale -rows 30000000

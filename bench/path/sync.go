@@ -42,6 +42,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-many":         loadManyTablesTwice,
 	"sync-tenants":      tenantsSection,
 	"sync-steady":       steadySection,
+	"sync-soak":         soakSection,
 	"sync-lag":          lagSection,
 	"sync-readers":      readersSection,
 	"sync-changes":      changesSection,

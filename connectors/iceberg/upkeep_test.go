@@ -156,6 +156,24 @@ func TestTaskDoesTheUpkeepByItself(t *testing.T) {
 	l.wantRows("0", "1", "2", "3")
 }
 
+func TestTaskRemovesOrphansAtTheirInterval(t *testing.T) {
+	l := newLake(t, config{"iceberg.upkeep.interval-ms": "10", "iceberg.upkeep.orphan-interval-ms": "10"})
+	task := l.start()
+	task.commit(numbers(0, 1)...)
+	orphan := filepath.Join(filepath.Dir(l.dataFiles()[0]), l.table(tableName).FilePrefix()+"old.parquet")
+	must(t, os.WriteFile(orphan, nil, 0o644))
+	must(t, os.Chtimes(orphan, time.Time{}, time.Now().AddDate(0, 0, -4)))
+
+	task.write(numbers(1, 2)...)
+	task.commitAtLast()
+
+	testenv.Eventually(t, time.Minute, "the orphan is removed", func() bool {
+		_, err := os.Stat(orphan)
+		return os.IsNotExist(err)
+	})
+	l.wantRows("0", "1")
+}
+
 func TestCommandRemovesOnlyOldOrphansOfItsOwn(t *testing.T) {
 	l := newLake(t, config{"iceberg.catalog.type": "sql"})
 	want := fill(l.start(), 3)

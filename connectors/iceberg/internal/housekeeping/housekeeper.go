@@ -18,9 +18,6 @@ import (
 )
 
 const (
-	// orphanInterval is how often a table is searched for orphans, on average. The search lists all its files.
-	orphanInterval = 24 * time.Hour
-
 	// A replica gets a commit every ten seconds, with a data file and a delete file that each query has to open. So unless the user
 	// has set the interval, a replica with busyCommits since its last upkeep gets an extra round, of which there is one each busyInterval.
 	busyCommits  = 5
@@ -156,7 +153,7 @@ func (h *Housekeeper) keep(ctx context.Context, table, branch string, interval t
 	}
 
 	options := upkeep.Options{MaxBytes: h.settings.UpkeepBytes}
-	if rand.N(orphanInterval) < interval { // by chance, so that no state is needed
+	if rand.N(h.settings.OrphanInterval) < interval { // by chance, so that no state is needed
 		options.OrphanAge = h.settings.OrphanAge
 	}
 

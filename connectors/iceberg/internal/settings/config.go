@@ -78,6 +78,7 @@ type Config struct {
 	UpkeepInterval time.Duration `connect:"iceberg.upkeep.interval-ms,default=300000,min=-1,group=Upkeep" doc:"How often (ms) a table that is written is compacted, and its snapshots expire. -1: never."`
 	UpkeepBytes    int64         `connect:"iceberg.upkeep.max-bytes,default=1073741824,min=1,importance=low,group=Upkeep" doc:"About how many bytes of data files one compaction reads at most."`
 	OrphanAge      time.Duration `connect:"iceberg.upkeep.orphan-age-ms,default=259200000,min=3600000,importance=low,group=Upkeep" doc:"The age (ms) at which files of commits that never took place are removed."`
+	OrphanInterval time.Duration `connect:"iceberg.upkeep.orphan-interval-ms,default=86400000,min=1,importance=low,group=Upkeep" doc:"How often (ms), on average, maintenance lists a table's files to find orphans."`
 }
 
 // ReplicaConfig is replica.Config under a name that Config can embed.

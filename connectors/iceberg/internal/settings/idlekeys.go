@@ -56,7 +56,8 @@ func (s *Settings) KeyConditions() []idlekeys.Condition {
 		when(s.isSetForEachTable("id-columns"), overridden, all+"default-id-columns"),
 		when(s.isSetForEachTable("partition-by"), overridden, all+"default-partition-by"),
 
-		when(s.UpkeepInterval <= 0, "while iceberg.upkeep.interval-ms turns table maintenance off", "iceberg.upkeep.max-bytes"),
+		when(s.UpkeepInterval <= 0, "while iceberg.upkeep.interval-ms turns table maintenance off",
+			"iceberg.upkeep.max-bytes", "iceberg.upkeep.orphan-interval-ms"),
 		when(s.CatalogKind != "", "beside iceberg.catalog.type", "iceberg.catalog.catalog-impl"),
 		when(s.Catalog.Kind != tables.SQL, "with a "+s.Catalog.Kind+" catalog", "iceberg.catalog"),
 		when(s.Catalog.Kind == tables.REST && !signs, "without "+rest+"sigv4-enabled=true",
