@@ -222,6 +222,8 @@ need_packages() { # what checks the Debian package, the container image and the 
   install_conda helm kubernetes-helm=4.2.0
 }
 
+need_qemu() { install_commands qemu-aarch64:qemu-user; }
+
 need_chdb() { install_python chdb --no-deps chdb==4.6.0 chdb-core==26.11.1; } # the others are for data frames
 
 need_clickhouse() {
@@ -259,6 +261,7 @@ need_spark_lakes() {
   need_spark
   install_jars spark-lakes
 }
+
 need_trino() { install_conda trino-server trino-server=434 trino; }
 
 need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }

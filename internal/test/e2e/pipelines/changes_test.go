@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -130,6 +131,34 @@ func followChanges(db *database, p *pipeline, changes []change, perRun int) {
 			expectEqual(db, p.targets...)
 		}
 	}
+}
+
+// followChangesThroughKill makes a third of the changes beside a running pipeline, a third just before its kill, and the
+// rest before its restart. It compares the targets after the load, after the first third, and at the end.
+func followChangesThroughKill(db *database, p *pipeline, changes []change) {
+	db.t.Helper()
+	makeThird := func(number int) {
+		for _, c := range changes[number*len(changes)/3 : (number+1)*len(changes)/3] {
+			db.change(c)
+		}
+	}
+	p.once()
+	expectEqual(db, p.targets...)
+
+	p.start()
+	testenv.Eventually(db.t, 4*patience, "the pipeline takes commands", p.isListening) // an emulator starts slowly
+	p.expectOf("wait "+db.name, 0, "caught up")
+	makeThird(0)
+	p.expectOf("wait "+db.name, 0, "caught up")
+	expectEqual(db, p.targets...)
+
+	makeThird(1)
+	p.letWork(2 * time.Second)
+	p.kill()
+
+	makeThird(2)
+	p.once()
+	expectEqual(db, p.targets...)
 }
 
 func TestTargetsFollowOrdinaryChanges(t *testing.T) {
