@@ -262,6 +262,11 @@ need_spark_lakes() {
   install_jars spark-lakes
 }
 
+need_spark_4() {
+  install_jars spark-4
+  install_python spark-4/venv pyspark==4.0.1
+}
+
 need_trino() { install_conda trino-server trino-server=434 trino; }
 
 need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }

@@ -21,7 +21,7 @@ for row in spark.read.format("iceberg").load(sys.argv[2]).selectExpr(sys.argv[3]
 func Spark(t testing.TB, folder, expression string) (values []string, err error) {
 	t.Helper()
 	Need(t, "spark")
-	return runSpark(t, sparkProgram, jarsOf("spark", "*"), folder, expression)
+	return runSpark(t, "pyspark", sparkProgram, jarsOf("spark", "*"), folder, expression)
 }
 
 const sparkSQLProgram = `
@@ -46,19 +46,38 @@ func SparkInCatalog(t testing.TB, catalogURL string, statements ...string) ([]st
 	settings := "spark.sql.extensions=org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions " +
 		"spark.sql.catalog.lake=org.apache.iceberg.spark.SparkCatalog spark.sql.catalog.lake.type=rest " +
 		"spark.sql.catalog.lake.io-impl=org.apache.iceberg.hadoop.HadoopFileIO spark.sql.catalog.lake.uri=" + catalogURL
-	return runSpark(t, sparkSQLProgram, append([]string{jarsOf("spark", "*"), settings}, statements...)...)
+	return runSpark(t, "pyspark", sparkSQLProgram, append([]string{jarsOf("spark", "*"), settings}, statements...)...)
 }
+
+const sparkDeltaSettings = "spark.sql.extensions=io.delta.sql.DeltaSparkSessionExtension " +
+	"spark.databricks.delta.snapshotPartitions=1 " +
+	"spark.sql.catalog.spark_catalog=org.apache.spark.sql.delta.catalog.DeltaCatalog"
 
 // SparkWith is like [SparkInCatalog] for a Spark that knows the format delta or hudi.
 func SparkWith(t testing.TB, format string, statements ...string) ([]string, error) {
 	t.Helper()
 	Need(t, "spark-lakes")
-	settings := "spark.sql.extensions=io.delta.sql.DeltaSparkSessionExtension spark.databricks.delta.snapshotPartitions=1 " +
-		"spark.sql.catalog.spark_catalog=org.apache.spark.sql.delta.catalog.DeltaCatalog"
+	settings := sparkDeltaSettings
 	if format == "hudi" {
 		settings = "spark.serializer=org.apache.spark.serializer.KryoSerializer"
 	}
-	return runSpark(t, sparkSQLProgram, append([]string{jarsOf("spark-lakes", format+"*"), settings}, statements...)...)
+	return runSpark(t, "pyspark", sparkSQLProgram, append([]string{jarsOf("spark-lakes", format+"*"), settings}, statements...)...)
+}
+
+// Spark4 is like [SparkInCatalog] for Spark 4, which reads Delta tables by their paths, and Iceberg tables in folder
+// catalogs. warehouses maps the names of those catalogs to their folders.
+func Spark4(t testing.TB, warehouses map[string]string, statements ...string) ([]string, error) {
+	t.Helper()
+	Need(t, "spark-4")
+	settings := []string{sparkDeltaSettings}
+	for name, folder := range warehouses {
+		key := "spark.sql.catalog." + name
+		settings = append(settings, key+"=org.apache.iceberg.spark.SparkCatalog", key+".type=hadoop", key+".warehouse="+folder)
+	}
+
+	jars := jarsOf("spark-4", "iceberg*") + "," + jarsOf("spark-4", "delta*")
+	args := append([]string{jars, strings.Join(settings, " ")}, statements...)
+	return runSpark(t, "spark-4/venv", sparkSQLProgram, args...)
 }
 
 func jarsOf(part, pattern string) string {
@@ -66,8 +85,9 @@ func jarsOf(part, pattern string) string {
 	return strings.Join(jars, ",")
 }
 
-func runSpark(t testing.TB, program string, args ...string) (values []string, err error) {
-	python := exec.CommandContext(t.Context(), filepath.Join(Cache(), "pyspark", "bin", "python"), append([]string{"-c", program}, args...)...)
+// runSpark runs a program with the Python of a virtual environment in the cache.
+func runSpark(t testing.TB, venv, program string, args ...string) (values []string, err error) {
+	python := exec.CommandContext(t.Context(), filepath.Join(Cache(), venv, "bin", "python"), append([]string{"-c", program}, args...)...)
 	python.Dir = t.TempDir()
 	python.Env = append(python.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 	printed, err := runWith(python, nil)
