@@ -1,6 +1,7 @@
 #!/bin/bash
 # matrix.sh [REGEXP] runs the tests of the MySQL, PostgreSQL and JDBC sources on each server whose name matches. These are
-# the tests that CI runs on one version. RUN=REGEXP and SKIP=REGEXP choose among them. The logs go to bin/matrix.
+# the tests that CI runs on one version. Each database is also the source of one whole pipeline.
+# RUN=REGEXP and SKIP=REGEXP choose among the tests. The logs go to bin/matrix.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=$PWD/bin/matrix
@@ -36,11 +37,17 @@ choose() { # choose SERVER sets need, packages and variables
   esac
 }
 
-run_package() { # run_package PACKAGE prints what its tests print
+run_package() { # run_package FOLDER REGEXP prints what the matching tests print
   local binary=$binaries/${1//\//-}.test
-  [ -x "$binary" ] || CGO_ENABLED=0 go test -c -trimpath -vet=off -o "$binary" "./connectors/$1" || return
-  (cd "connectors/$1" && env "${variables[@]}" nice -n 10 "$binary" -test.v -test.timeout 30m \
-    -test.run "${RUN:-}" -test.skip "${SKIP:-}")
+  [ -x "$binary" ] || CGO_ENABLED=0 go test -c -trimpath -tags=nomsgpack -vet=off -o "$binary" "./$1" || return
+  (cd "$1" && env "${variables[@]}" nice -n 10 "$binary" -test.v -test.timeout 30m \
+    -test.run "$2" -test.skip "${SKIP:-}")
+}
+
+run_pipeline() { # run_pipeline SERVER
+  local name=TestAPipelineFollowsThisVersionOfItsSource
+  [[ $1 != pgbouncer-* && $name =~ ${RUN:-.} ]] || return 0
+  TEST_TIER=oracle run_package internal/test/e2e/pipelines "^$name\$"
 }
 
 status=0
@@ -51,11 +58,13 @@ for server in "${servers[@]}"; do
 
   log=$out/$server.log result=ok
   for package in "${packages[@]}"; do
-    run_package "$package" || result=FAILED status=1
+    run_package "connectors/$package" "${RUN:-}" || result=FAILED status=1
   done > "$log" 2>&1
+  run_pipeline "$server" >> "$log" 2>&1 || result=FAILED status=1
 
-  printf '%-22s %-6s %5d passed, %d failed, %d need another version\n' "$server" $result \
-    "$(grep -c -- '--- PASS' "$log")" "$(grep -c -- '--- FAIL' "$log")" "$(grep -c 'not in this version' "$log")"
+  printf '%-22s %-6s %5d passed, %d failed, %d skipped (%d need another version)\n' "$server" $result \
+    "$(grep -c -- '--- PASS' "$log")" "$(grep -c -- '--- FAIL' "$log")" "$(grep -c -- '--- SKIP' "$log")" \
+    "$(grep -c 'not in this version' "$log")"
   grep -- '--- FAIL' "$log" || true
 done
 exit $status
