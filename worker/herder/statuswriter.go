@@ -151,6 +151,46 @@ func (w *statusWriter) putActiveTopic(connector string, task int, topic topics.A
 	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic}, nil)
 }
 
+// writeActiveTopics carries out a write of the kind writeActiveTopic, together with those that follow it in the queue.
+// A pipeline has thousands of them, for which all states would wait.
+func (w *statusWriter) writeActiveTopics(ctx context.Context, first statusWrite) error {
+	writes := w.takeActiveTopics(first)
+	uses := make([]topics.TopicUse, len(writes))
+	for i, write := range writes {
+		uses[i] = topics.TopicUse{Connector: write.connector, Task: write.task, Topic: write.topic}
+	}
+
+	err := w.store.PutActiveTopics(ctx, uses...)
+	if err != nil {
+		for _, write := range slices.Backward(writes[1:]) { // the caller deals with the first
+			w.putBack(write, nil)
+		}
+	}
+	return err
+}
+
+// takeActiveTopics returns first, and the writes for other active topics that it takes from the front of the queue.
+func (w *statusWriter) takeActiveTopics(first statusWrite) []statusWrite {
+	const maxWrites = 500
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	writes := []statusWrite{first}
+	for _, write := range w.queue {
+		isSame := func(taken statusWrite) bool {
+			return taken.topic.Name == write.topic.Name && taken.connector == write.connector
+		}
+		if write.kind != writeActiveTopic || len(writes) == maxWrites || slices.ContainsFunc(writes, isSame) {
+			break
+		}
+		writes = append(writes, write)
+		delete(w.states, write)
+	}
+
+	w.queue = w.queue[len(writes)-1:]
+	return writes
+}
+
 // putTables has the tables of a task written.
 func (w *statusWriter) putTables(report runtime.TableReport) {
 	w.mu.Lock()
@@ -216,9 +256,18 @@ func (w *statusWriter) enqueueLast(write statusWrite, status *topics.Status) {
 		delete(w.states, write)
 		w.queue = slices.DeleteFunc(w.queue, func(other statusWrite) bool { return other == write })
 	}
-	if len(w.queue) < maxQueuedWrites {
+	if len(w.queue) < maxQueuedWrites || len(w.queue)-w.countActiveTopicsLocked() < maxQueuedWrites {
 		w.enqueueLocked(write, status)
 	}
+}
+
+func (w *statusWriter) countActiveTopicsLocked() (count int) {
+	for i := range w.queue {
+		if w.queue[i].kind == writeActiveTopic {
+			count++
+		}
+	}
+	return count
 }
 
 // maxQueuedWrites keeps a plugin that makes up conditions from filling the queue while the broker is away.
@@ -340,7 +389,7 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 
 	switch {
 	case write.kind == writeActiveTopic:
-		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
+		return w.writeActiveTopics(ctx, write)
 	case write.kind == writeTables:
 		return w.writeNewestTables(ctx, write)
 	case write.kind == writeCondition:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -158,5 +160,35 @@ func TestLongTextsKeepTheirBeginAndTheirEnd(t *testing.T) {
 	hasBothEnds := strings.HasPrefix(got, "begin é") && strings.HasSuffix(got, "é end")
 	if !hasBothEnds || !strings.Contains(got, "bytes are left out") {
 		t.Errorf("it begins with %q and ends with %q", got[:20], got[len(got)-20:])
+	}
+}
+
+func TestThousandsOfActiveTopicsTakeFewWritesAndCrowdOutNoCondition(t *testing.T) {
+	const maxRequests = maxQueuedWrites / 10
+	cluster, clients := kafkatest.NewCluster(t)
+	store := openStatuses(t.Context(), t, clients)
+	var requests atomic.Int64
+	cluster.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+		requests.Add(1)
+		return nil, nil, false
+	})
+
+	w := newStatusWriter(store, "here", func() error { return nil }, discardLog)
+	w.joined(1)
+	for i := range maxQueuedWrites {
+		w.putActiveTopic("c", 0, topics.ActiveTopic{Name: fmt.Sprint("t", i)})
+	}
+	w.resolve("c", connectapi.Resolution{})
+	if last := w.queue[len(w.queue)-1]; last.kind != resolveConditions {
+		t.Error("the resolution of a condition was dropped")
+	}
+
+	for write, status, ok := w.next(); ok; write, status, ok = w.next() {
+		if err := w.write(write, status); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if stored := len(store.ActiveTopics("c")); stored != maxQueuedWrites || requests.Load() > maxRequests {
+		t.Errorf("%d of %d topics were stored in %d requests", stored, maxQueuedWrites, requests.Load())
 	}
 }

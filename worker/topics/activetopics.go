@@ -101,35 +101,58 @@ func (t ActiveTopic) lossAfter(before ActiveTopic) (_ connectapi.Condition, mayL
 
 // PutActiveTopic notes that a task uses a topic, unless that is known already. If the topic has changed in a way that harms
 // a sink, it also stores a condition.
-func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic ActiveTopic) (err error) {
-	s.mu.Lock()
-	before, isKnown := s.activeTopics[connector][topic.Name]
-	s.mu.Unlock()
-	if isKnown && (topic.ID == "" || topic.ID == before.ID) && topic.Partitions <= before.Partitions {
-		return nil
-	}
+func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic ActiveTopic) error {
+	return s.PutActiveTopics(ctx, TopicUse{Connector: connector, Task: task, Topic: topic})
+}
 
+// TopicUse says that a task uses a topic.
+type TopicUse struct {
+	Connector string
+	Task      int
+	Topic     ActiveTopic
+}
+
+// PutActiveTopics is like [Statuses.PutActiveTopic] with one write for all uses, of which no two may have the same
+// connector and topic.
+func (s *Statuses) PutActiveTopics(ctx context.Context, uses ...TopicUse) (err error) {
 	defer func() {
 		if err != nil {
-			s.topicResets.Add(1) // so that the task reports the topic again
+			s.topicResets.Add(1) // so that the tasks report their topics again
 		}
 	}()
-	if loss, mayLack := topic.lossAfter(before); mayLack {
-		if err := s.PutCondition(ctx, connector, task, loss); err != nil {
-			return err
+
+	var records []table.Record
+	for _, use := range uses {
+		topic := use.Topic
+		s.mu.Lock()
+		before, isKnown := s.activeTopics[use.Connector][topic.Name]
+		s.mu.Unlock()
+		if isKnown && (topic.ID == "" || topic.ID == before.ID) && topic.Partitions <= before.Partitions {
+			continue
 		}
+
+		if loss, mayLack := topic.lossAfter(before); mayLack {
+			if err := s.PutCondition(ctx, use.Connector, use.Task, loss); err != nil {
+				return err
+			}
+		}
+
+		value := encodeJSON(activeTopicValue{activeTopic{
+			Name:              topic.Name,
+			Connector:         use.Connector,
+			Task:              use.Task,
+			DiscoverTimestamp: time.Now().UnixMilli(),
+			ID:                topic.ID,
+			Partitions:        topic.Partitions,
+			HasGrown:          topic.hasGrownSince(before),
+		}})
+		records = append(records, table.Record{Key: activeTopicKey(use.Connector, topic.Name), Value: value})
 	}
 
-	value := encodeJSON(activeTopicValue{activeTopic{
-		Name:              topic.Name,
-		Connector:         connector,
-		Task:              task,
-		DiscoverTimestamp: time.Now().UnixMilli(),
-		ID:                topic.ID,
-		Partitions:        topic.Partitions,
-		HasGrown:          topic.hasGrownSince(before),
-	}})
-	return s.table.WriteApplied(ctx, table.Record{Key: activeTopicKey(connector, topic.Name), Value: value})
+	if len(records) == 0 {
+		return nil
+	}
+	return s.table.WriteApplied(ctx, records...)
 }
 
 // ResetActiveTopics forgets the active topics of a connector.
