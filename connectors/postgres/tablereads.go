@@ -14,7 +14,12 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
+	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -29,39 +34,40 @@ func (*task) Dialect() string { return tablestream.PostgreSQL }
 // tableRead reads a table beside the stream.
 type tableRead struct {
 	*tableScan
-	invisible []uint32 // transactions that were streamed, and that queries have yet to see
+	invisible []uint32 // transactions that were streamed, and that queries may have yet to see
+
+	settings    *config.Settings
+	factory     *captures.Factory
+	publication *server.Publication // or nil
+	version     cdc.Version
 }
 
-// PrepareRead implements [cdc.TableReader].
+// PrepareRead implements [cdc.TableReader]. It sends no query, since the stream and all other reads would wait for that.
 func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
-	if s.coverage.Table(r.Number) == nil {
+	table := s.coverage.Table(r.Number)
+	if table == nil {
 		return nil, tablescan.ErrChanged
 	}
 
-	var read tableRead
-	err := s.conn.InSnapshot(func(seen server.Visibility) error {
-		if s.incremental.streamed = slices.DeleteFunc(s.incremental.streamed, seen.Has); r.NeedsStreamed {
-			read.invisible = slices.Clone(s.incremental.streamed)
-		}
-		definitions, err := s.conn.Definitions(r.Number)
-		if definitions[r.Number] == nil {
-			return cmp.Or(err, error(tablescan.ErrChanged))
-		}
-
-		job := cdc.Job{Table: r.Table, TableNumber: r.Number, Condition: lookupCondition(r, definitions[r.Number])}
-		read.tableScan, err = s.planTable(s.conn, job, definitions[r.Number])
-		return err
-	})
-	if err != nil {
-		return nil, err
+	read := tableRead{
+		tableScan:   &tableScan{table: table, needsOriginals: r.NeedsOriginals},
+		settings:    s.settings,
+		factory:     s.factory.Fork(),
+		publication: s.coverage.PublicationOf(table, s.offset.Publications),
+	}
+	read.version, _ = s.replicas.Known(table.ID, table.OID)
+	if r.NeedsStreamed {
+		read.invisible = slices.Clone(s.incremental.streamed)
 	}
 
 	first := s.conn
-	read.needsOriginals, read.capture.KeepsDimensions = r.NeedsOriginals, true
 	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
 		err := first.WithSibling(ctx, func(conn *server.Conn) error {
 			read.conn = conn
 			if err := read.awaitVisibility(ctx); err != nil {
+				return err
+			}
+			if err := conn.InSnapshot(func(server.Visibility) error { return read.plan(r) }); err != nil {
 				return err
 			}
 			return cdc.ReadChunks(ctx, read, r.ChunkRows, emit)
@@ -75,6 +81,31 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 		}
 		return err
 	}, nil
+}
+
+// plan completes the scan with the columns and rows that the stream has of the table.
+func (r tableRead) plan(request cdc.TableRead) error {
+	definitions, err := r.conn.Definitions(r.table.OID)
+	d := definitions[r.table.OID]
+	if d == nil {
+		return cmp.Or(err, error(tablescan.ErrChanged))
+	}
+	d.ComputesGenerated = versions.NoteOf(r.version).ComputesGenerated
+
+	shape := withJSONArrays(shapes.Shape{Relation: d.Relation(r.table, r.publication), Definition: d}, r.version)
+	rules := r.settings.RulesFor(r.table.ID, shape.Names(), relational.Lineage{})
+	if r.capture, err = r.factory.NewCapture(r.conn, shape, rules); err != nil {
+		return err
+	}
+	r.capture.KeepsDimensions = true
+
+	filter, err := r.conn.RowFilter(r.publication, r.table)
+	if err != nil {
+		return err
+	}
+	r.job = cdc.Job{Table: request.Table, TableNumber: request.Number, Condition: lookupCondition(request, d)}
+	r.chunker, err = r.conn.NewChunker(r.table, d, d.Key, filter, r.job.Condition)
+	return err
 }
 
 func (r tableRead) awaitVisibility(ctx context.Context) error {

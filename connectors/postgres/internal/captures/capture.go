@@ -82,6 +82,13 @@ func NewFactory(s *config.Settings, source *connectapi.Schema, status *relationa
 	}
 }
 
+// Fork returns a factory for another goroutine, which knows the types that this one has read so far.
+func (c *Factory) Fork() *Factory {
+	fork := NewFactory(c.settings, c.source, c.status)
+	fork.types = maps.Clone(c.types)
+	return fork
+}
+
 // ForgetTypes makes later captures read their types again, such as the labels of an enum.
 func (c *Factory) ForgetTypes() {
 	clear(c.types)

@@ -15,6 +15,10 @@ import (
 // that with large tables would multiply the load on both databases, and nothing reliable tells the size of a table in
 // advance. So the concurrent pass is only a first attempt. It gives up on a table that turns out to be large, needs a repair,
 // or meets an error such as a limit of connections. Those tables are then verified one after another.
+//
+// A barrier costs more than a small table does, since the source may read its whole catalog for it. After the first barrier,
+// the source has met all DDL that preceded the verification. Later tables are therefore compared without one, and only a
+// table whose digests differ is compared again in the usual way.
 
 const (
 	concurrentTables = 16
@@ -67,16 +71,32 @@ func runSmall(ctx context.Context, p Pipeline, keys []pipeline.Key, report func(
 			reusing := &reusingPipeline{Pipeline: p}
 			defer reusing.closeTarget()
 
+			v := verification{pipeline: reusing, isOnlyForSmall: true}
 			for i := next(); i < len(keys); i = next() {
-				result := verification{pipeline: reusing, key: keys[i], isOnlyForSmall: true}.run(ctx)
+				v.key = keys[i]
+				result := v.run(ctx)
 				if ctx.Err() != nil || result.Verdict == api.VerdictUnreachable { // the others may have got connections
 					return
 				}
+				v.followsBarrier = v.followsBarrier || result.Verdict == api.VerdictEqual
 				report(i, result)
 			}
 		})
 	}
 	running.Wait()
+}
+
+// compareAtOnce scans both sides without a barrier. It reports whether they are equal, and only then sets the verdict.
+func (f *findings) compareAtOnce(ctx context.Context) (isEqual bool, _ error) {
+	source, target := newDigests()
+	defer source.close()
+	defer target.close()
+
+	if err := f.scan(ctx, 0, source, target); err != nil || *source.buckets != *target.buckets {
+		return false, err
+	}
+	f.conclude(api.VerdictEqual)
+	return true, nil
 }
 
 // failIfLarge returns a function that passes digests on to add, and returns errLarge after too many.

@@ -55,6 +55,7 @@ type verification struct {
 
 	isForCascade   bool // it does not wait for cascades
 	isOnlyForSmall bool // it fails for a table with more than maxSmallRows
+	followsBarrier bool // another table has passed a barrier since the user has asked
 }
 
 // attempt verifies the table, and repairs its rows. It starts again if the table is altered in place meanwhile.
@@ -69,6 +70,11 @@ func (v verification) attempt(ctx context.Context) (report api.TableVerification
 			defer f.Close()
 			f.awaitsCascades = !v.isForCascade
 
+			if v.followsBarrier && attempt == 1 {
+				if isEqual, err := f.compareAtOnce(ctx); isEqual || err != nil {
+					return err
+				}
+			}
 			if err := f.compare(ctx, v.request.RowsPerSecond); err != nil || len(f.differing) == 0 || !v.request.Repairs {
 				return err
 			}
@@ -168,6 +174,37 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 	defer source.close()
 	defer target.close()
 
+	if err := f.scan(ctx, rowsPerSecond, source, target); err != nil {
+		return err
+	}
+
+	var suspects []suspect
+	err = findSuspects(source, target, func(s suspect) error {
+		if len(f.differing) >= maxDifferences {
+			f.report.Unchecked, f.deletes = f.report.Unchecked+1, f.deletes+max(s.targetRows-s.sourceRows, 0)
+			return ctx.Err()
+		}
+		if suspects = append(suspects, s); len(suspects) < f.batchSize() {
+			return nil
+		}
+		defer func() { suspects = nil }()
+		return f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
+	})
+	if err == nil {
+		err = f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
+	}
+
+	f.conclude(api.VerdictEqual)
+	if len(f.differing) > 0 {
+		f.report.Verdict, f.report.Cause = api.VerdictDiffers, ""
+	}
+	return err
+}
+
+// scan reads the digests of both sides.
+func (f *findings) scan(ctx context.Context, rowsPerSecond int, source, target *digests) error {
+	f.report.Exceptions = nil
+
 	scans, scanCtx := errgroup.WithContext(ctx)
 	addToSource, addToTarget := source.add, target.add
 	if f.isOnlyForSmall {
@@ -192,28 +229,7 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 		return err
 	}
 	f.report.SourceRows, f.report.TargetRows = source.rows, target.rows
-
-	var suspects []suspect
-	err = findSuspects(source, target, func(s suspect) error {
-		if len(f.differing) >= maxDifferences {
-			f.report.Unchecked, f.deletes = f.report.Unchecked+1, f.deletes+max(s.targetRows-s.sourceRows, 0)
-			return ctx.Err()
-		}
-		if suspects = append(suspects, s); len(suspects) < f.batchSize() {
-			return nil
-		}
-		defer func() { suspects = nil }()
-		return f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
-	})
-	if err == nil {
-		err = f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
-	}
-
-	f.conclude(api.VerdictEqual)
-	if len(f.differing) > 0 {
-		f.report.Verdict, f.report.Cause = api.VerdictDiffers, ""
-	}
-	return err
+	return nil
 }
 
 // conclude sets a good verdict, unless some keys are undecided.

@@ -313,3 +313,55 @@ func TestEachOfManyTablesGetsOneVerdict(t *testing.T) {
 		})
 	}
 }
+
+func TestEqualSmallTablesDoNotEachWaitForABarrier(t *testing.T) {
+	f := newFake(5)
+	barriers := 0
+	f.atBarrier = func() { barriers++ }
+	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*concurrentTables)
+
+	RunAll(t.Context(), f, keys, api.VerifyRequest{}, func(i int, r api.TableVerification) {
+		if r.Verdict != api.VerdictEqual || r.SourceRows != 5 {
+			t.Errorf("table %d has the report %+v", i, r)
+		}
+	})
+
+	if barriers == 0 || barriers > concurrentTables {
+		t.Errorf("%d tables have taken %d barriers", len(keys), barriers)
+	}
+}
+
+func TestADifferenceOnlyCountsAfterABarrierOfItsTable(t *testing.T) {
+	for afterBarrier, want := range map[string]string{"a": api.VerdictEqual, "b": api.VerdictDiffers} {
+		f := newFake(5)
+		f.target["3"] = "b"
+		f.atBarrier = func() { f.target["3"] = afterBarrier }
+
+		v := verification{pipeline: f, key: pipeline.Key{Target: "copy", Topic: "t"}, followsBarrier: true}
+		if report := v.run(t.Context()); report.Verdict != want {
+			t.Errorf("the report is %+v, want the verdict %s", report, want)
+		}
+	}
+}
+
+// unreachable is a pipeline whose target refuses all sessions.
+type unreachable struct {
+	*fake
+	refused atomic.Int64
+}
+
+func (u *unreachable) OpenTarget(context.Context, string) (connectapi.Scanner, error) {
+	u.refused.Add(1)
+	return nil, connectapi.NotConnectedError(errors.New("too many connections"))
+}
+
+func TestAGoroutineWithoutAConnectionLeavesTheTablesToTheOthers(t *testing.T) {
+	p := &unreachable{fake: newFake(5)}
+	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*concurrentTables)
+
+	runSmall(t.Context(), p, keys, func(int, api.TableVerification) {})
+
+	if refused := p.refused.Load(); refused != concurrentTables {
+		t.Errorf("%d goroutines have taken %d tables", concurrentTables, refused)
+	}
+}
