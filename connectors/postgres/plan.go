@@ -74,23 +74,36 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 	}
 
 	inventory.Domain.NoNULCharacters = true
-	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
+	var captured []*server.Table
 	for _, table := range c.Tables {
 		isPart := table.Parent != nil || table.IsChunk()
 		if s.IsCaptured(table.ID) {
-			inventory.Sizes[table.ID] = t.sizeOf(table)
+			captured = append(captured, table)
 		} else if !isPart && !s.SkipsAsWorkTable(table.ID) {
 			inventory.Uncaptured = append(inventory.Uncaptured, table.ID)
 		}
 	}
+	inventory.Sizes = t.sizesOf(captured)
 	return inventory, nil
 }
 
-// sizeOf returns the size of a table with its partitions. The catalog has no pages for a table that was never analyzed.
-func (t *task) sizeOf(table *server.Table) tablescan.Size {
-	hasRows := func(leaf *server.Table) bool { return !t.conn.IsEmpty(leaf) }
-	if table.Bytes == 0 && table.FirstLeaf(hasRows) != nil {
-		return tablescan.Size{Rows: -1, Bytes: -1}
+// sizesOf returns the sizes of tables with their partitions. The catalog has no pages for a table that was never analyzed.
+func (t *task) sizesOf(tables []*server.Table) map[cdc.TableID]tablescan.Size {
+	var unknown []*server.Table
+	for _, table := range tables {
+		if table.Bytes == 0 {
+			unknown = append(unknown, table.WithPartitions()...)
+		}
 	}
-	return tablescan.Size{Rows: table.Rows, Bytes: table.Bytes}
+	areEmpty := t.conn.AreEmpty(unknown)
+	hasRows := func(leaf *server.Table) bool { return !areEmpty[leaf.OID] }
+
+	sizes := map[cdc.TableID]tablescan.Size{}
+	for _, table := range tables {
+		sizes[table.ID] = tablescan.Size{Rows: table.Rows, Bytes: table.Bytes}
+		if table.Bytes == 0 && table.FirstLeaf(hasRows) != nil {
+			sizes[table.ID] = tablescan.Size{Rows: -1, Bytes: -1}
+		}
+	}
+	return sizes
 }

@@ -33,26 +33,29 @@ func (t *task) CatalogVersion() (string, error) {
 }
 
 // ReadSequences implements [cdc.StructureReader].
-func (t *task) ReadSequences(tables []cdc.TableRef) (values []tablescan.Sequence, _ error) {
+func (t *task) ReadSequences(tables []cdc.TableRef) ([]tablescan.Sequence, error) {
 	structures, err := t.ReadStructures(tables)
 	if err != nil {
 		return nil, err
 	}
 
+	var names, owners []tablestream.Name
+	var columns []string
 	for i, table := range tables {
 		if structures[i] == nil {
 			return nil, fmt.Errorf("the sequences of table %s can't be found, since it is locked or gone. Try again", table.ID)
 		}
 		for _, sequence := range structures[i].Sequences {
-			value, err := t.conn.SequenceValue(sequence.Name)
-			if err != nil {
-				return nil, err
-			}
-			value.Table, value.Column = tablestream.Name{Namespace: table.ID.Namespace, Table: table.ID.Name}, sequence.Column
-			values = append(values, value)
+			names, columns = append(names, sequence.Name), append(columns, sequence.Column)
+			owners = append(owners, tablestream.Name{Namespace: table.ID.Namespace, Table: table.ID.Name})
 		}
 	}
-	return values, nil
+
+	values, err := t.conn.SequenceValues(names)
+	for i := range values {
+		values[i].Table, values[i].Column = owners[i], columns[i]
+	}
+	return values, err
 }
 
 // ListOtherObjects implements [cdc.StructureReader].

@@ -273,22 +273,56 @@ func (c *Conn) CatalogVersion() (string, error) {
 
 // SequenceValue returns the state of a sequence, without its table and column.
 func (c *Conn) SequenceValue(name tablestream.Name) (value tablescan.Sequence, err error) {
-	quoted := QuoteTable(cdc.TableID{Namespace: name.Namespace, Name: name.Table})
-	row, err := firstRow(c.Query("SELECT last_value, is_called, seqincrement FROM " + quoted + ", pg_sequence " +
-		"WHERE seqrelid = " + QuoteText(quoted) + "::regclass"))
+	row, err := firstRow(c.Query("SELECT " + sequenceSelection(name)))
 	if Code(err) == CodeNoPrivilege {
 		return value, fmt.Errorf("reading sequence %s: %w. Run GRANT SELECT ON ALL SEQUENCES IN SCHEMA %s TO %s",
 			name, err, QuoteName(name.Namespace), QuoteName(c.target.User))
 	} else if err != nil {
 		return value, fmt.Errorf("reading sequence %s: %w", name, err)
 	}
+	return parseSequence(name, *row), nil
+}
 
+// SequenceValues is like SequenceValue for some sequences.
+func (c *Conn) SequenceValues(names []tablestream.Name) (values []tablescan.Sequence, _ error) {
+	const sequencesPerQuery = 64 // each takes a lock
+	for some := range slices.Chunk(names, sequencesPerQuery) {
+		queries := make([]string, len(some))
+		for i, name := range some {
+			queries[i] = fmt.Sprintf("SELECT %d, %s", i, sequenceSelection(name))
+		}
+
+		rows, err := c.Query(strings.Join(queries, " UNION ALL ") + " ORDER BY 1")
+		for i, name := range some {
+			if err == nil && len(rows) == len(some) {
+				values = append(values, parseSequence(name, fields(rows[i][1:])))
+				continue
+			}
+
+			value, err := c.SequenceValue(name) // its error names the sequence
+			if err != nil {
+				return nil, err
+			}
+			values = append(values, value)
+		}
+	}
+	return values, nil
+}
+
+// sequenceSelection returns what follows SELECT in the query for the state of a sequence.
+func sequenceSelection(name tablestream.Name) string {
+	quoted := QuoteTable(cdc.TableID{Namespace: name.Namespace, Name: name.Table})
+	return "last_value, is_called, seqincrement FROM " + quoted + ", pg_sequence " +
+		"WHERE seqrelid = " + QuoteText(quoted) + "::regclass"
+}
+
+func parseSequence(name tablestream.Name, row fields) tablescan.Sequence {
 	last, isCalled, increment := big.NewInt(row.number()), row.flag(), big.NewInt(row.number())
-	value = tablescan.Sequence{Name: name, Next: last.String()}
+	value := tablescan.Sequence{Name: name, Next: last.String()}
 	if isCalled {
 		value.Last, value.Next = last.String(), increment.Add(last, increment).String()
 	}
-	return value, nil
+	return value
 }
 
 // otherObjectsQuery lists the objects in the schemas of some tables that belong to no extension and no table.

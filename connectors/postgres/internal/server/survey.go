@@ -198,6 +198,9 @@ const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum))))`
 
 // Objects below the OID 16384 come with the server. The argument says whether to look for [Table.UnsentColumn].
+//
+// The indexes are looked up for each table. Until the catalog is analyzed, the planner expects a single table, and would repeat
+// a subquery over all indexes for each table.
 const tablesQuery = `
 SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.relreplident, x.identity_index,
 	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'),
@@ -206,7 +209,7 @@ SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.r
 FROM pg_class c
 JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
-LEFT JOIN (
+LEFT JOIN LATERAL (
 	SELECT i.indrelid, bool_or(i.indisprimary AND i.indimmediate) AS has_primary_key, true AS has_key,
 		min(r.relname::text) FILTER (WHERE i.indisreplident) AS identity_index,
 		(array_agg(EXISTS (
@@ -214,8 +217,8 @@ LEFT JOIN (
 				AND attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])
 		) ORDER BY i.indisreplident DESC) FILTER (WHERE i.indisprimary OR i.indisreplident))[1] AS has_generated_key
 	FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid
-	WHERE i.indrelid >= 16384 AND r.relnamespace <> 'pg_toast'::regnamespace AND ` + isUsableKey + ` GROUP BY 1
-) x ON x.indrelid = c.oid
+	WHERE i.indrelid = c.oid AND ` + isUsableKey + ` GROUP BY 1
+) x ON true
 LEFT JOIN LATERAL (
 	SELECT attname, attgenerated FROM pg_attribute
 	WHERE %[1]t AND attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (c.relreplident = 'f' OR EXISTS (
@@ -377,6 +380,23 @@ func (c *Conn) ViewsAndForeignTables() (ids []cdc.TableID, _ error) {
 func (c *Conn) IsEmpty(t *Table) bool {
 	size, err := c.Value(fmt.Sprintf("SELECT pg_relation_size(%d)", t.OID))
 	return err == nil && size == "0"
+}
+
+// AreEmpty is like IsEmpty for some tables, by their OIDs.
+func (c *Conn) AreEmpty(tables []*Table) map[uint32]bool {
+	areEmpty := map[uint32]bool{}
+	for some := range slices.Chunk(tables, 1000) {
+		sizeOf := func(t *Table) string { return fmt.Sprintf("pg_relation_size(%d)", t.OID) }
+		sizes, err := firstRow(c.Query("SELECT " + join(some, sizeOf)))
+		for _, t := range some {
+			if err != nil { // one of them may be locked
+				areEmpty[t.OID] = c.IsEmpty(t)
+			} else {
+				areEmpty[t.OID] = sizes.text() == "0"
+			}
+		}
+	}
+	return areEmpty
 }
 
 // RowFilter returns the condition for the rows of a table that a publication sends, or "" if it sends all. Unlike the
