@@ -3,8 +3,10 @@ package pgdump
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"regexp"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -15,6 +17,9 @@ import (
 //
 // If the session has an open transaction, pg_dump runs within it, and so sees what a rehearsal has changed. The statements
 // with which pg_dump would begin its own transaction are then acknowledged without being run.
+//
+// Before version 16, pg_dump takes a round trip to lock each table. Those statements are acknowledged at once, and run
+// together before its next query.
 func relay(ctx context.Context, client net.Conn, session *pgconn.PgConn) error {
 	defer client.Close()
 	backend := pgproto3.NewBackend(client, client)
@@ -23,6 +28,7 @@ func relay(ctx context.Context, client net.Conn, session *pgconn.PgConn) error {
 	}
 
 	isInTransaction := session.TxStatus() == 'T'
+	var locks []string
 	for {
 		message, _ := backend.Receive() // pg_dump reports a broken connection itself
 		query, isQuery := message.(*pgproto3.Query)
@@ -30,7 +36,18 @@ func relay(ctx context.Context, client net.Conn, session *pgconn.PgConn) error {
 			return nil
 		}
 
-		if isInTransaction && transactionControl.MatchString(query.String) {
+		isLock := strings.HasPrefix(query.String, "LOCK TABLE ")
+		if isLock {
+			locks = append(locks, query.String)
+		}
+		if len(locks) == locksPerRequest || len(locks) > 0 && !isLock {
+			if areTaken, err := takeLocks(ctx, locks, session, backend); !areTaken {
+				return err
+			}
+			locks = nil
+		}
+
+		if isLock || isInTransaction && transactionControl.MatchString(query.String) {
 			backend.Send(&pgproto3.CommandComplete{CommandTag: []byte("SET")})
 			backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'T'})
 		} else if err := forward(ctx, query, session, backend); err != nil {
@@ -43,6 +60,23 @@ func relay(ctx context.Context, client net.Conn, session *pgconn.PgConn) error {
 }
 
 var transactionControl = regexp.MustCompile(`^(BEGIN|SET TRANSACTION|COMMIT|ROLLBACK)\b`)
+
+const locksPerRequest = 1000
+
+// takeLocks runs some statements in one request, and reports whether all have succeeded. The client gets a refusal as the
+// response to its present query, so the message names the statement that has failed.
+func takeLocks(ctx context.Context, locks []string, session *pgconn.PgConn, backend *pgproto3.Backend) (bool, error) {
+	taken, err := session.Exec(ctx, strings.Join(locks, ";\n")).ReadAll()
+	refusal, isRefused := errors.AsType[*pgconn.PgError](err)
+	if !isRefused || len(taken) >= len(locks) {
+		return err == nil, err
+	}
+
+	message := fmt.Sprintf("%s, in %.300s", refusal.Message, locks[len(taken)])
+	backend.Send(&pgproto3.ErrorResponse{Severity: refusal.Severity, Code: refusal.Code, Message: message})
+	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'E'})
+	return false, backend.Flush()
+}
 
 // greet responds to the startup message of a client.
 func greet(backend *pgproto3.Backend, session *pgconn.PgConn) error {

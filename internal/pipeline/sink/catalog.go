@@ -27,7 +27,8 @@ type catalog struct {
 	newTable func(contract.Name) *storedTable
 
 	identities map[string]string                     // by topic, see contract.Identifier. They outlast the replicas
-	prefetched map[contract.Name]contract.Inspection // each serves one inspection
+	prefetched map[contract.Name]contract.Inspection // each serves one inspection, unless isPlanning
+	isPlanning bool                                  // no table changes meanwhile
 }
 
 // find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
@@ -87,7 +88,9 @@ func matchesAny(patterns []string, name tablestream.Name) bool {
 // inspect returns a table with its stored state, whoever owns it.
 func (c *catalog) inspect(ctx context.Context, name contract.Name) (*storedTable, error) {
 	if found, isPrefetched := c.prefetched[name]; isPrefetched {
-		delete(c.prefetched, name)
+		if !c.isPlanning {
+			delete(c.prefetched, name)
+		}
 		return c.tableOf(name, found)
 	}
 
@@ -131,7 +134,7 @@ func (c *catalog) prefetch(ctx context.Context, sources []contract.Name) {
 	}
 }
 
-func (c *catalog) forgetPrefetched() { c.prefetched = nil }
+func (c *catalog) forgetPrefetched() { c.prefetched, c.isPlanning = nil, false }
 
 // nameRelatives renames the tables that a structure refers to, such as the parents of foreign keys, to their names in the target.
 func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) error {

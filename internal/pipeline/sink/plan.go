@@ -45,6 +45,7 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 		}
 	}
 	pl.catalog.prefetch(ctx, names)
+	pl.catalog.isPlanning = true
 	defer pl.catalog.forgetPrefetched()
 
 	replicas := map[string]tablescan.PlannedReplica{}

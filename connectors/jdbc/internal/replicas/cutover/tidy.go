@@ -2,12 +2,16 @@ package cutover
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 var _ replica.Tidier = (*Finisher)(nil)
@@ -23,28 +27,51 @@ func (f *Finisher) Tidy(ctx context.Context, tables replica.OwnTables) ([]tables
 		return nil, err
 	}
 
-	analyze := "ANALYZE "
-	if f.DB.Dialect.IsMySQL() {
-		analyze = "ANALYZE TABLE "
+	// Tables share a transaction only as far as all connections still have work.
+	const maxTablesPerGroup = 16
+	size := 1
+	if d := f.DB.Dialect; d == sqldb.PostgreSQL {
+		size = min(len(tables.Current)/store.ConcurrencyOf(d)+1, maxTablesPerGroup)
 	}
 
-	causes := make([]error, len(tables.Current))
-	err = f.EachOverlapped(ctx, len(tables.Current), func(ctx context.Context, i int) (err error) {
-		t := tables.Current[i]
-		causes[i], err = store.Attempt(ctx, f.InTransaction, func(tx *batches.Transaction) error {
-			return tx.ExecAll(ctx, analyze+f.Quoted(t))
-		})
-		if err != nil {
-			return fmt.Errorf("analyzing table %s: %w", t.Name, err)
-		}
-		return nil
+	groups := slices.Collect(slices.Chunk(tables.Current, size))
+	refused := make([][]tablescan.SchemaGap, len(groups))
+	err = f.EachOverlapped(ctx, len(groups), func(ctx context.Context, i int) (err error) {
+		refused[i], err = f.analyze(ctx, groups[i])
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
+	return append(gaps, slices.Concat(refused...)...), nil
+}
 
-	for i, t := range tables.Current {
-		if causes[i] != nil {
+// analyze gathers the statistics of some tables with one statement, or of each alone if that fails. It returns the refusals.
+func (f *Finisher) analyze(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
+	command := "ANALYZE "
+	if f.DB.Dialect.IsMySQL() {
+		command = "ANALYZE TABLE "
+	}
+	attempt := func(names ...string) (cause, err error) {
+		return store.Attempt(ctx, f.InTransaction, func(tx *batches.Transaction) error {
+			return tx.ExecAll(ctx, command+strings.Join(names, ", "))
+		})
+	}
+
+	names := make([]string, len(tables))
+	for i, t := range tables {
+		names[i] = f.Quoted(t)
+	}
+	if len(tables) > 1 && errors.Join(attempt(names...)) == nil {
+		return nil, nil
+	}
+
+	for i, t := range tables {
+		cause, err := attempt(names[i])
+		if err != nil {
+			return nil, fmt.Errorf("analyzing table %s: %w", t.Name, err)
+		}
+		if cause != nil {
 			gap := tablescan.SchemaGap{Table: t.Name}
 			gap.Object, gap.Reason = "its statistics", "the server has refused ANALYZE"
 			gaps = append(gaps, gap)

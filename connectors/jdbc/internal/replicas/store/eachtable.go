@@ -4,9 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
@@ -49,32 +47,50 @@ func (s *Store) EachGrouped(ctx context.Context, count int, job IndexedJob) erro
 
 // EachOverlapped is like EachGrouped for jobs that may read all rows of a table. They run on several connections.
 func (s *Store) EachOverlapped(ctx context.Context, count int, job IndexedJob) error {
-	isDone := make([]bool, count)
-	if s.DB.Dialect != sqldb.SQLite && count > 1 {
-		var hasFailed atomic.Bool
-		var running errgroup.Group
-		running.SetLimit(ConcurrencyOf(s.DB.Dialect))
-		for i := range count {
-			running.Go(func() error {
-				isDone[i] = !hasFailed.Load() && job(ctx, i) == nil
-				if !isDone[i] {
-					hasFailed.Store(true)
-				}
-				return nil
-			})
+	for next := 0; next < count; {
+		alone, end := []int{next}, next+1
+		if s.DB.Dialect != sqldb.SQLite && end < count {
+			alone, end = s.overlapUntilFailure(ctx, next, count, job)
 		}
-		_ = running.Wait() // the errors are met again below
-	}
 
-	for i := range count {
-		if isDone[i] {
-			continue
+		for _, i := range alone {
+			if err := job(ctx, i); err != nil {
+				return err
+			}
 		}
-		if err := job(ctx, i); err != nil {
-			return err
-		}
+		next = end
 	}
 	return nil
+}
+
+// overlapUntilFailure runs the jobs from first on, and returns those that have failed and the first that it has not begun.
+// It begins no job after a failure, since all of them might wait in vain for the same lock of another session.
+func (s *Store) overlapUntilFailure(ctx context.Context, first, count int, job IndexedJob) (failed []int, next int) {
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	next = first
+	for range ConcurrencyOf(s.DB.Dialect) {
+		running.Go(func() {
+			mu.Lock()
+			defer mu.Unlock()
+
+			for next < count && len(failed) == 0 {
+				i := next
+				next++
+
+				mu.Unlock()
+				err := job(ctx, i)
+				mu.Lock()
+				if err != nil {
+					failed = append(failed, i)
+				}
+			}
+		})
+	}
+	running.Wait()
+
+	slices.Sort(failed)
+	return failed, next
 }
 
 // TryEach is like [TrySavepoint] for each of some changes in PostgreSQL, in their order. It sends their statements together,
