@@ -22,7 +22,7 @@ import (
 
 const (
 	maxGroupReaders    = 8
-	minTablesPerReader = 16
+	minTablesPerReader = 12
 	maxGroupedRows     = 4000 // of a table, whose estimate may be far too low
 
 	// maxShareTime bounds how long an ALTER TABLE waits for a group, and with it the writers of its table.

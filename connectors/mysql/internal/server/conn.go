@@ -117,12 +117,6 @@ func (c *Conn) prepareSession() error {
 		return err
 	}
 
-	modes, err := c.Row(1, "SELECT @@sql_mode LIMIT 1") // sql_select_limit may still be 0
-	if err != nil {
-		return err
-	}
-	c.defaultModes = strings.Split(modes[0], ",")
-
 	timeLimit, identity := "max_execution_time", "server_uuid"
 	if c.Dialect.IsMariaDB {
 		timeLimit, identity = "max_statement_time", "server_id"
@@ -169,11 +163,14 @@ func (c *Conn) sqlMode(modes ...string) string {
 }
 
 // readDialect finds out what the server is. MariaDB can be set to tell any version, but only it executes /*M! comments.
+// The same round trip sets defaultModes.
 func (c *Conn) readDialect() (schema.Dialect, error) {
-	row, err := c.Row(4, "SELECT @@version, @@lower_case_table_names, @@global.character_set_server, 0 /*M! +1 */ LIMIT 1")
+	row, err := c.Row(5, "SELECT @@version, @@lower_case_table_names, @@global.character_set_server, 0 /*M! +1 */, "+
+		"@@sql_mode LIMIT 1") // sql_select_limit may still be 0
 	if err != nil {
 		return schema.Dialect{}, err
 	}
+	c.defaultModes = strings.Split(row[4], ",")
 
 	var major, minor, patch int
 	_, _ = fmt.Sscanf(row[0], "%d.%d.%d", &major, &minor, &patch)
