@@ -3,7 +3,6 @@ package pipelines
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/test/testenv/delayproxy"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -33,20 +33,32 @@ func behindProxy(t *testing.T, address string) (string, *delayproxy.Proxy) {
 // The sum of a run's round trips depends on the machine, since a slow one polls more often and splits groups. That adds a few
 // requests of many kinds. Code that takes a round trip for each table instead repeats one kind of request as often as there
 // are tables. So the test counts each kind, and divides by the tables.
+//
+// The division drops the polls of a step that takes the usual time, and a slower step gets an allowance for its further polls.
+// No poll names a single table, so the requests that do are counted apart, and without any allowance.
 
-const manyTables = 120
+const (
+	manyTables = 120
+
+	pollInterval = time.Second    // all polls together repeat no kind of request faster
+	droppedPolls = manyTables / 3 // so many do not change the result of the division
+)
+
+type requestKind struct {
+	words        string
+	isOfOneTable bool
+}
 
 // requestCounter counts the requests to a server by their kinds.
 type requestCounter struct {
-	mu      sync.Mutex
-	counts  map[string]int
-	isKnown map[string]bool // from earlier steps
+	mu     sync.Mutex
+	counts map[requestKind]int
 }
 
 // countRequests returns a URL for a server whose requests are counted.
 func countRequests(t *testing.T, address string) (string, *requestCounter) {
 	proxied, proxy := behindProxy(t, address)
-	c := &requestCounter{counts: map[string]int{}, isKnown: map[string]bool{}}
+	c := &requestCounter{counts: map[requestKind]int{}}
 	proxy.Observe(func(request []byte) {
 		kind := kindOfRequest(request)
 		c.mu.Lock()
@@ -59,14 +71,20 @@ func countRequests(t *testing.T, address string) (string, *requestCounter) {
 // wordOfRequest matches the words without digits, which leaves out the tables, and the names of pgx's prepared statements.
 var wordOfRequest = regexp.MustCompile(`\b[A-Za-z_]{3,}\b|stmtcache_\w{8}`)
 
-func kindOfRequest(request []byte) string {
-	const headerBytes, maxBytes, maxWords = 5, 400, 10
+var tableOfRequest = regexp.MustCompile(`\bt\d+`)
+
+func kindOfRequest(request []byte) requestKind {
+	const headerBytes, maxBytes, maxWords = 5, 400, 14
 	if len(request) < headerBytes {
-		return ""
+		return requestKind{}
 	}
 
-	words := wordOfRequest.FindAllString(string(request[headerBytes:min(maxBytes, len(request))]), maxWords)
-	return cmp.Or(strings.Join(words, " "), fmt.Sprint("command ", request[headerBytes-1])) // MySQL's header ends with that
+	text := string(request[headerBytes:min(maxBytes, len(request))])
+	command := fmt.Sprint("command ", request[headerBytes-1]) // MySQL's header ends with that
+	return requestKind{
+		words:        cmp.Or(strings.Join(wordOfRequest.FindAllString(text, maxWords), " "), command),
+		isOfOneTable: len(slices.Compact(tableOfRequest.FindAllString(text, -1))) == 1,
+	}
 }
 
 // framing matches the requests to a target that only accompany others. Those of all split groups would add up, and the driver
@@ -77,30 +95,31 @@ func (c *requestCounter) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.counts)
-	clear(c.isKnown)
 }
 
-// takePerTable returns the round trips for each table since its last call, and describes the requests.
-func (c *requestCounter) takePerTable(b budget) (perTable int, requests string) {
+// perTable returns the round trips for each table since the last reset, and describes the frequent requests.
+func (c *requestCounter) perTable(elapsed time.Duration) (perTable int, requests string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	total := 0
-	for _, kind := range slices.Sorted(maps.Keys(c.counts)) {
-		count := c.counts[kind]
+	var lines []string
+	for kind, count := range c.counts {
 		total += count
+		if count >= manyTables/8 {
+			lines = append(lines, fmt.Sprintf("\n%6d %s", count, kind.words))
+		}
 
-		isOfBarrier := b.hasOwnBarriers && c.isKnown[kind] && !strings.HasPrefix(kind, "stmtcache")
-		if !framing.MatchString(kind) && !isOfBarrier {
+		if furtherPolls := int(elapsed/pollInterval) - droppedPolls; furtherPolls > 0 && !kind.isOfOneTable {
+			count = max(count-furtherPolls, 0)
+		}
+		if !framing.MatchString(kind.words) {
 			perTable += (count + manyTables/5) / manyTables // a few tables may take another way
 		}
-		c.isKnown[kind] = true
-		if count >= manyTables/8 {
-			requests += fmt.Sprintf("\n%6d %s", count, kind)
-		}
 	}
-	clear(c.counts)
-	return perTable, fmt.Sprint(total, " in all", requests)
+
+	slices.Sort(lines)
+	return perTable, fmt.Sprint(total, " in all", strings.Join(lines, ""))
 }
 
 // countedPipeline is a pipeline into PostgreSQL whose round trips are counted.
@@ -119,21 +138,18 @@ func newCountedPipeline(db *database, options string) (c countedPipeline) {
 }
 
 // budget has the round trips that a step may take for each table.
-type budget struct {
-	source, target int
-
-	// Each table waits for a barrier, and chance decides how many share one. So the requests that earlier runs have also sent
-	// for their barriers do not count.
-	hasOwnBarriers bool
-}
+type budget struct{ source, target int }
 
 // expectPerTable fails the test if a step takes more round trips for each table than allowed.
 func (c countedPipeline) expectPerTable(name string, b budget, step func()) {
 	c.t.Helper()
+	c.toSource.reset()
+	c.toTarget.reset()
+	began := time.Now()
 	step()
 
-	ofSource, sourceRequests := c.toSource.takePerTable(b)
-	ofTarget, targetRequests := c.toTarget.takePerTable(b)
+	ofSource, sourceRequests := c.toSource.perTable(time.Since(began))
+	ofTarget, targetRequests := c.toTarget.perTable(time.Since(began))
 	c.t.Logf("%s, for each table %d to the source: %s\nand %d to the target: %s", name, ofSource, sourceRequests, ofTarget, targetRequests)
 	if ofSource > b.source || ofTarget > b.target {
 		c.t.Errorf("for each table, %s takes %d round trips to the source and %d to the target, want %d and %d",
@@ -170,17 +186,15 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 			// Tables without a key only share a load while no other test writes to the server.
 			changes = append(changes, createManyTables(db, manyTables, manyTables+keyless)...)
 			p.once()
-			p.toSource.reset()
-			p.toTarget.reset()
 
 			p.expectPerTable("an idle run", budget{}, p.once)
 			db.exec(strings.Join(changes, "; "))
 			p.expectPerTable("a backlog", budget{}, p.once)
 
-			// On each side of the cutover, pg_dump takes two round trips for a table with a sequence.
+			// On each side of the cutover, pg_dump takes a round trip for each sequence.
 			if strings.Contains(options, "schema: full") {
-				p.expectPerTable("verify", budget{source: 7, target: 9, hasOwnBarriers: true}, p.expectVerified)
-				p.expectPerTable("the cutover", budget{source: 4, target: 3}, func() { p.cutOver(0, "is cut over") })
+				p.expectPerTable("verify", budget{source: 15, target: 9}, p.expectVerified)
+				p.expectPerTable("the cutover", budget{source: 1, target: 1}, func() { p.cutOver(0, "is cut over") })
 			}
 
 			for i := range manyTables + keyless {
@@ -215,11 +229,13 @@ func TestSmallTablesShareRoundTripsInACopyAndFromMySQL(t *testing.T) {
 			p.expectPerTable("a copy", budget{source: perTable}, func() { p.copy(0, "Copied") })
 			expectCopied(p)
 
-			if kind != postgres {
-				p = newCountedPipeline(db, "schema: full")
+			p = newCountedPipeline(db, "schema: full")
+			if kind == postgres {
+				p.expectPerTable("a copy of the full schema", budget{}, func() { p.copy(0, "Copied") })
+			} else {
 				p.expectPerTable("the first load", budget{source: perTable}, p.once)
-				expectCopied(p)
 			}
+			expectCopied(p)
 		})
 	}
 }
