@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
@@ -92,14 +93,60 @@ func DescribeProblems(plan api.PipelinePlan, file api.Pipeline) []string {
 		return subject + " (" + pipelinefile.MaskedURL(logins.WithoutReference(url)) + ")"
 	})
 
+	var paused []pausedTable
 	for _, table := range plan.Tables {
 		if table.Problem != "" {
-			lines = append(lines, client.OneLine(table.Name)+" would be paused: "+table.Problem)
+			paused = append(paused, pausedTable{name: table.Name, cause: table.Problem})
 		}
 	}
 	for _, r := range ReplicasOf(plan) {
 		if r.Action == api.PlanPause && r.Cause != "" {
-			lines = append(lines, client.OneLine(r.SourceTable.Name)+" would be paused in "+r.Target+": "+r.Cause)
+			paused = append(paused, pausedTable{r.SourceTable.Name, r.Table, " in " + r.Target, r.Cause})
+		}
+	}
+	return append(lines, describePaused(paused)...)
+}
+
+// pausedTable is a table that a plan would pause.
+type pausedTable struct {
+	name, nameInTarget string
+	place              string // such as " in lake"; empty for the source
+	cause              string
+}
+
+// kind returns the same text for problems that differ only in the names of their tables, however those are quoted.
+func (t pausedTable) kind() string {
+	isSeparator := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	names := strings.FieldsFunc(t.name+" "+t.nameInTarget, isSeparator)
+	isName := func(word string) bool { return slices.Contains(names, word) }
+	return t.place + ":" + strings.Join(slices.DeleteFunc(strings.FieldsFunc(t.cause, isSeparator), isName), " ")
+}
+
+// describePaused returns a line for each of the first few tables with the same problem, and one line for the rest.
+func describePaused(paused []pausedTable) (lines []string) {
+	const maxOfKind = 5
+
+	var kinds []string
+	byKind := map[string][]pausedTable{}
+	for _, t := range paused {
+		kind := t.kind()
+		if byKind[kind] == nil {
+			kinds = append(kinds, kind)
+		}
+		byKind[kind] = append(byKind[kind], t)
+	}
+
+	for _, kind := range kinds {
+		var others []string
+		for i, t := range byKind[kind] {
+			if i < maxOfKind {
+				lines = append(lines, client.OneLine(t.name)+" would be paused"+t.place+": "+t.cause)
+			} else {
+				others = append(others, t.name)
+			}
+		}
+		if len(others) > 0 {
+			lines = append(lines, ListSome(others)+" would be paused"+byKind[kind][0].place+" for the same reason")
 		}
 	}
 	return lines
