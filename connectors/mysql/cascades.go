@@ -40,7 +40,7 @@ func (t *task) readForeignKeys() error {
 	}
 
 	var all []cdc.ForeignKey
-	read := map[schema.TableID][]schema.ForeignKey{}
+	read, linked := map[schema.TableID][]schema.ForeignKey{}, map[schema.TableID]bool{}
 	for ; len(unread) > 0; unread = unread[1:] {
 		id := t.conn.Dialect.Normalize(unread[0])
 		if _, isRead := read[id]; isRead {
@@ -55,6 +55,7 @@ func (t *task) readForeignKeys() error {
 
 		read[id] = keys
 		for _, key := range keys {
+			linked[id], linked[t.conn.Dialect.Normalize(key.Parent)] = true, true
 			unread, all = append(unread, key.Parent), append(all, cdc.ForeignKey{
 				Table:         t.replicaName(id),
 				Parent:        t.replicaName(key.Parent),
@@ -67,7 +68,7 @@ func (t *task) readForeignKeys() error {
 		}
 	}
 
-	t.foreignKeys = read
+	t.foreignKeys, t.linkedTables = read, linked
 	t.replicas.SetForeignKeys(all)
 	return nil
 }
@@ -96,7 +97,10 @@ func (t *task) cascadingKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
 	if keys, isKnown := t.foreignKeys[id]; isKnown {
 		return keys, nil
 	}
+	return t.readCascadingKeys(id)
+}
 
+func (t *task) readCascadingKeys(id schema.TableID) ([]schema.ForeignKey, error) {
 	keys, err := t.conn.ForeignKeysOf(id)
 	if server.IsMissing(err) || server.IsDenied(err) {
 		return nil, nil
@@ -111,6 +115,10 @@ func (s *sender) followForeignKeys(query binlog.Query) error {
 	if s.foreignKeys == nil {
 		return nil
 	}
+	if isDone, err := s.followUnlinkedTables(query); isDone || err != nil {
+		return err
+	}
+
 	isNamed := func(id schema.TableID) bool { return slices.Contains(query.Tables, id) }
 	hasNamedParent := func(keys []schema.ForeignKey) bool {
 		return slices.ContainsFunc(keys, func(key schema.ForeignKey) bool { return isNamed(key.Parent) })
@@ -136,6 +144,35 @@ func (s *sender) followForeignKeys(query binlog.Query) error {
 		}
 	}
 	return nil
+}
+
+// followUnlinkedTables handles a statement whose tables are in no cascade, before it and now, and reports whether it has.
+// Unlike readForeignKeys, it does not go through all tables.
+func (s *sender) followUnlinkedTables(query binlog.Query) (isDone bool, _ error) {
+	if aboutForeignKeys.MatchString(query.Text) {
+		return false, nil
+	}
+
+	captured := map[schema.TableID][]schema.ForeignKey{}
+	for _, id := range query.Tables {
+		id = s.conn.Dialect.Normalize(id)
+		if s.linkedTables[id] {
+			return false, nil
+		}
+		if table := s.tables.Catalog.Table(id); table == nil || table.IsSequence || !s.settings.IsCaptured(table.ID) {
+			continue
+		}
+		if keys, err := s.readCascadingKeys(id); len(keys) > 0 || err != nil {
+			return false, err
+		}
+		captured[id] = nil
+	}
+
+	for _, id := range query.Tables {
+		delete(s.foreignKeys, s.conn.Dialect.Normalize(id))
+	}
+	maps.Copy(s.foreignKeys, captured)
+	return true, nil
 }
 
 // noteUnreadRows tells the replicator, if there is one, of a rows event that it does not get.

@@ -44,3 +44,30 @@ func TestAMigrationDoesNotCostAsMuchAsAllTables(t *testing.T) {
 		t.Errorf("it may read 1 to %d definitions, and store 1 to %d bytes", maxDefinitionsPerMigration, maxBytesPerMigration)
 	}
 }
+
+func TestAllForeignKeysAreOnlyCollectedAgainForATableWithCascades(t *testing.T) {
+	const tables = 40
+	f := newFixture(t, mysqltest.StartServer(t, mysqltest.MariaDB))
+	for i := range tables {
+		f.session.Exec(fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, v int)", i))
+	}
+	r := f.replicate("")
+	f.session.Exec("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON")
+
+	for i := range tables {
+		f.session.Exec(fmt.Sprintf("ALTER TABLE t%d ADD w int", i))
+	}
+	r.Sync()
+
+	// Each collection begins with a query for this variable.
+	const collections = "SELECT count(*) FROM mysql.general_log WHERE argument REGEXP 'innodb_native_foreign_key[s]'"
+	if got := f.session.Query(collections)[0][0]; got != "0" {
+		t.Errorf("the foreign keys were collected %s times", got)
+	}
+
+	f.session.Exec("ALTER TABLE t1 ADD FOREIGN KEY (v) REFERENCES t0 (id) ON DELETE CASCADE",
+		"ALTER TABLE t0 ADD x int", "ALTER TABLE t1 ADD x int")
+	if err := f.Await(func() bool { return f.session.Query(collections)[0][0] == "3" }); err != nil {
+		t.Errorf("a new cascade and changes of its parent and its child must each be followed: %v", err)
+	}
+}

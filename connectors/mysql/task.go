@@ -47,6 +47,7 @@ type task struct {
 
 	definedCatalog *schema.Catalog                        // see defineCatalog
 	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the replicator needs none
+	linkedTables   map[schema.TableID]bool                // the children and parents in foreignKeys
 
 	schemaChanges   int64 // that were read from the log
 	retentionReadAt time.Time

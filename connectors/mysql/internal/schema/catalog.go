@@ -67,9 +67,11 @@ func (c *Catalog) Table(id TableID) *Table {
 
 // Tables returns all tables, sorted by database and name.
 func (c *Catalog) Tables() []*Table {
-	return slices.SortedFunc(maps.Values(c.tables), func(a, b *Table) int {
-		return cmp.Or(cmp.Compare(a.ID.Database, b.ID.Database), cmp.Compare(a.ID.Name, b.ID.Name))
-	})
+	return slices.SortedFunc(maps.Values(c.tables), compareTables)
+}
+
+func compareTables(a, b *Table) int {
+	return cmp.Or(cmp.Compare(a.ID.Database, b.ID.Database), cmp.Compare(a.ID.Name, b.ID.Name))
 }
 
 // Databases returns a new map with the default character set of each database.
@@ -173,7 +175,9 @@ func (c *Catalog) databaseCharset(name string) string {
 }
 
 func (c *Catalog) tablesIn(database string) []*Table {
-	return slices.DeleteFunc(c.Tables(), func(t *Table) bool {
+	tables := slices.DeleteFunc(slices.Collect(maps.Values(c.tables)), func(t *Table) bool {
 		return c.dialect.foldName(t.ID.Database) != c.dialect.foldName(database)
 	})
+	slices.SortFunc(tables, compareTables)
+	return tables
 }
