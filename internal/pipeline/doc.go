@@ -27,6 +27,7 @@
 //   - source/topictables makes tables of the messages in topics.
 //   - sink/merged lets several servers share the tables of a target.
 //   - columntypes converts values to the types that a file names, and namestyle spells the names of a target.
+//   - tablelimit refuses a source with too many tables.
 //   - keyhash stores the hashes by which polling finds changed rows.
 //   - calls has the worker's requests to the engines, for plans, cutovers, tags and erasures.
 //   - dbobjects describes views, routines and triggers.

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
 // reportIfDue shows the progress of long work on many tables. Without that, the leader would take its barrier for lost.
@@ -30,7 +31,7 @@ func (d *dispatcher) listTables() []connectapi.TableStatus {
 			tables = append(tables, d.statusOf(t))
 		}
 	}
-	tables = d.transactions.amendStatus(tables)
+	tables = tablelimit.Trim(d.transactions.amendStatus(tables))
 	slices.SortFunc(tables, func(a, b connectapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
 	return tables
 }

@@ -35,6 +35,8 @@ type Catalog struct {
 	bySerial map[int64]*sourceTable
 	byName   map[tablestream.Name]*sourceTable
 	byNumber map[uint32]*sourceTable
+	gone     map[int64]*sourceTable // those of bySerial that are dropped or renamed
+	copies   *copyIndex
 	serial   int64          // the highest one
 	changed  []*sourceTable // since the streams were last settled
 }
@@ -116,6 +118,8 @@ func newCatalog(c Config, out *streamWriter) *Catalog {
 		bySerial: map[int64]*sourceTable{},
 		byName:   map[tablestream.Name]*sourceTable{},
 		byNumber: map[uint32]*sourceTable{},
+		gone:     map[int64]*sourceTable{},
+		copies:   newCopyIndex(c.Settings.Rules),
 	}
 }
 
@@ -132,6 +136,7 @@ func (c *Catalog) restore(ctx context.Context) error {
 	for _, serial := range slices.Sorted(maps.Keys(tables)) {
 		t := tables[serial]
 		c.bySerial[serial], c.serial = t, serial
+		c.index(t)
 		if t.Number != 0 {
 			c.byNumber[t.Number] = t
 		}
@@ -193,11 +198,7 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 	}
 
 	if t.MayBeCopy {
-		for _, other := range c.bySerial {
-			if other != t {
-				c.rules.NoteOriginal(&t.Table, &other.Table)
-			}
-		}
+		c.copies.noteOriginals(&t.Table)
 	}
 
 	after, _ := json.Marshal(t)
@@ -253,10 +254,21 @@ func (c *Catalog) changeEpoch(t *sourceTable) {
 func (c *Catalog) touch(t *sourceTable) {
 	t.IsGone = t.IsGone || !c.needs(t.Name)
 	t.digest = ""
+	c.index(t)
 	c.store.note(t)
 	c.structures.noteRedefined(t)
 	if !t.isChanged {
 		t.isChanged, c.changed = true, append(c.changed, t)
+	}
+}
+
+// index updates the indexes that depend on the state of a table.
+func (c *Catalog) index(t *sourceTable) {
+	c.copies.update(&t.Table)
+	if t.IsGone {
+		c.gone[t.Serial] = t
+	} else {
+		delete(c.gone, t.Serial)
 	}
 }
 
@@ -313,15 +325,9 @@ func (c *Catalog) markAllStale() {
 
 // forgetOldTables limits the number of dropped tables in the catalog. It returns the streams of the tables that it has removed.
 func (c *Catalog) forgetOldTables() (streams []tablestream.Name) {
-	var gone []*sourceTable
-	for _, t := range c.bySerial {
-		if t.IsGone {
-			gone = append(gone, t)
-		}
-	}
-	slices.SortFunc(gone, func(a, b *sourceTable) int { return cmp.Compare(a.Serial, b.Serial) })
-
-	for i, t := range gone {
+	gone := slices.Sorted(maps.Keys(c.gone))
+	for i, serial := range gone {
+		t := c.gone[serial]
 		isFindable := c.byName[t.Name] == t || t.Number != 0
 		if isFindable && len(gone)-i <= maxGoneTables {
 			continue
@@ -329,6 +335,8 @@ func (c *Catalog) forgetOldTables() (streams []tablestream.Name) {
 
 		delete(c.bySerial, t.Serial)
 		delete(c.byNumber, t.Number)
+		delete(c.gone, t.Serial)
+		c.copies.remove(&t.Table)
 		c.store.noteRemoved(t)
 		if c.byName[t.Name] != t {
 			continue

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -15,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/test/memorysource"
 	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // sync starts a world, and waits until the first load is in the stored offset.
@@ -310,3 +312,27 @@ func (w *world) step(random *rand.Rand, name string, key []string) {
 }
 
 //tier:race Its goroutines share state.
+
+func TestATaskWithTooManyTablesFailsAndLosesNothing(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, tablestream.InRanges)
+		w.sync()
+		w.kill()
+		w.db.CreateLike("orders", connectapi.MaxTables)
+		w.db.Write("orders", rowOf(1, "during the failure"))
+
+		w.failures = make(chan error, 1)
+		w.start()
+		w.await("the task fails", func() bool { return len(w.failures) > 0 })
+		w.kill()
+		if err := <-w.failures; !strings.Contains(err.Error(), "selects 20001 tables") || len(w.tables) > connectapi.MaxTables {
+			t.Errorf("the task reports %d tables, and fails with %v", len(w.tables), err)
+		}
+
+		w.failures, w.config["replica.rules"] = nil, strings.Replace(hidingRules, "*", "orders", 1)
+		w.start()
+		w.expectEqual("orders")
+		w.expectLoads("orders", 1)
+	})
+}

@@ -125,6 +125,12 @@ func (e *Engine) report(ctx context.Context, log Log) error {
 	now := time.Now()
 	e.Cascades.offerDue(now)
 	e.Statuses.publishIfDue(now)
+	if e.Statuses.isTooLong && e.state.isCaughtUp { // until then, the log may still drop some tables
+		if err := e.streams.checkCount(); err != nil {
+			return err
+		}
+	}
+
 	if err := e.streams.describeChanged(ctx); err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func (e *Engine) defineAll(define func() error) error {
 
 	e.Settle()
 	e.state.HasBegun = true
-	return nil
+	return e.streams.checkCount()
 }
 
 // settlingLog is a log as the parts see it. A source may define tables while it looks for the end of its log, so the

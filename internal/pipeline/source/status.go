@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
 // These are the codes of the conditions about a table stream, besides those of package tablestream.
@@ -32,6 +33,7 @@ type StatusTable struct {
 	cascades *Cascades
 
 	isOutdated      bool
+	isTooLong       bool // the last list was not reported, since the worker would refuse it
 	wasLoading      bool
 	shownAt         time.Time
 	areRulesChecked bool
@@ -102,7 +104,12 @@ func (st *StatusTable) Publish() {
 
 	st.showUnmatchedRules()
 	st.showFilterWarnings()
-	st.status.SetTables(tables)
+
+	tables = tablelimit.Trim(tables)
+	st.isTooLong = len(tables) > connectapi.MaxTables
+	if !st.isTooLong {
+		st.status.SetTables(tables)
+	}
 }
 
 func (st *StatusTable) statusOf(s *tableStream) connectapi.TableStatus {

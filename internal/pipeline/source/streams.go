@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
 // Streams holds the table streams, and keeps them in line with the tables of the catalog.
@@ -231,8 +232,8 @@ func (set *Streams) move(t *sourceTable, from *tableStream) {
 
 	from.movedTo, to.isSent, t.FormerStream = to.route.Topic, true, from.name
 	t.IsStale = t.IsStale || from.load.hasJobs() || set.scheduler.LoadsFor(from.route.Topic) != ""
-	for _, left := range set.tables.bySerial {
-		if left.IsGone && left.Stream == from.name {
+	for _, left := range set.tables.gone {
+		if left.Stream == from.name {
 			left.Stream = tablestream.Name{}
 			set.tables.store.note(left)
 		}
@@ -481,6 +482,26 @@ func (set *Streams) cancelDescriptions() {
 
 // withTopics returns the streams with the given topics, or all streams if topics is empty.
 func (set *Streams) withTopics(topics []string) []*tableStream {
-	isUnwanted := func(s *tableStream) bool { return len(topics) > 0 && !slices.Contains(topics, s.route.Topic) }
-	return slices.DeleteFunc(set.sorted(), isUnwanted)
+	if len(topics) == 0 {
+		return set.sorted()
+	}
+
+	var found []*tableStream
+	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if s := set.byTopic[topic]; s != nil {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+// checkCount returns an error if there are more replicated tables than a pipeline can have.
+func (set *Streams) checkCount() error {
+	count := 0
+	for _, s := range set.byTopic {
+		if !s.isSilent && !s.isDropped() {
+			count++
+		}
+	}
+	return tablelimit.CheckCount(count)
 }

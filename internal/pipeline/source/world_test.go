@@ -32,8 +32,9 @@ type world struct {
 	config    map[string]string
 	open      func() tablesource.Source // a session of db
 
-	kill    func() // ends the task without storing its last offset
-	barrier int64
+	kill     func() // ends the task without storing its last offset
+	barrier  int64
+	failures chan error // gets the error of a task that may fail; nil if none may
 
 	mu      sync.Mutex
 	offsets map[connectapi.Partition]connectapi.Offset
@@ -191,7 +192,10 @@ func (w *world) produce(ctx context.Context, task connectapi.SourceTask) {
 		interval, cancel := context.WithTimeout(ctx, offsetInterval)
 		for interval.Err() == nil {
 			batch := connectapi.NewBatch(catalog)
-			if err := task.Read(interval, batch); err != nil {
+			if err := task.Read(interval, batch); err != nil && w.failures != nil {
+				w.failures <- err
+				<-ctx.Done()
+			} else if err != nil {
 				w.t.Errorf("the task has failed: %v", err)
 				<-ctx.Done()
 			}

@@ -86,7 +86,7 @@ var everywhere = []string{
 	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",
 	"internal/pipeline/calls/migrations",
 	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",
-	"internal/pipeline/columntypes", "internal/pipeline/namestyle", "internal/pipeline/scopes",
+	"internal/pipeline/columntypes", "internal/pipeline/namestyle", "internal/pipeline/scopes", "internal/pipeline/tablelimit",
 	"internal/pipeline/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
 	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",
 }

@@ -62,6 +62,18 @@ func (db *Database) commit(name string, change func(*storedTable) []tablesource.
 	}
 }
 
+// CreateLike creates many empty tables with the columns of another in one transaction. Their names end with a number.
+func (db *Database) CreateLike(model string, count int) {
+	db.commit(model, func(t *storedTable) []tablesource.Change {
+		for i := range count {
+			name, added := fmt.Sprint(model, i), *t
+			added.Name, added.rows = NameOf(name), map[int64]tablesource.Row{}
+			db.state.tables[name] = added
+		}
+		return nil
+	})
+}
+
 // Create creates a table with some text columns. If it exists, it gets a new revision, and its rows keep their first values.
 // A column gets an ID if it is given as name#id.
 func (db *Database) Create(name string, key []string, texts ...string) {

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -55,9 +56,13 @@ func (s *Settings) RowTooLarge(size int) error {
 }
 
 // CheckRules returns an error for each rule that matches none of the captured tables, or does not fit their columns.
+// It also refuses rules that select too many tables.
 func (s *Settings) CheckRules(captured []*rules.Table) error {
 	if s.Rules == nil {
 		return nil
+	}
+	if err := tablelimit.Check(s.Rules, captured, func(t *rules.Table) tablestream.Name { return t.Name }); err != nil {
+		return err
 	}
 	if err := s.Rules.Check(captured); err != nil {
 		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",

@@ -1,0 +1,75 @@
+package source
+
+import "github.com/penstockio/penstock/internal/pipeline/source/rules"
+
+// copyIndex holds the tables from which a new table may have copied hidden values. See [rules.Set.NoteOriginal].
+//
+// Comparing each new table with all others would take minutes among thousands. But most tables have nothing to pass on to a
+// copy, and with a schema for each tenant, the others are mostly alike. So the index groups the tables by what they pass on,
+// and a new table is compared with one table of each group.
+type copyIndex struct {
+	rules   *rules.Set
+	groups  map[string]map[*rules.Table]bool
+	groupOf map[*rules.Table]string
+}
+
+func newCopyIndex(set *rules.Set) *copyIndex {
+	return &copyIndex{rules: set, groups: map[string]map[*rules.Table]bool{}, groupOf: map[*rules.Table]string{}}
+}
+
+// update is called when a table is new or has changed.
+func (x *copyIndex) update(t *rules.Table) {
+	x.remove(t)
+	if !x.affectsCopies(t) {
+		return
+	}
+
+	key := x.keyOf(t)
+	if x.groups[key] == nil {
+		x.groups[key] = map[*rules.Table]bool{}
+	}
+	x.groups[key][t], x.groupOf[t] = true, key
+}
+
+func (x *copyIndex) remove(t *rules.Table) {
+	key := x.groupOf[t]
+	delete(x.groupOf, t)
+	delete(x.groups[key], t)
+	if len(x.groups[key]) == 0 {
+		delete(x.groups, key)
+	}
+}
+
+// affectsCopies reports whether a table may have a list of columns, or has a hidden column that was lost or renamed.
+func (x *copyIndex) affectsCopies(t *rules.Table) bool {
+	for i := range t.Columns {
+		if len(t.Columns[i].FormerNames) > 0 && x.rules.HidesByName(t, i) {
+			return true
+		}
+	}
+	return len(t.Lost) > 0 || len(t.FormerNames) > 0 || len(x.rules.RuleOf(t.Name).Columns) > 0
+}
+
+// keyOf returns a digest of all that NoteOriginal reads of an original.
+func (x *copyIndex) keyOf(t *rules.Table) string {
+	parts := []any{x.rules.RuleOf(t.Name).Match, t.FormerNames, t.Lost}
+	if len(t.Lost) > 0 {
+		parts = append(parts, t.Name)
+	}
+	for _, c := range t.Columns {
+		parts = append(parts, c.Name, c.FormerNames, c.WasUnlisted)
+	}
+	return rules.Digest(parts...)
+}
+
+// noteOriginals tells a new table which hidden columns it may have copied from the other tables.
+func (x *copyIndex) noteOriginals(t *rules.Table) {
+	for _, group := range x.groups {
+		for original := range group {
+			if original != t {
+				x.rules.NoteOriginal(t, original)
+				break
+			}
+		}
+	}
+}
