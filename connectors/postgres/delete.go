@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ func deleteConnector(ctx context.Context, cfg Config, committed []connectapi.Pos
 			return slotLeftError(s, err)
 		}
 	}
-	return errors.Join(dropPublication(s, conn, c.Main), dropPublication(s, conn, c.Inserts))
+	return errors.Join(dropPublication(s, conn, c, c.Main), dropPublication(s, conn, c, c.Inserts))
 }
 
 func slotLeftError(s *config.Settings, reason error) error {
@@ -65,7 +66,7 @@ func hasMadeSlot(s *config.Settings, c *publications.Coverage, committed []conne
 }
 
 // dropPublication drops a publication that a connector has made, unless another slot may need it. It may be nil.
-func dropPublication(s *config.Settings, conn *server.Conn, p *server.Publication) error {
+func dropPublication(s *config.Settings, conn *server.Conn, c *publications.Coverage, p *server.Publication) error {
 	if !publications.IsOurs(p) {
 		return nil
 	}
@@ -77,6 +78,15 @@ func dropPublication(s *config.Settings, conn *server.Conn, p *server.Publicatio
 		err = fmt.Errorf("it may be read through the slots %s", readers)
 	case err == nil:
 		err = conn.Exec(statement)
+	}
+
+	// The statement takes a lock for each member, and with default settings the server has room for only some thousand.
+	if server.Code(err) == server.CodeOutOfMemory {
+		removalErr := c.RemoveMembers(conn, p)
+		if err = conn.Exec(statement); err != nil {
+			return fmt.Errorf("publication %s was not dropped: %w. It keeps no log. If nobody needs it, remove a hundred tables "+
+				"at a time with ALTER PUBLICATION ... DROP TABLE, and then run %s", p.Name, cmp.Or(removalErr, err), statement)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("publication %s was not dropped: %w. It keeps no log. If nobody needs it, run %s", p.Name, err, statement)

@@ -9,14 +9,19 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
+	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // countResultRows puts a proxy between a connector and its server, which counts the rows in the results of all queries.
@@ -184,4 +189,60 @@ func TestASessionReadsOnlyTheChangedPartsOfALargeCatalog(t *testing.T) {
 			t.Errorf("after %s, %d rows are read", statement, rows)
 		}
 	}
+}
+
+func TestDeletionDropsAPublicationWithMoreTablesThanTheServerHasLocks(t *testing.T) {
+	options := testenv.PostgresOptions{Settings: []string{
+		"max_locks_per_transaction=20", "max_connections=10", "max_wal_senders=2", "max_prepared_transactions=0",
+		"max_pred_locks_per_transaction=10", "shared_buffers=4MB", // locks also use the spare memory of these
+	}}
+	c := connectorOnOwnServer(t, options, settings{"replica.enabled": "true"},
+		"CREATE PUBLICATION dbz_publication; COMMENT ON PUBLICATION dbz_publication IS 'Made by Penstock'",
+		inTables(2100, 1, "CREATE TABLE %1$s (id int); ALTER PUBLICATION dbz_publication ADD TABLE %1$s"))
+	c.Database.Exec("DO $$ BEGIN DROP PUBLICATION dbz_publication; RAISE 'the server has enough locks'; " +
+		"EXCEPTION WHEN out_of_memory THEN END $$")
+	definition, err := postgres.Source.Definition()
+	must(t, err)
+
+	findings, err := c.Validate()
+	must(t, err)
+	must(t, definition.Delete(t.Context(), c.Config, nil))
+
+	if text := fmt.Sprint(findings); strings.Contains(text, "were not checked") {
+		t.Errorf("a pipeline gets the findings %s", text)
+	}
+	if left := c.Database.Value("SELECT count(*) FROM pg_publication"); left != "0" {
+		t.Errorf("%s publications are left", left)
+	}
+}
+
+func TestTooManyTablesAreRefusedBeforeTheyArePublished(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	const refusal = "selects 20001 tables, and the limit is 20000"
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, inRanges, "CREATE TABLE kept (id int PRIMARY KEY)")
+	c.Start()
+	r := replicas{cdctest.NewTables(c.Connector), c, t}
+	r.Sync()
+	c.Stop()
+	c.Database.Exec(inTables(connectapi.MaxTables, 1, "CREATE TABLE %1$s (id int); ALTER TABLE %1$s REPLICA IDENTITY FULL"),
+		"INSERT INTO kept VALUES (1)")
+
+	if findings, err := c.Validate(); !strings.Contains(fmt.Sprint(findings, err), refusal) {
+		t.Errorf("the validation returns %v and %v", findings, err)
+	}
+	for _, refused := range []*pgtest.Connector{c, pgtest.NewConnector(t, postgres.Source, c.Database, inRanges)} {
+		refused.Start()
+		if err := refused.Await(func() bool { return false }); !strings.Contains(fmt.Sprint(err), refusal) {
+			t.Errorf("the task ends with %v", err)
+		}
+		refused.Stop()
+	}
+	if made := c.Database.Value("SELECT count(*) FROM pg_publication_rel, pg_replication_slots"); made != "1" {
+		t.Errorf("there are %s pairs of a published table and a slot", made)
+	}
+
+	c.Config["replica.rules"] = `[{"match": "kept"}]`
+	r.applyWhileDown("INSERT INTO kept VALUES (2)")
+	r.wantEqual("kept")
+	r.WantLoads("kept", 1)
 }

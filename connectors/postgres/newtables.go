@@ -23,6 +23,10 @@ func (t *task) syncTables() error {
 	if err != nil {
 		return err
 	}
+	if err := c.CheckTableCount(); err != nil {
+		return err
+	}
+
 	t.monitor.NoteSurvey()
 	if err := t.surveyHiddenColumns(t.conn, c); err != nil {
 		return err

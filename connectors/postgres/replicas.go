@@ -76,6 +76,9 @@ func (t *task) lookAt(conn *server.Conn, isDue func(oid uint32) bool) (*look, er
 
 // lookAtSurvey is lookAt for the tables of a survey.
 func (t *task) lookAtSurvey(conn *server.Conn, c *publications.Coverage, isDue func(oid uint32) bool) (*look, error) {
+	if err := c.CheckTableCount(); err != nil {
+		return nil, err
+	}
 	tables, err := t.catalogsOf(conn, c)
 	if err != nil {
 		return nil, err

@@ -55,6 +55,10 @@ func (t *task) openFirstView(ctx context.Context, readers int) (*view, error) {
 	if err := t.refreshCoverage(); err != nil {
 		return nil, err
 	}
+	if err := t.coverage.CheckTableCount(); err != nil {
+		return nil, err
+	}
+
 	always := func(*server.Table) bool { return true }
 	t.coverage, err = t.coverage.Publish(t.conn, t.status, t.offset.Publications, always)
 	t.hasPublishingFailed = err != nil

@@ -1,6 +1,7 @@
 package publications
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -279,6 +280,18 @@ func AdditionOf(publication string, tables []*server.Table) string {
 
 func removalOf(publication string, t *server.Table) string {
 	return "ALTER PUBLICATION " + server.QuoteName(publication) + " DROP TABLE ONLY " + server.QuoteTable(t.ID)
+}
+
+// RemoveMembers removes all tables from a publication, in transactions that take few locks.
+func (c *Coverage) RemoveMembers(conn *server.Conn, p *server.Publication) error {
+	members := c.TablesWhere(func(t *server.Table) bool { return p.Members[t.OID].OID != 0 })
+
+	var first error // a locked table must not hold up the others
+	for some := range slices.Chunk(members, tablesPerStatement/2) { // each takes two locks
+		err := conn.Exec("ALTER PUBLICATION " + server.QuoteName(p.Name) + " DROP TABLE " + server.ListTables(some))
+		first = cmp.Or(first, err)
+	}
+	return first
 }
 
 // FullIdentitySQL returns the statement that makes the server log whole old rows of a table.

@@ -5,8 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
 // withoutIdentity returns the table and those of its partitions that need REPLICA IDENTITY FULL, so that the WAL has the
@@ -81,4 +84,14 @@ func (c *Coverage) DescribeUnreplicable(t *server.Table, p *server.Publication) 
 		text = fmt.Sprintf("publication %s leaves out some changes of table %s. Run %s", p.Name, t.ID, statement)
 	}
 	return Problem{Text: text, Statement: statement}
+}
+
+// CheckTableCount returns an error if a pipeline would have too many tables.
+func (c *Coverage) CheckTableCount() error {
+	if !c.settings.IsReplica || len(c.Tables) <= connectapi.MaxTables {
+		return nil
+	}
+	return tablelimit.Check(c.settings.CompiledRules(), c.Wanted(), func(t *server.Table) tablestream.Name {
+		return tablestream.Name{Namespace: t.ID.Namespace, Table: t.ID.Name}
+	})
 }

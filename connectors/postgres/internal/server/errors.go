@@ -27,6 +27,7 @@ const (
 	CodeFileMissing        = "58P01" // such as a segment of the log
 	CodeNoPrivilege        = "42501"
 	CodeUndefinedObject    = "42704"
+	CodeOutOfMemory        = "53200" // also of the table of locks
 	CodeTooManyConnections = "53300"
 	CodeLimitExceeded      = "53400" // such as max_replication_slots or temp_file_limit
 
@@ -55,7 +56,7 @@ var transientCodes = []string{
 	"25P03", // idle_in_transaction_session_timeout
 	"40001", // a conflict with the recovery of a standby
 	"40P01", // a deadlock
-	"53000", codeDiskFull, "53200", CodeTooManyConnections,
+	"53000", codeDiskFull, CodeOutOfMemory, CodeTooManyConnections,
 	CodeInUse, CodeLockTimeout,
 	"57014",                                     // a statement was canceled
 	"57P01", "57P02", CodeShuttingDown, "57P05", // the session was ended

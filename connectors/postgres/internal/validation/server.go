@@ -48,7 +48,7 @@ func Validate(ctx context.Context, raw map[string]string) error {
 		c.checkStandbys()
 	}
 
-	if c.coverage, err = publications.Survey(s, conn, nil); c.succeeded(err) {
+	if c.coverage, err = publications.Survey(s, conn, nil); c.succeeded(err) && c.succeeded(c.coverage.CheckTableCount()) {
 		if s.Streams {
 			c.checkPublication(slot)
 		}

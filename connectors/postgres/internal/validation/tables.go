@@ -63,10 +63,10 @@ func (c *checker) checkTables() {
 	c.checkForeignTables()
 
 	isComplete := len(tables) <= maxCheckedTables
-	if !isComplete {
+	if !isComplete && !c.IsReplica { // a pipeline shows what is wrong with each table
 		c.warn("table.include.list", "table %s and those after it were not checked", tables[maxCheckedTables].ID)
-		tables = tables[:maxCheckedTables]
 	}
+	tables = tables[:min(len(tables), maxCheckedTables)]
 
 	var oids []uint32
 	for _, table := range tables {

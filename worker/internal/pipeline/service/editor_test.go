@@ -136,7 +136,7 @@ func TestADeletionNamesTheSlotThatItLeavesAndKeepsOtherTopics(t *testing.T) {
 		result := must(w.leader.DeletePipeline(w.ctx, "shop", everything))
 		time.Sleep(time.Second)
 
-		w.contains(result.Warnings, "may have left the slot shop")
+		w.contains(result.Warnings, "could not finish cleaning up its source, where it used the slot shop")
 		w.equal("topics", must(w.config.Admin.ListTopics(w.ctx)).Names(), "[configs shop.other statuses]")
 	})
 }

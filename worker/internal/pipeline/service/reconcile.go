@@ -249,11 +249,11 @@ func (e *editor) removeConnector(ctx context.Context, name string) (warnings []s
 
 	if e.runtime.MayNeedCleanup(ctx, stopped.Config) {
 		if err := e.herder.CleanUp(ctx, name, stopped.Config); err != nil {
-			left := "something"
+			used := "" // only the error can tell which objects are left
 			if resources := e.resourcesOf(stopped.Config); len(resources) > 0 {
-				left = "the " + resources[0].Kind + " " + resources[0].Name
+				used = ", where it used the " + resources[0].Kind + " " + resources[0].Name
 			}
-			warnings = append(warnings, fmt.Sprintf("connector %s may have left %s in its source; drop it there: %v", name, left, err))
+			warnings = append(warnings, fmt.Sprintf("connector %s could not finish cleaning up its source%s: %v", name, used, err))
 		}
 	}
 
