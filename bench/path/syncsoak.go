@@ -162,8 +162,16 @@ func (s *soak) describeStatus() string {
 	if err != nil {
 		return "no status: " + err.Error()
 	}
-	state := fmt.Sprintf("%s, lag %d s", status.State, status.LagMillis/1000)
-	return strings.Join(append([]string{state}, status.Problems...), "; ")
+
+	parts := []string{fmt.Sprintf("%s, lag %d s", status.State, status.LagMillis/1000)}
+	for _, table := range status.Tables {
+		for target, state := range table.Targets {
+			if state.State != api.TableStreaming {
+				parts = append(parts, fmt.Sprintf("%s in %s is %s: %s", table.Name, target, state.State, state.Cause))
+			}
+		}
+	}
+	return strings.Join(append(parts, status.Problems...), "; ")
 }
 
 func (s *soak) measure(workload soakWorkload) error {
