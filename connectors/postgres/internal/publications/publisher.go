@@ -286,8 +286,9 @@ func removalOf(publication string, t *server.Table) string {
 func (c *Coverage) RemoveMembers(conn *server.Conn, p *server.Publication) error {
 	members := c.TablesWhere(func(t *server.Table) bool { return p.Members[t.OID].OID != 0 })
 
-	var first error // a locked table must not hold up the others
-	for some := range slices.Chunk(members, tablesPerStatement/2) { // each takes two locks
+	// Each member takes two locks. A locked table must not hold up the others.
+	var first error
+	for some := range slices.Chunk(members, tablesPerStatement/2) {
 		err := conn.Exec("ALTER PUBLICATION " + server.QuoteName(p.Name) + " DROP TABLE " + server.ListTables(some))
 		first = cmp.Or(first, err)
 	}
