@@ -117,7 +117,7 @@ func isPlainCanonical(text []byte) bool {
 		}
 
 		nameLength := plainStringLength(rest)
-		if nameLength < 0 {
+		if nameLength < 0 || bytes.IndexByte(rest[:nameLength], '\\') >= 0 { // escapes would change the order of names
 			return false
 		}
 		name := rest[1 : nameLength-1]
@@ -138,7 +138,8 @@ func isPlainCanonical(text []byte) bool {
 }
 
 // plainStringLength returns the length of the string with which text begins, including its quotes. It returns
-// -1 if text does not begin with a string, or the string has escapes or characters that are not printable ASCII.
+// -1 if text does not begin with a string, or the string has characters that are not printable ASCII. The offset of a
+// pipeline has JSON within a string, so quotes and backslashes may be escaped.
 func plainStringLength(text []byte) int {
 	if len(text) < 2 || text[0] != '"' {
 		return -1
@@ -147,6 +148,8 @@ func plainStringLength(text []byte) int {
 		switch c := text[i]; {
 		case c == '"':
 			return i + 1
+		case c == '\\' && i+1 < len(text) && (text[i+1] == '"' || text[i+1] == '\\'):
+			i++
 		case c < 0x20 || c >= 0x7f || c == '\\':
 			return -1
 		}

@@ -98,6 +98,9 @@ func FuzzRows(f *testing.F) {
 func FuzzPosition(f *testing.F) {
 	f.Add(`{"filename":"/x","n":1}`)
 	f.Add(`{"b":1,"a":"<&>","c":null,"d":1.5}`)
+	f.Add(`{"state":"{\"path\":\"a\\\\b\"}"}`)
+	f.Add(`{"a":"\/","b":"\u0041"}`)
+	f.Add(`{"a#":1,"a\"":2}`)
 
 	f.Fuzz(func(t *testing.T, text string) {
 		p, err := CanonicalPartition([]byte(text))

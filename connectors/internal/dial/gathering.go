@@ -19,6 +19,14 @@ const (
 	backlogBytes        = 1 << 20
 	minBacklogReadBytes = 16 << 10
 
+	// A stream has a steady flow after steadyReads small reads within steadyGap of each other. A reader that then sets a deadline
+	// within maxDeadlineGather is collecting changes for its next flush, and has no use for them earlier. So its messages gather
+	// until deadlineMargin before that deadline, which leaves it the time to decode them.
+	steadyReads       = 8
+	steadyGap         = 100 * time.Millisecond
+	maxDeadlineGather = 60 * time.Millisecond
+	deadlineMargin    = 6 * time.Millisecond
+
 	// busyLowWaterMark is the low-water mark between the reads of a busy socket. Without it, each packet would wake Go's
 	// poller although nobody reads, both during a pause and while the reader works on the last messages.
 	busyLowWaterMark = 1 << 20
@@ -36,9 +44,11 @@ type gatheringConn struct {
 	isTCP          bool // a tunnel or a Unix socket may buffer too little for a long pause
 	hasRequests    bool
 	hasWritten     atomic.Bool // since the last read
+	deadline       atomic.Pointer[time.Time]
 
 	readAt     time.Time
 	quickReads int
+	smallReads int           // in a row, see steadyReads
 	flowBytes  int           // since the last break
 	pause      time.Duration // before the next read, from readAt
 }
@@ -81,14 +91,25 @@ func (c *gatheringConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// gather reads the socket, after a pause if it is busy.
+func (c *gatheringConn) SetReadDeadline(t time.Time) error {
+	c.deadline.Store(&t)
+	return c.Conn.SetReadDeadline(t)
+}
+
+// gather reads the socket, after a pause if it is busy or has a steady flow.
 func (c *gatheringConn) gather(p []byte) (int, error) {
 	wasBusy := c.isBusy()
 	if c.hasWritten.Swap(false) && c.hasRequests {
 		c.flowBytes, c.pause = 0, 0
 	}
+	pause := c.steadyPause(time.Now())
 	if wasBusy {
-		time.Sleep(c.pause - time.Since(c.readAt))
+		pause = max(pause, c.pause-time.Since(c.readAt))
+	} else if pause > 0 {
+		setLowWaterMark(c.Conn, busyLowWaterMark)
+	}
+	if wasBusy || pause > 0 {
+		time.Sleep(pause)
 		setLowWaterMark(c.Conn, 1)
 	}
 
@@ -103,8 +124,23 @@ func (c *gatheringConn) gather(p []byte) (int, error) {
 	return n, nil
 }
 
+// steadyPause returns how long the messages of a steady flow may gather before the next read.
+func (c *gatheringConn) steadyPause(now time.Time) time.Duration {
+	deadline := c.deadline.Load()
+	isSteady := !c.hasRequests && c.smallReads >= steadyReads && now.Sub(c.readAt) < steadyGap
+	if !isSteady || deadline == nil || deadline.Before(now) || deadline.Sub(now) > maxDeadlineGather {
+		return 0
+	}
+	return max(deadline.Sub(now)-deadlineMargin, 0)
+}
+
 // noteRead chooses the pause after a read of n bytes.
 func (c *gatheringConn) noteRead(n int, now time.Time) {
+	c.smallReads++
+	if n >= gatherBytes || now.Sub(c.readAt) > steadyGap {
+		c.smallReads = 0
+	}
+
 	c.quickReads, c.flowBytes = c.quickReads+1, c.flowBytes+n
 	if wasBreak := n < gatherBytes && now.Sub(c.readAt) > 3*gatherTime; wasBreak {
 		c.quickReads, c.flowBytes = 0, 0

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -123,4 +124,59 @@ func TestOnlyLargeResponsesGather(t *testing.T) {
 			}
 		}
 	})
+}
+
+// ticker is a socket on which a byte arrives each 5 ms.
+type ticker struct {
+	net.Conn
+	began, deadline time.Time
+	sent, reads     int
+}
+
+func (c *ticker) SetReadDeadline(t time.Time) error {
+	c.deadline = t
+	return nil
+}
+
+func (c *ticker) Read([]byte) (int, error) {
+	const interval = 5 * time.Millisecond
+	next := c.began.Add(time.Duration(c.sent+1) * interval)
+	if next.After(c.deadline) {
+		time.Sleep(time.Until(c.deadline))
+		return 0, os.ErrDeadlineExceeded
+	}
+
+	time.Sleep(time.Until(next))
+	n := int(time.Since(c.began)/interval) - c.sent
+	c.sent, c.reads = c.sent+n, c.reads+1
+	return n, nil
+}
+
+func TestASteadyFlowGathersUntilANearDeadlineAndLosesNothingByIt(t *testing.T) {
+	const periods = 20
+	for period, maxReads := range map[time.Duration]int{52 * time.Millisecond: 3*periods + steadyReads, time.Second: 200 * periods} {
+		synctest.Test(t, func(t *testing.T) {
+			socket := &ticker{began: time.Now()}
+			conn, buffer := newGatheringConn(socket), make([]byte, readBufferBytes)
+
+			for range periods {
+				deadline := time.Now().Add(period)
+				err := conn.SetReadDeadline(deadline)
+				for n := 0; err == nil; {
+					if n, err = conn.Read(buffer); n > 1 && time.Until(deadline) > maxDeadlineGather {
+						t.Fatalf("%d messages have gathered long before the deadline", n)
+					}
+				}
+
+				arrived := int(deadline.Sub(socket.began) / (5 * time.Millisecond))
+				if !time.Now().Equal(deadline) || socket.sent != arrived {
+					t.Fatalf("%v after the deadline, %d of %d messages are read", time.Since(deadline), socket.sent, arrived)
+				}
+			}
+
+			if socket.reads > maxReads {
+				t.Errorf("%d periods of %v have taken %d reads", periods, period, socket.reads)
+			}
+		})
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+	"github.com/penstockio/penstock/internal/stack"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -71,6 +72,7 @@ func (d *dispatcher) run(ctx context.Context, t *topic, offset int64, work func(
 	c := &coroutine{offset: offset}
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	c.resume, c.stop = iter.Pull(func(yield func(struct{}) bool) {
+		stack.Grow()
 		c.yield = yield
 		c.err = work(c.ctx)
 	})

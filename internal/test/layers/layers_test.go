@@ -78,7 +78,7 @@ var within = map[string][]string{
 
 // everywhere lists packages that every other may import.
 var everywhere = []string{
-	"internal/wait", "internal/format/javaregexp", "internal/limits/regexpsize", "internal/limits/shorten", "internal/format/avroname", "internal/format/keystore",
+	"internal/stack", "internal/wait", "internal/format/javaregexp", "internal/limits/regexpsize", "internal/limits/shorten", "internal/format/avroname", "internal/format/keystore",
 	"internal/legacy", "internal/limits/cellimits", "internal/format/textfile", "internal/format/textfile/yamlfile", "internal/installation",
 	"internal/format/parquetfile", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/format/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",

@@ -16,6 +16,8 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/penstockio/penstock/internal/stack"
 )
 
 // ErrAborted is the result of a job that another job's error has ended.
@@ -81,8 +83,8 @@ func Exec(ctx context.Context, s Statement) (*pgconn.Result, error) {
 	}
 }
 
-// Run runs jobs in the open transaction of a connection, after some first statements. It returns the error of each job. Unless all of
-// those are nil, the caller has to roll back. Its own error is one of the connection.
+// Run runs jobs in a transaction, after some first statements, which may begin it. It returns the error of each job. Unless
+// all of those are nil, the caller has to roll back. Its own error is one of the connection or of a first statement.
 func Run(ctx context.Context, conn *pgconn.PgConn, first []string, jobs []Job) ([]error, error) {
 	jobCtx, abort := context.WithCancel(ctx)
 	members := make([]*member, len(jobs))
@@ -92,6 +94,7 @@ func Run(ctx context.Context, conn *pgconn.PgConn, first []string, jobs []Job) (
 		m := &member{statements: make(chan Statement), results: make(chan *pgconn.Result, 1), aborted: jobCtx.Done()}
 		members[i], m.shared = m, &shared
 		running.Go(func() {
+			stack.Grow()
 			defer close(m.statements)
 			m.err = job(context.WithValue(jobCtx, memberKey{}, m))
 		})

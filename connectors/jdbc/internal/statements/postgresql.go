@@ -21,7 +21,7 @@ func castType(c *cells.Column) string {
 	case "bit":
 		return "varbit" + c.Type[len(element):]
 	}
-	if strings.HasSuffix(element, `"`) {
+	if strings.HasSuffix(element, `"`) || !strings.Contains(c.Declaration, "(") {
 		return c.Declaration
 	}
 	return typeModifier.ReplaceAllString(c.Declaration, "")

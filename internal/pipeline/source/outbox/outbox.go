@@ -22,6 +22,10 @@ const (
 	// leads to a sync of the broker and a commit of the target. A short series may be ahead of the interval by steadyBurst.
 	steadyInterval, steadyBurst = 36 * time.Millisecond, 120 * time.Millisecond
 
+	// trickleInterval counts instead after a flush of less than trickleBytes. Nearly all of its cost is that of the flush itself.
+	// It also reaches the target sooner than a larger one, so its changes can wait longer and still have no greater lag.
+	trickleInterval, trickleBytes = 54 * time.Millisecond, 1 << 10
+
 	// backlogInterval counts instead for changes that are older than backlogAge. A flush costs the worker as much as hundreds of rows.
 	backlogInterval, backlogAge = 50 * time.Millisecond, 2 * time.Second
 )
@@ -66,7 +70,7 @@ type Outbox struct {
 	free    chan *Buffer
 	err     error // passed to Close
 
-	steadyPause time.Duration // what is left of steadyInterval after FlushedAt; negative while a series may go on
+	steadyPause time.Duration // what is left of the interval after FlushedAt; negative while a series may go on
 
 	isInTransaction bool // belongs to Read
 }
@@ -103,6 +107,11 @@ func (o *Outbox) IsFull() bool { return o.Size() >= bufferBytes }
 
 // Flush hands the records to the worker, with a checkpoint. It waits while the worker takes none.
 func (o *Outbox) Flush(ctx context.Context) error {
+	interval := steadyInterval
+	if o.Size() < trickleBytes {
+		interval = trickleInterval
+	}
+
 	checkpoint := Checkpoint{IsPartial: true}
 	if o.Collector == nil || o.Collector.Checkpoint() {
 		checkpoint = o.options.Checkpoint()
@@ -110,7 +119,7 @@ func (o *Outbox) Flush(ctx context.Context) error {
 
 	err := o.send(ctx, checkpoint)
 	quiet := min(time.Since(o.FlushedAt), time.Hour) // the first flush comes after the zero time
-	o.steadyPause = min(max(o.steadyPause-quiet, -steadyBurst), 0) + steadyInterval
+	o.steadyPause = min(max(o.steadyPause-quiet, -steadyBurst), 0) + interval
 	o.FlushedAt, o.CommittedAt = time.Now(), time.Time{}
 	return err
 }

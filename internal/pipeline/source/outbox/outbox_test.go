@@ -7,15 +7,22 @@ import (
 )
 
 func TestSteadyChangesShareFlushesAndASingleOneDoesNotWait(t *testing.T) {
+	const changes = 1000
+	for rowBytes, interval := range map[int]time.Duration{3: trickleInterval, 100: steadyInterval} {
+		testSteadyChanges(t, changes, make([]byte, rowBytes), interval)
+	}
+}
+
+// testSteadyChanges adds a row each millisecond, and expects a flush in each interval after the first burst.
+func testSteadyChanges(t *testing.T, changes int, row []byte, interval time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
-		const changes = 1000
 		o := New(Options{Checkpoint: func() Checkpoint { return Checkpoint{} }, Err: func() error { return nil }})
 		o.flushed = make(chan *Buffer, changes+1)
 		changeAfter := func(pause time.Duration) {
 			time.Sleep(pause)
-			o.Add(nil, nil, []byte("row"))
+			o.Add(nil, nil, row)
 			o.CommittedAt = time.Now()
-			if wait, err := o.FlushIfDue(t.Context(), time.Second); err != nil || o.Size() > 0 && wait > steadyInterval {
+			if wait, err := o.FlushIfDue(t.Context(), time.Second); err != nil || o.Size() > 0 && wait > trickleInterval {
 				t.Fatalf("a change may wait for %v: %v", wait, err)
 			}
 		}
@@ -26,8 +33,9 @@ func TestSteadyChangesShareFlushesAndASingleOneDoesNotWait(t *testing.T) {
 		flushes := len(o.flushed)
 		changeAfter(time.Second)
 
-		if flushes < 20 || flushes > 35 || o.Size() > 0 {
-			t.Errorf("a second of changes takes %d flushes, and %d bytes of a later one wait", flushes, o.Size())
+		least, most := int(time.Second/interval), int((time.Second+steadyBurst)/interval)+1
+		if flushes < least || flushes > most || o.Size() > 0 {
+			t.Errorf("a second of rows of %d bytes takes %d flushes, and %d bytes of a later one wait", len(row), flushes, o.Size())
 		}
 	})
 }

@@ -3,9 +3,11 @@ package store
 import (
 	"cmp"
 	"context"
+	"database/sql/driver"
 	"errors"
 	"slices"
 
+	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 )
 
@@ -49,16 +51,33 @@ func (s *Store) attemptTogether(ctx context.Context, jobs []lockstep.Job) ([]err
 		}
 		return errs, tx.ExecAll(ctx, "RELEASE "+savepoint)
 	}
+	return s.commitTogether(ctx, jobs)
+}
 
-	tx, err := s.BeginTransaction(ctx)
+// commitTogether runs jobs in a new transaction. Its beginning and its settings travel with their first statements, since a
+// small write would otherwise spend two of five round trips on those.
+func (s *Store) commitTogether(ctx context.Context, jobs []lockstep.Job) ([]error, error) {
+	conn, err := s.DB.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer Release(tx)
+	defer func() { _ = conn.Close() }()
 
-	errs, err := tx.RunGroup(ctx, []string{groupLimits}, jobs)
-	if err == nil && errors.Join(errs...) == nil {
-		err = tx.Commit()
+	settings, err := s.prepareConnection(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+
+	tx := &batches.Transaction{Conn: conn}
+	errs, err := tx.RunGroup(ctx, slices.Concat([]string{"BEGIN", groupLimits}, settings), jobs)
+
+	end := "COMMIT"
+	if err != nil || errors.Join(errs...) != nil {
+		end = "ROLLBACK"
+	}
+	if _, endErr := conn.ExecContext(ctx, end); endErr != nil {
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // the pool must not get an open transaction
+		err = cmp.Or(err, endErr)
 	}
 	return errs, err
 }

@@ -24,15 +24,19 @@ const maxIdle = 30 * time.Second
 
 // probeClient turns on TCP keepalives, so that PostgreSQL notices when the client's machine is gone. A session does not
 // count as idle while it waits for the rest of a COPY.
-const probeClient = "; SET LOCAL tcp_keepalives_idle = 20; SET LOCAL tcp_keepalives_interval = 5; " +
-	"SET LOCAL tcp_keepalives_count = 4"
+var probeClient = []string{
+	"SET LOCAL tcp_keepalives_idle = 20",
+	"SET LOCAL tcp_keepalives_interval = 5",
+	"SET LOCAL tcp_keepalives_count = 4",
+}
 
-// limitIdleTime is called before a transaction. It returns the settings for the first statement of that, with the limits added.
+// limitIdleTime is called before a transaction. It returns the settings with which that begins, with the limits added.
 // MySQL has no limit for a transaction, so there it limits the session.
-func (s *Store) limitIdleTime(ctx context.Context, conn *sql.Conn, settings string) (_ string, err error) {
+func (s *Store) limitIdleTime(ctx context.Context, conn *sql.Conn, settings []string) (_ []string, err error) {
 	switch d := s.DB.Dialect; {
 	case d == sqldb.PostgreSQL:
-		settings += fmt.Sprint("; SET LOCAL idle_in_transaction_session_timeout = ", s.MaxIdle.Milliseconds(), probeClient)
+		settings = append(settings, fmt.Sprint("SET LOCAL idle_in_transaction_session_timeout = ", s.MaxIdle.Milliseconds()))
+		settings = append(settings, probeClient...)
 	case d.IsMySQL():
 		_, err = conn.ExecContext(ctx, fmt.Sprintf("SET wait_timeout = %.0f", s.MaxIdle.Seconds()))
 	}

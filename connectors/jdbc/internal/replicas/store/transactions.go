@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -91,9 +92,6 @@ func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transac
 	if err != nil {
 		return nil, err
 	}
-	if settings, err = s.limitIdleTime(ctx, conn, settings); err != nil {
-		return nil, err
-	}
 
 	tx := &batches.Transaction{Conn: conn}
 	if tx.Tx, err = conn.BeginTx(ctx, nil); err != nil {
@@ -103,11 +101,11 @@ func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transac
 	// A table that another session has locked must not hold up the others.
 	switch d := s.DB.Dialect; {
 	case d == sqldb.PostgreSQL:
-		_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0"+settings)
+		_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0; "+strings.Join(settings, "; "))
 	case s.DB.IsOceanBase():
 		_, err = tx.ExecContext(ctx, mySQLTimeouts)
 	case d.IsMySQL():
-		_, err = tx.ExecContext(ctx, mySQLTimeouts+", "+cmp.Or(settings, "sql_mode = "+withAllDates))
+		_, err = tx.ExecContext(ctx, mySQLTimeouts+", "+cmp.Or(strings.Join(settings, ", "), "sql_mode = "+withAllDates))
 	}
 	if err != nil {
 		_ = tx.Rollback()
@@ -135,25 +133,32 @@ const fullSchemaMode = "REPLACE(REPLACE(" + withAllDates + `, 'NO_BACKSLASH_ESCA
 const extendSearchPath = `SELECT pg_catalog.set_config('search_path', concat_ws(',', NULLIF(current_setting('search_path'), ''),
 	string_agg(extnamespace::regnamespace::text, ',')), true) FROM pg_extension WHERE extnamespace <> 'pg_catalog'::regnamespace`
 
-// prepareConnection is called before each transaction. It returns what to append to the first statement of that, so that no
-// foreign key is checked and no trigger of PostgreSQL fires.
-func (s *Store) prepareConnection(ctx context.Context, conn *sql.Conn) (settings string, err error) {
-	if !s.HasFullSchema {
-		return "", nil
+// prepareConnection is called before each transaction. It returns the settings with which that begins. They are statements in
+// PostgreSQL, and assignments in MySQL.
+func (s *Store) prepareConnection(ctx context.Context, conn *sql.Conn) (settings []string, err error) {
+	if s.HasFullSchema {
+		if settings, err = s.prepareForFullSchema(ctx, conn); err != nil {
+			return nil, err
+		}
 	}
+	return s.limitIdleTime(ctx, conn, settings)
+}
+
+// prepareForFullSchema returns the settings with which no foreign key is checked, and no trigger of PostgreSQL fires.
+func (s *Store) prepareForFullSchema(ctx context.Context, conn *sql.Conn) (settings []string, err error) {
 	if err := s.readSchemaServer(ctx, conn); err != nil {
-		return "", err
+		return nil, err
 	}
 
 	switch d := s.DB.Dialect; {
 	case d == sqldb.SQLite:
 		_, err = conn.ExecContext(ctx, "PRAGMA foreign_keys = OFF")
 	case d.IsMySQL():
-		settings = "foreign_key_checks = 0, sql_mode = " + fullSchemaMode
+		settings = []string{"foreign_key_checks = 0", "sql_mode = " + fullSchemaMode}
 	case s.SchemaServer().TurnsOffForeignKeys:
-		settings = "; " + extendSearchPath + "; " + turnOffTriggers
+		settings = []string{extendSearchPath, turnOffTriggers}
 	default:
-		settings = "; " + extendSearchPath
+		settings = []string{extendSearchPath}
 	}
 	return settings, err
 }
