@@ -153,14 +153,13 @@ func (s *viewScan) AwaitLockRequest(ctx context.Context) error {
 // awaitLockRequest returns nil when a session on the server of another one waits to alter a table.
 func awaitLockRequest(ctx context.Context, other *server.Conn, table *server.Table) error {
 	const interval = 100 * time.Millisecond
-	conn, err := other.Sibling(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-
 	for wait.Sleep(ctx, interval) {
-		if isAwaited, err := conn.IsAwaited(table); isAwaited || err != nil {
+		var isAwaited bool
+		err := other.WithSibling(ctx, func(conn *server.Conn) (err error) { // the session outlasts the chunk
+			isAwaited, err = conn.IsAwaited(table)
+			return err
+		})
+		if isAwaited || err != nil {
 			return err
 		}
 	}
