@@ -57,7 +57,8 @@ type reporter struct {
 func (r *reporter) report(waitingFor string, metrics map[string]float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isClosed {
+	isRepeated := len(metrics) == 0 && waitingFor == r.waitingFor && !r.sentAt.IsZero() // as after each commit of an idle sink
+	if r.isClosed || isRepeated {
 		return
 	}
 

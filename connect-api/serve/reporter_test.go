@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,23 @@ func TestEveryReportHasAllMetrics(t *testing.T) {
 	if want := map[string]float64{"rows": 2, "files": 1}; last.WaitingFor != "a lock" || !maps.Equal(last.Metrics, want) {
 		t.Errorf("the last report is %v, want the metrics %v", last, want)
 	}
+}
+
+func TestAReportWithoutNewsIsNotSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var sent atomic.Int64
+		r := &reporter{send: func(*connectpb.Report) { sent.Add(1) }}
+		defer r.close()
+
+		for _, waitingFor := range []string{"", "", "a lock", "a lock", "", ""} {
+			r.report(waitingFor, nil)
+			time.Sleep(time.Minute)
+		}
+
+		if sent.Load() != 3 {
+			t.Errorf("%d reports are sent, want 3", sent.Load())
+		}
+	})
 }
 
 func TestReportWithInvalidUTF8CanBeSent(t *testing.T) {

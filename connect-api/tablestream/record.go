@@ -168,26 +168,12 @@ func IsRecord(value []byte) bool {
 // Decode returns the record in a value, whose memory its Data refers to. If its definition equals last, which may be nil, it
 // has that pointer.
 func Decode(value []byte, last *Definition) (*Record, error) {
-	rest, isKnown := cutMagic(value)
-	switch {
-	case !IsRecord(value):
-		return nil, errors.New("the record is not part of a table stream. Set replica.enabled=true in its source, and " +
-			"value.converter=org.apache.kafka.connect.converters.ByteArrayConverter in both connectors")
-	case !isKnown:
-		return nil, errors.New("the record has a later version of the table stream's format. Upgrade this plugin")
-	}
-
-	in := connectapi.NewReader(rest)
-	header, definition := in.Bytes(), in.Bytes()
-	if in.Err() != nil {
-		return nil, fmt.Errorf("the record is cut off: %w", in.Err())
-	}
-
-	r := &Record{Definition: last, Data: in.Rest()}
-	if err := json.Unmarshal(header, &r.Header); err != nil {
-		return nil, fmt.Errorf("reading the record's header: %w", err)
+	r, definition, err := split(value)
+	if err != nil {
+		return nil, err
 	}
 	if last != nil && bytes.Equal(last.encoded, definition) {
+		r.Definition = last
 		return r, nil
 	}
 
@@ -200,6 +186,39 @@ func Decode(value []byte, last *Definition) (*Record, error) {
 	}
 	r.Definition.encoded = bytes.Clone(definition) // it may have members of a later release
 	return r, nil
+}
+
+// DecodeHeader returns the header of the record in a value. That is much faster than [Decode] with a new definition.
+func DecodeHeader(value []byte) (*Header, error) {
+	r, _, err := split(value)
+	if err != nil {
+		return nil, err
+	}
+	return &r.Header, nil
+}
+
+// split returns the record in a value without its definition, and the JSON of that.
+func split(value []byte) (_ *Record, definition []byte, _ error) {
+	rest, isKnown := cutMagic(value)
+	switch {
+	case !IsRecord(value):
+		return nil, nil, errors.New("the record is not part of a table stream. Set replica.enabled=true in its source, and " +
+			"value.converter=org.apache.kafka.connect.converters.ByteArrayConverter in both connectors")
+	case !isKnown:
+		return nil, nil, errors.New("the record has a later version of the table stream's format. Upgrade this plugin")
+	}
+
+	in := connectapi.NewReader(rest)
+	header, definition := in.Bytes(), in.Bytes()
+	if in.Err() != nil {
+		return nil, nil, fmt.Errorf("the record is cut off: %w", in.Err())
+	}
+
+	r := &Record{Data: in.Rest()}
+	if err := json.Unmarshal(header, &r.Header); err != nil {
+		return nil, nil, fmt.Errorf("reading the record's header: %w", err)
+	}
+	return r, definition, nil
 }
 
 // Op is what has happened to a row.

@@ -102,13 +102,21 @@ const StateTopicSuffix = ".replica-state"
 // maxTopicBytes is the length of the longest name that Kafka allows.
 const maxTopicBytes = 249
 
-var notInTopicPart = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+// topicPart replaces the characters that a part of a topic's name can't have.
+func topicPart(name string) string {
+	return strings.Map(func(r rune) rune {
+		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' {
+			return r
+		}
+		return '_'
+	}, name)
+}
 
 // TopicOf returns the topic of a table, PREFIX.table.NAMESPACE.TABLE. If a topic can't have these names, it has similar ones and a
 // hash. So does one with capitals, or with _ in its namespace: Kafka refuses topics that differ only in . and _, and on some file
 // systems those that differ in case.
 func TopicOf(prefix string, name Name) string {
-	namespace, table := notInTopicPart.ReplaceAllString(name.Namespace, "_"), notInTopicPart.ReplaceAllString(name.Table, "_")
+	namespace, table := topicPart(name.Namespace), topicPart(name.Table)
 	own := namespace + "." + table
 	topic := prefix + ".table." + own
 

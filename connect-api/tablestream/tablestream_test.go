@@ -96,6 +96,9 @@ func TestStoredRecordsAreRead(t *testing.T) {
 		if !isEqual || !bytes.Equal(got.Data, want[i].Data) || !bytes.Equal(want[i].Append(nil), value) {
 			t.Errorf("record %d is %+v, want %+v", i, got, want[i])
 		}
+		if header, err := tablestream.DecodeHeader(value); err != nil || !reflect.DeepEqual(*header, want[i].Header) {
+			t.Errorf("the header of record %d is %+v, %v", i, header, err)
+		}
 	}
 }
 

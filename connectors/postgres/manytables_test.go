@@ -172,6 +172,8 @@ func TestASessionReadsOnlyTheChangedPartsOfALargeCatalog(t *testing.T) {
 		"DROP TABLE t7",
 		"CREATE TABLE added (); CREATE TEMPORARY TABLE first ()",
 	}, harmless) {
+		editionBefore, err := conn.CatalogEdition()
+		must(t, err)
 		c.Database.Exec(statement)
 		before := counter.Load()
 		got := viewCatalog(t, conn)
@@ -184,11 +186,30 @@ func TestASessionReadsOnlyTheChangedPartsOfALargeCatalog(t *testing.T) {
 			t.Errorf("after %s, a new session sees another catalog", statement)
 		}
 
+		edition, err := conn.CatalogEdition()
+		must(t, err)
+		isHarmless, isOfType := slices.Contains(harmless, statement), strings.HasPrefix(statement, "ALTER TYPE")
+		if !isOfType && (edition == editionBefore) != isHarmless {
+			t.Errorf("after %s, the edition has gone from %d to %d", statement, editionBefore, edition)
+		}
+
 		// A whole read has four rows for each table, and the list of tables has one.
-		if rows >= 3*tables || slices.Contains(harmless, statement) && rows >= tables {
+		if rows >= 3*tables || isHarmless && rows >= tables {
 			t.Errorf("after %s, %d rows are read", statement, rows)
 		}
 	}
+}
+
+func TestDDLAmongManyTablesNeedsNoBarrierOrRow(t *testing.T) {
+	c := connectorFor(t, inRanges, inTables(250, 1, createSmallTable))
+	c.Start()
+	cdctest.NewTables(c.Connector).Sync()
+
+	c.Database.Exec("DROP TABLE t7")
+	must(t, c.Await(func() bool { return c.Statuses()["t7"].State == connectapi.TableDropped }))
+
+	c.Database.Exec("CREATE TABLE added (id int PRIMARY KEY)")
+	must(t, c.Await(func() bool { return c.Statuses()["added"].State != "" }))
 }
 
 func TestDeletionDropsAPublicationWithMoreTablesThanTheServerHasLocks(t *testing.T) {

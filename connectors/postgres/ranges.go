@@ -178,7 +178,7 @@ func (s *stream) areQueuedTablesDefined(w *viewWait) (_ bool, err error) {
 	}
 
 	for _, job := range s.replicas.Jobs() {
-		delete(s.looked, job.TableNumber)
+		s.lookAgain(job.TableNumber)
 	}
 	w.isDefined, err = s.FindEnd()
 	return false, err

@@ -131,6 +131,12 @@ type lookedMark struct {
 	omittedColumns []cdc.Omission
 }
 
+// lookAgain makes the next look read a table, even if the catalog stays the same.
+func (s *stream) lookAgain(oid uint32) {
+	delete(s.looked, oid)
+	s.settled = catalogMoment{}
+}
+
 // catalogsOf returns the captured tables of a survey, without their definitions.
 func (t *task) catalogsOf(conn *server.Conn, c *publications.Coverage) (tables []*lookedTable, err error) {
 	var oids []uint32
@@ -399,7 +405,7 @@ func (s *stream) defineFromStream(v cdc.Version) {
 		return
 	}
 
-	delete(s.looked, v.Number)
+	s.lookAgain(v.Number)
 	isThatTable := func(table *lookedTable) bool { return table.Table.OID == v.Number }
 	if l := s.look; l != nil && (!l.seen.Has(s.sender.tx.XID) || !slices.ContainsFunc(l.changed, isThatTable)) {
 		l.overtaken = append(l.overtaken, v.Number)

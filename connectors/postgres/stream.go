@@ -53,6 +53,7 @@ type stream struct {
 	// These are for table streams.
 	look          *look // that the stream has yet to reach; nil if there is none
 	appliedLooks  int
+	settled       catalogMoment // of the last survey, unless something has to be looked at again
 	tail          walTail
 	lastDescribed uint32 // the OID in the last message, if that was a Relation message
 }
@@ -291,7 +292,7 @@ func (s *stream) advance(position pgoutput.LSN) {
 // Maintain implements [cdc.Maintainer].
 func (s *stream) Maintain(_ context.Context, now time.Time) error {
 	if now.Sub(s.surveyedAt) >= s.settings.CheckInterval {
-		if err := s.surveyTables(); err != nil {
+		if err := s.surveyIfChanged(); err != nil {
 			return err
 		}
 	}
@@ -302,6 +303,47 @@ func (s *stream) Maintain(_ context.Context, now time.Time) error {
 		return err
 	}
 	return s.checkSchemaNames()
+}
+
+// catalogMoment is an edition of a large catalog, with the time at which it was current.
+type catalogMoment struct {
+	edition int64
+	at      time.Time
+}
+
+// maxSurveyRest bounds the time between two surveys of a large catalog. Its edition does not cover everything, such as the
+// labels of enums.
+const maxSurveyRest = 20 * time.Second
+
+// surveyIfChanged is like surveyTables, but leaves a pipeline's large catalog alone while that stays the same. A survey
+// takes time for each table, even if it reads none from the server.
+func (s *stream) surveyIfChanged() (err error) {
+	if s.replicas == nil || s.end != 0 || s.look != nil {
+		return s.surveyTables()
+	}
+
+	now := catalogMoment{at: time.Now()}
+	if now.edition, err = s.conn.CatalogEdition(); err != nil {
+		return err
+	}
+	if now.edition != 0 && now.edition == s.settled.edition && now.at.Sub(s.settled.at) < maxSurveyRest {
+		s.monitor.NoteSurvey()
+		s.postponeSurvey(time.Since(now.at))
+		return nil
+	}
+
+	if err := s.surveyTables(); err != nil || s.hasPublishingFailed {
+		return err
+	}
+	s.settled = now
+	return nil
+}
+
+// postponeSurvey lets the next survey wait in proportion to the last one. With many tables, the catalog must not take all of
+// the task's time. But DDL should not wait long either.
+func (s *stream) postponeSurvey(took time.Duration) {
+	const idleFactor, longPause = 10, 10 * time.Second
+	s.surveyedAt = time.Now().Add(min(idleFactor*took, max(longPause, 2*took)))
 }
 
 // surveyTables looks for new tables. It does nothing while the stream is followed up to a view, since that view would
@@ -328,11 +370,8 @@ func (s *stream) surveyTables() (err error) {
 	}
 	s.areNamesChecked = false
 	if s.replicas != nil && s.look == nil {
-		// With many tables, the catalog must not take all of the task's time. But DDL should not wait long either.
-		const idleFactor, longPause = 10, 10 * time.Second
 		err := s.beginLook()
-		took := time.Since(started)
-		s.surveyedAt = time.Now().Add(min(idleFactor*took, max(longPause, 2*took)))
+		s.postponeSurvey(time.Since(started))
 		return err
 	}
 	return s.forgetDroppedColumns()

@@ -37,8 +37,11 @@ func EncodeProgress(loads ...Progress) string {
 
 // ProgressOf returns the load of a target in [connectapi.TableStatus.Loads], and whether it has one.
 func ProgressOf(text, target string) (Progress, bool) {
+	if text == "" {
+		return Progress{}, false
+	}
 	var loads []Progress
-	if text == "" || json.Unmarshal([]byte(text), &loads) != nil {
+	if json.Unmarshal([]byte(text), &loads) != nil {
 		return Progress{}, false
 	}
 

@@ -102,7 +102,8 @@ func keeps(patterns []string, name tablestream.Name) bool {
 // NameOf returns the name that a table has in the stream. Its status has it as one text, in which either part may have dots, and
 // its topic tells where they are joined.
 func (f Flow) NameOf(table connectapi.TableStatus) tablestream.Name {
-	if server, rest := tablestream.CutServer(table.Topic); f.HasServers {
+	if f.HasServers {
+		server, rest := tablestream.CutServer(table.Topic)
 		f.Prefix = strings.TrimSuffix(table.Topic, "."+rest)
 		table.Table = strings.TrimSuffix(table.Table, tablestream.PartName("", server))
 	}

@@ -40,6 +40,7 @@ type catalogCache struct {
 
 	stamps    map[int64]string // by OID, divided by oidsPerStamp
 	stampedAt Visibility
+	edition   int64 // grows when a stamp changes
 
 	surveyed map[string][][]string // the results of a survey's queries, which hold while no stamp changes
 	storage  map[uint32]*Storage
@@ -63,6 +64,7 @@ func (c *Conn) checkCache() (isUsable bool, _ error) {
 		cache.surveyed, cache.storage = map[string][][]string{}, map[uint32]*Storage{}
 	}
 	if !maps.Equal(stamps, cache.stamps) {
+		cache.edition++
 		clear(cache.surveyed)
 		maps.DeleteFunc(cache.storage, func(oid uint32, _ *Storage) bool {
 			key := int64(oid / oidsPerStamp)
@@ -72,6 +74,19 @@ func (c *Conn) checkCache() (isUsable bool, _ error) {
 
 	cache.stamps, cache.stampedAt = stamps, *cache.snapshot
 	return true, nil
+}
+
+// CatalogEdition returns a number that grows when a stamp of a large catalog changes. It is 0 for a small catalog.
+func (c *Conn) CatalogEdition() (edition int64, _ error) {
+	if c.cache.tableCount < minCachedTables {
+		return 0, nil
+	}
+
+	err := c.InSnapshot(func(Visibility) error {
+		_, err := c.checkCache()
+		return err
+	})
+	return c.cache.edition, err
 }
 
 func (c *Conn) readStamps() (map[int64]string, error) {

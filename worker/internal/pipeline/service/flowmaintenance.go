@@ -192,18 +192,14 @@ func (s *flowSet) measureBacklogs(ctx context.Context, flow pipeline.Flow) (pipe
 
 // measureTopics returns b with the offsets and the sizes of some topics added.
 func (s *flowSet) measureTopics(ctx context.Context, b pipeline.Backlogs, names []string) (pipeline.Backlogs, error) {
-	starts, startsErr := s.admin.ListStartOffsets(ctx, names...)
-	ends, endsErr := s.admin.ListEndOffsets(ctx, names...)
-	if err := errors.Join(startsErr, endsErr); err != nil {
+	if err := s.addOffsets(ctx, b.Topics, names); err != nil {
 		return b, err
 	}
 
 	var partitions kadm.TopicsSet
 	for _, name := range names {
-		start, hasStart := starts.Lookup(name, 0)
-		end, hasEnd := ends.Lookup(name, 0)
-		if hasStart && hasEnd && start.Err == nil && end.Err == nil { // a table that has sent nothing has no topic
-			b.Topics[name] = pipeline.Topic{Start: start.Offset, End: end.Offset}
+		// An empty topic has no size, but the free space is only known from a request with some topic.
+		if topic, exists := b.Topics[name]; exists && (topic.Start < topic.End || len(partitions) == 0) {
 			partitions.Add(name, 0)
 		}
 	}
@@ -221,4 +217,34 @@ func (s *flowSet) measureTopics(ctx context.Context, b pipeline.Backlogs, names 
 		})
 	})
 	return b, err
+}
+
+// addOffsets notes where some topics start and end. It leaves out those that do not exist, as that of a table which has sent
+// nothing. The broker of this process needs no request.
+func (s *flowSet) addOffsets(ctx context.Context, into map[string]pipeline.Topic, names []string) error {
+	unknown := names
+	if s.watcher != nil {
+		unknown = nil
+		for _, name := range names {
+			if start, end, isKnown := s.watcher.Offsets(name); isKnown {
+				into[name] = pipeline.Topic{Start: start, End: end}
+			} else {
+				unknown = append(unknown, name)
+			}
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+
+	starts, startsErr := s.admin.ListStartOffsets(ctx, unknown...)
+	ends, endsErr := s.admin.ListEndOffsets(ctx, unknown...)
+	for _, name := range unknown {
+		start, hasStart := starts.Lookup(name, 0)
+		end, hasEnd := ends.Lookup(name, 0)
+		if hasStart && hasEnd && start.Err == nil && end.Err == nil {
+			into[name] = pipeline.Topic{Start: start.Offset, End: end.Offset}
+		}
+	}
+	return errors.Join(startsErr, endsErr)
 }

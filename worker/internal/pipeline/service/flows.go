@@ -75,6 +75,7 @@ type flow struct {
 
 const (
 	controlInterval = 250 * time.Millisecond // at least so often, since delays end without an event
+	settledInterval = 2 * time.Second        // counts instead while no delay runs
 	signalTimeout   = 20 * time.Second
 )
 
@@ -300,7 +301,7 @@ func (s *flowSet) control(ctx context.Context, f *flow) {
 
 	for {
 		changed, began := s.statuses.Changed(), time.Now()
-		_, err := s.step(ctx, f, stepUnlessSettled)
+		state, err := s.step(ctx, f, stepUnlessSettled)
 		if err != nil { // the state is that of an earlier flow
 			last = pipeline.Flow{}
 		}
@@ -316,9 +317,13 @@ func (s *flowSet) control(ctx context.Context, f *flow) {
 			return
 		}
 
+		interval := controlInterval
+		if err == nil && state.IsSettled() {
+			interval = settledInterval
+		}
 		select {
 		case <-changed:
-		case <-time.After(controlInterval + min(20*took, 4*time.Second)):
+		case <-time.After(interval + min(20*took, 4*time.Second)):
 		case <-ctx.Done():
 			return
 		}

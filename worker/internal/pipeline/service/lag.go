@@ -93,11 +93,11 @@ func examine(r *kgo.Record, target string) pipeline.Finding {
 		return pipeline.Finding{Next: r.Offset + 1}
 	}
 
-	switch decoded, err := tablestream.Decode(r.Value, nil); {
+	switch header, err := tablestream.DecodeHeader(r.Value); {
 	case err != nil: // the sink stops at it
 		return pipeline.Finding{Next: r.Offset, Time: r.Timestamp}
-	case pipeline.IsChange(&decoded.Header, target):
-		return pipeline.Finding{Next: r.Offset, Time: decoded.Time()}
+	case pipeline.IsChange(header, target):
+		return pipeline.Finding{Next: r.Offset, Time: header.Time()}
 	}
 	return pipeline.Finding{Next: r.Offset + 1}
 }

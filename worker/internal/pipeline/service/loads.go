@@ -79,14 +79,18 @@ func (l *loader) followLoads(ctx context.Context) {
 	all := map[string]*copiers{} // by their source connectors
 	for {
 		changed, began := l.statuses.Changed(), time.Now()
+		interval := 250 * time.Millisecond
 		if l.released == nil || wait.IsClosed(l.released) {
 			l.updateCopiers(ctx, all, &running)
+			if len(all) == 0 && l.lease() == nil { // a new load changes the status of its source
+				interval = settledInterval
+			}
 		}
 
 		wait.Sleep(ctx, 10*time.Since(began)) // with many tables, it must not keep a CPU busy
 		select {
 		case <-changed:
-		case <-time.After(250 * time.Millisecond):
+		case <-time.After(interval):
 		case <-ctx.Done():
 			return
 		}
