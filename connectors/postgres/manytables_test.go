@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -169,6 +170,7 @@ func TestASessionReadsOnlyTheChangedPartsOfALargeCatalog(t *testing.T) {
 		"ALTER SCHEMA s RENAME TO z",
 		"ALTER PUBLICATION p ADD TABLE t6",
 		"ALTER PUBLICATION p DROP TABLE t6",
+		"ALTER PUBLICATION p SET (publish = 'insert')",
 		"DROP TABLE t7",
 		"CREATE TABLE added (); CREATE TEMPORARY TABLE first ()",
 	}, harmless) {
@@ -188,8 +190,8 @@ func TestASessionReadsOnlyTheChangedPartsOfALargeCatalog(t *testing.T) {
 
 		edition, err := conn.CatalogEdition()
 		must(t, err)
-		isHarmless, isOfType := slices.Contains(harmless, statement), strings.HasPrefix(statement, "ALTER TYPE")
-		if !isOfType && (edition == editionBefore) != isHarmless {
+		isHarmless := slices.Contains(harmless, statement)
+		if (edition == editionBefore) != isHarmless {
 			t.Errorf("after %s, the edition has gone from %d to %d", statement, editionBefore, edition)
 		}
 
@@ -205,11 +207,12 @@ func TestDDLAmongManyTablesNeedsNoBarrierOrRow(t *testing.T) {
 	c.Start()
 	cdctest.NewTables(c.Connector).Sync()
 
-	c.Database.Exec("DROP TABLE t7")
-	must(t, c.Await(func() bool { return c.Statuses()["t7"].State == connectapi.TableDropped }))
-
-	c.Database.Exec("CREATE TABLE added (id int PRIMARY KEY)")
-	must(t, c.Await(func() bool { return c.Statuses()["added"].State != "" }))
+	// After the first statement, only an edition or the fallback of 20 seconds can lead to a survey.
+	const patience = 15 * time.Second
+	for _, table := range []string{"t7", "t8", "t9"} {
+		c.Database.Exec("DROP TABLE " + table)
+		must(t, c.AwaitFor(patience, func() bool { return c.Statuses()[table].State == connectapi.TableDropped }))
+	}
 }
 
 func TestDeletionDropsAPublicationWithMoreTablesThanTheServerHasLocks(t *testing.T) {

@@ -311,8 +311,8 @@ type catalogMoment struct {
 	at      time.Time
 }
 
-// maxSurveyRest bounds the time between two surveys of a large catalog. Its edition does not cover everything, such as the
-// labels of enums.
+// maxSurveyRest bounds the time between two surveys of a large catalog. Its edition does not cover everything, such as
+// privileges.
 const maxSurveyRest = 20 * time.Second
 
 // surveyIfChanged is like surveyTables, but leaves a pipeline's large catalog alone while that stays the same. A survey
@@ -327,6 +327,7 @@ func (s *stream) surveyIfChanged() (err error) {
 		return err
 	}
 	if now.edition != 0 && now.edition == s.settled.edition && now.at.Sub(s.settled.at) < maxSurveyRest {
+		clear(s.describedLeaves) // as a look would, since none of them was detached
 		s.monitor.NoteSurvey()
 		s.postponeSurvey(time.Since(now.at))
 		return nil

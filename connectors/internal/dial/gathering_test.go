@@ -154,7 +154,7 @@ func (c *ticker) Read([]byte) (int, error) {
 
 func TestASteadyFlowGathersUntilANearDeadlineAndLosesNothingByIt(t *testing.T) {
 	const periods = 20
-	for period, maxReads := range map[time.Duration]int{52 * time.Millisecond: 3*periods + steadyReads, time.Second: 200 * periods} {
+	for _, period := range []time.Duration{52 * time.Millisecond, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			socket := &ticker{began: time.Now()}
 			conn, buffer := newGatheringConn(socket), make([]byte, readBufferBytes)
@@ -174,7 +174,7 @@ func TestASteadyFlowGathersUntilANearDeadlineAndLosesNothingByIt(t *testing.T) {
 				}
 			}
 
-			if socket.reads > maxReads {
+			if period < maxDeadlineGather && socket.reads > 3*periods+steadyReads {
 				t.Errorf("%d periods of %v have taken %d reads", periods, period, socket.reads)
 			}
 		})

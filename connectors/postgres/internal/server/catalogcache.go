@@ -27,6 +27,8 @@ SELECT coalesce(relation::int8 / %d, %d), sum(hashtextextended(version, coalesce
 	UNION ALL SELECT conrelid, xmin || ' c' || oid FROM pg_constraint WHERE contype = 'n'
 	UNION ALL SELECT NULL, xmin || ' n' || oid FROM pg_namespace WHERE nspname !~ '^pg_(toast_)?temp_'
 	UNION ALL SELECT NULL, xmin || ' p' || oid FROM pg_publication_rel
+	UNION ALL SELECT NULL, xmin || ' b' || oid FROM pg_publication
+	UNION ALL SELECT NULL, xmin || ' e' || oid FROM pg_enum
 	UNION ALL SELECT NULL, 'r' || relowner FROM pg_class GROUP BY relowner HAVING pg_has_role(min(relowner), 'USAGE')%s
 ) versions (relation, version)
 WHERE coalesce(relation, 0) NOT IN (SELECT oid FROM pg_class WHERE relpersistence = 't') GROUP BY 1`

@@ -73,13 +73,17 @@ var wordOfRequest = regexp.MustCompile(`\b[A-Za-z_]{3,}\b|stmtcache_\w{8}`)
 
 var tableOfRequest = regexp.MustCompile(`\bt\d+`)
 
+// beginningOfGroup matches the statements that all groups send before those of their tables.
+var beginningOfGroup = regexp.MustCompile(`(?s)^\x00BEGIN\x00.*?tcp_keepalives_count`)
+
 func kindOfRequest(request []byte) requestKind {
 	const headerBytes, maxBytes, maxWords = 5, 400, 14
 	if len(request) < headerBytes {
 		return requestKind{}
 	}
 
-	text := string(request[headerBytes:min(maxBytes, len(request))])
+	body := beginningOfGroup.ReplaceAll(request[headerBytes:], nil)
+	text := string(body[:min(maxBytes, len(body))])
 	command := fmt.Sprint("command ", request[headerBytes-1]) // MySQL's header ends with that
 	return requestKind{
 		words:        cmp.Or(strings.Join(wordOfRequest.FindAllString(text, maxWords), " "), command),

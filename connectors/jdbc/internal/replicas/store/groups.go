@@ -71,9 +71,9 @@ func (s *Store) commitTogether(ctx context.Context, jobs []lockstep.Job) ([]erro
 	tx := &batches.Transaction{Conn: conn}
 	errs, err := tx.RunGroup(ctx, slices.Concat([]string{"BEGIN", groupLimits}, settings), jobs)
 
-	end := "COMMIT"
+	end := "commit"
 	if err != nil || errors.Join(errs...) != nil {
-		end = "ROLLBACK"
+		end = "rollback"
 	}
 	if _, endErr := conn.ExecContext(ctx, end); endErr != nil {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // the pool must not get an open transaction
