@@ -162,7 +162,8 @@ func TestASteadyFlowGathersUntilANearDeadlineAndLosesNothingByIt(t *testing.T) {
 			for range periods {
 				deadline := time.Now().Add(period)
 				err := conn.SetReadDeadline(deadline)
-				for n := 0; err == nil; {
+				for err == nil {
+					var n int
 					if n, err = conn.Read(buffer); n > 1 && time.Until(deadline) > maxDeadlineGather {
 						t.Fatalf("%d messages have gathered long before the deadline", n)
 					}
