@@ -71,6 +71,7 @@ type Connector struct {
 	logLines  []string
 	reports   []Report
 	status    connectapi.StatusReport
+	tables    map[string]connectapi.TableStatus // those of status, see Statuses; replaced, and never changed
 
 	hasListedNone bool
 
@@ -255,10 +256,13 @@ func (c *Connector) AwaitFor(timeout time.Duration, isDone func() bool) error {
 }
 
 // Records returns the records of all tasks so far, except for markers and those of raw topics.
-func (c *Connector) Records() []Record {
+func (c *Connector) Records() []Record { return c.recordsFrom(0) }
+
+// recordsFrom is like Records without so many first ones.
+func (c *Connector) recordsFrom(first int) []Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.records)
+	return slices.Clone(c.records[min(first, len(c.records)):])
 }
 
 // Positions returns the positions of all tasks so far.

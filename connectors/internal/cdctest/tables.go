@@ -71,9 +71,12 @@ func (c *Connector) HasListedNoTables() bool {
 func (c *Connector) Statuses() map[string]connectapi.TableStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return maps.Clone(c.tables)
+}
 
+func byOwnName(tables []connectapi.TableStatus) map[string]connectapi.TableStatus {
 	statuses := map[string]connectapi.TableStatus{}
-	for _, status := range c.status.Tables {
+	for _, status := range tables {
 		statuses[status.Table[strings.IndexByte(status.Table, '.')+1:]] = status
 	}
 	return statuses
@@ -87,7 +90,7 @@ func (r *Tables) Sync() {
 	for range 10 {
 		r.barrier = max(r.barrier+1, time.Now().UnixMicro())
 		r.Signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: r.barrier})
-		if err := c.Await(r.hasReachedBarrier); err != nil {
+		if err := r.awaitBarrier(); err != nil {
 			c.t.Fatalf("waiting for a barrier: %v; the tables are %+v", err, c.Statuses())
 		}
 
@@ -105,8 +108,30 @@ func (r *Tables) Sync() {
 	c.t.Fatal("the replicas keep needing loads")
 }
 
+// awaitBarrier waits until all tables have reached the last barrier. The timeout is for a task that hangs, and a thousand first
+// loads take their time. So it begins again if further tables have been loaded meanwhile.
+func (r *Tables) awaitBarrier() error {
+	for {
+		before := r.countLoaded()
+		err := r.connector.Await(r.hasReachedBarrier)
+		if !errors.Is(err, ErrTimeout) || r.countLoaded() <= before {
+			return err
+		}
+	}
+}
+
+func (r *Tables) countLoaded() (count int) {
+	for _, t := range r.byTopic {
+		count += min(t.Loads, 1)
+	}
+	return count
+}
+
+// hasReachedBarrier runs after each record and each line of the log, so it must not copy all tables or records.
 func (r *Tables) hasReachedBarrier() bool {
-	statuses := r.connector.Statuses()
+	r.connector.mu.Lock()
+	statuses := r.connector.tables
+	r.connector.mu.Unlock()
 	r.Fold()
 
 	for _, status := range statuses {
@@ -122,8 +147,8 @@ func (r *Tables) hasReachedBarrier() bool {
 
 // Fold applies the records that have come since the last call.
 func (r *Tables) Fold() {
-	for records := r.connector.Records(); r.read < len(records); r.read++ {
-		record := records[r.read]
+	for _, record := range r.connector.recordsFrom(r.read) {
+		r.read++
 		if !strings.Contains(record.Topic, ".table.") { // an event
 			continue
 		}
@@ -134,7 +159,7 @@ func (r *Tables) Fold() {
 			err = r.apply(record.Topic, decoded)
 		}
 		if err != nil {
-			r.connector.t.Fatalf("record %d, of topic %s: %v", r.read, record.Topic, err)
+			r.connector.t.Fatalf("record %d, of topic %s: %v", r.read-1, record.Topic, err)
 		}
 	}
 }

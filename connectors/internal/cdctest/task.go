@@ -195,7 +195,7 @@ func (s *sourceContext) ReportActivity(text string) {
 func (s *sourceContext) ReportStatus(report connectapi.StatusReport) {
 	c := s.connector
 	c.update(func() {
-		c.status = report
+		c.status, c.tables = report, byOwnName(report.Tables)
 		c.hasListedNone = c.hasListedNone || report.Tables != nil && len(report.Tables) == 0
 	})
 }
