@@ -40,7 +40,13 @@ func (t *tableState) followNeed(sink connectapi.TableStatus, now time.Time) *tab
 func (s State) hasUndecidedTarget(f Flow, source connectapi.TableStatus) bool {
 	return slices.ContainsFunc(f.Targets, func(target Side) bool {
 		sink, isReported := target.Tables[source.Topic]
-		if !isReported || !target.IsRunning || isHalted(sink) || tablestream.NamesTarget(source.LoadsFor, target.Name) {
+		if isHalted(sink) || tablestream.NamesTarget(source.LoadsFor, target.Name) {
+			return false
+		}
+		if !isReported { // the targets of a pipeline do not start at the same moment
+			return target.Failure == "" && !target.IsUnreachable && f.Keeps(target, source)
+		}
+		if !target.IsRunning {
 			return false
 		}
 		if !sink.NeedsLoad {
