@@ -6,7 +6,7 @@ package stack
 
 import "runtime"
 
-// Grow gives the calling goroutine a stack of 16 KB. That is cheap if it is the goroutine's first call.
+// Grow enlarges the stack of the calling goroutine to 16 KB. That is cheap if it is the goroutine's first call.
 //
 //go:noinline
 func Grow() {

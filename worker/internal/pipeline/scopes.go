@@ -43,12 +43,14 @@ func (s State) hasUndecidedTarget(f Flow, source connectapi.TableStatus) bool {
 		if isHalted(sink) || tablestream.NamesTarget(source.LoadsFor, target.Name) {
 			return false
 		}
+
 		if !isReported { // the targets of a pipeline do not start at the same moment
 			return target.Failure == "" && !target.IsUnreachable && f.Keeps(target, source)
 		}
 		if !target.IsRunning {
 			return false
 		}
+
 		if !sink.NeedsLoad {
 			return sink.Barrier < s.Barrier
 		}
