@@ -8,7 +8,7 @@ import (
 // The WAL says nothing of DDL, so a task reads the catalog every few seconds. With thousands of tables that is costly on both
 // sides, although hardly anything changes. But each change of a catalog's row gives it a new xmin. So the server adds up
 // hashes of those as stamps, and the session reads again only what has another stamp. If no transaction has ended since,
-// it does not even ask for the stamps.
+// it does not even ask for the stamps. A small catalog has no stamps, and is read again once any transaction has ended.
 
 const (
 	minCachedTables = 200 // fewer are read faster than their stamps
@@ -35,7 +35,7 @@ WHERE coalesce(relation, 0) NOT IN (SELECT oid FROM pg_class WHERE relpersistenc
 
 const publishedSchemasStamp = " UNION ALL SELECT NULL, xmin || ' s' || oid FROM pg_publication_namespace"
 
-// catalogCache is what a session has read of a large catalog.
+// catalogCache is what a session has read of the catalog.
 type catalogCache struct {
 	tableCount int         // in the last survey
 	snapshot   *Visibility // nil outside of InSnapshot
@@ -49,20 +49,25 @@ type catalogCache struct {
 }
 
 // checkCache removes from the cache what has changed, and reports whether the cache may be used now.
-func (c *Conn) checkCache() (isUsable bool, _ error) {
+func (c *Conn) checkCache() (isUsable bool, err error) {
 	cache := &c.cache
-	if cache.snapshot == nil || cache.tableCount < minCachedTables {
+	if cache.snapshot == nil {
 		return false, nil
 	}
-	if cache.stamps != nil && !c.IsStandby && cache.snapshot.Equal(cache.stampedAt) {
+
+	needsStamps := cache.tableCount >= minCachedTables
+	isUnchanged := cache.surveyed != nil && !c.IsStandby && cache.snapshot.Equal(cache.stampedAt)
+	if isUnchanged && needsStamps == (cache.stamps != nil) {
 		return true, nil
 	}
 
-	stamps, err := c.readStamps()
-	if err != nil {
-		return false, fmt.Errorf("looking for changes of the catalog: %w", err)
+	var stamps map[int64]string
+	if needsStamps {
+		if stamps, err = c.readStamps(); err != nil {
+			return false, fmt.Errorf("looking for changes of the catalog: %w", err)
+		}
 	}
-	if cache.stamps == nil {
+	if stamps == nil || cache.stamps == nil {
 		cache.surveyed, cache.storage = map[string][][]string{}, map[uint32]*Storage{}
 	}
 	if !maps.Equal(stamps, cache.stamps) {
