@@ -576,6 +576,25 @@ func TestGeneratedColumnsDoNotMakeUpdatesFail(t *testing.T) {
 	}
 }
 
+func TestAStalledTaskKeepsATableWithAGeneratedColumnInItsPublication(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, nil, createBigTable,
+		"CREATE TABLE t (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED); ALTER TABLE t REPLICA IDENTITY FULL")
+	begun, end := c.StallAfter(3)
+	defer end()
+	c.Start()
+	<-begun
+	const membership = "SELECT max(oid) FROM pg_publication_rel WHERE prrelid = 't'::regclass"
+	before := c.Database.Value(membership)
+
+	c.Database.Exec("ALTER PUBLICATION dbz_publication SET (publish_generated_columns = none)") // as after an upgrade
+
+	c.Database.Await("SELECT pubgencols = 's' FROM pg_publication")
+	if after := c.Database.Value(membership); after != before || before == "" {
+		t.Errorf("the table's membership in the publication was %q, and is %q", before, after)
+	}
+}
+
 func TestLaterPartitionIsStreamedWhileItIsDetached(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE root (id int PRIMARY KEY) PARTITION BY LIST (id)")
 	c.Database.Exec("CREATE TABLE t PARTITION OF root DEFAULT")

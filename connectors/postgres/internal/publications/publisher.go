@@ -57,28 +57,40 @@ func (c *Coverage) Publish(
 ) (*Coverage, error) {
 	p := &publisher{Coverage: c, conn: conn, status: status, mayAdd: mayAdd, seamless: map[uint32]Seamless{}}
 
+	err := p.takeSteps(streamed,
+		p.setIdentities, p.sendGeneratedColumns, p.replaceRootsByLeaves, p.dropWithoutIdentity, p.createMain, p.addTables)
+	if isSurveyed := !p.hasChanged; isSurveyed {
+		p.Seamless = p.seamlessAdditions()
+	}
+	return p.Coverage, err
+}
+
+// ProtectWriters takes the steps of Publish that can't wait while the task is paused. See dropWithoutIdentity.
+func (c *Coverage) ProtectWriters(conn *server.Conn, status *relational.Status) error {
+	if conn.IsStandby {
+		return nil
+	}
+
+	p := &publisher{Coverage: c, conn: conn, status: status}
+	return p.takeSteps(nil, p.sendGeneratedColumns, p.dropWithoutIdentity)
+}
+
+// takeSteps goes on after a step has failed, and gives each step a coverage that is up to date.
+func (p *publisher) takeSteps(streamed []string, steps ...func() error) error {
 	var problems []error
-	for _, step := range []func() error{
-		p.setIdentities, p.sendGeneratedColumns, p.replaceRootsByLeaves, p.dropWithoutIdentity, p.createMain, p.addTables,
-	} {
+	for _, step := range steps {
 		problems = append(problems, step())
 		if !p.hasChanged {
 			continue
 		}
 
-		changed, err := Survey(c.settings, conn, streamed)
+		changed, err := Survey(p.settings, p.conn, streamed)
 		if err != nil {
-			return p.Coverage, err
+			return err
 		}
 		p.Coverage, p.hasChanged = changed, false
 	}
-	p.Seamless = p.seamlessAdditions()
-	return p.Coverage, errors.Join(problems...)
-}
-
-// ProtectWriters is the one step of publish that can't wait while the task is paused. See dropWithoutIdentity.
-func (c *Coverage) ProtectWriters(conn *server.Conn, status *relational.Status) error {
-	return (&publisher{Coverage: c, conn: conn, status: status}).dropWithoutIdentity()
+	return errors.Join(problems...)
 }
 
 // run runs a statement. Its error has it, so that the user can run it.
@@ -95,12 +107,18 @@ func (p *publisher) run(statement string) error {
 	case err == nil:
 		p.status.Log().Info("the database was changed", "statement", fmt.Sprintf("%.1000s", statement))
 		return nil
-	case code == duplicateObject || code == uniqueViolation || code == "42P01":
+	case code == duplicateObject || code == uniqueViolation || code == "42P01" || isConcurrentUpdate(err):
+		p.hasChanged = true
 		return fmt.Errorf("another session has been faster with %.200s: %s, so %w", statement, err.Error(), server.ErrNotYet)
 	case code == server.CodeNoPrivilege:
 		return &refusedError{fmt.Errorf("%w. Let a user with that right run this: %.1000s", err, statement), statement}
 	}
 	return fmt.Errorf("running %.200s: %w", statement, err)
+}
+
+// isConcurrentUpdate reports whether two sessions have changed a row of the catalog at once. That has no code of its own.
+func isConcurrentUpdate(err error) bool {
+	return strings.Contains(err.Error(), "tuple concurrently updated")
 }
 
 // IdentityChanges returns the statements for replica.identity.autoset.values and replica.identity.
