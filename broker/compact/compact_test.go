@@ -205,6 +205,26 @@ func TestKeysAreBounded(t *testing.T) {
 	}
 }
 
+func TestKeysTakeMemoryOnlyAsTheyGrow(t *testing.T) {
+	for _, memory := range []int64{65 * slotBytes, 100_000, 1 << 20} {
+		k, n := NewKeys(memory), int64(0)
+		for ; k.put(fmt.Append(nil, "key", n), n); n++ {
+			if size := int64(len(k.slots)); size*slotBytes > memory || size > minSlots+2*growthFactor*n {
+				t.Fatalf("%d keys take %d slots of the %d bytes", n+1, size, memory)
+			}
+		}
+
+		if n != memory/slotBytes/4*3 {
+			t.Errorf("%d keys fit into %d bytes", n, memory)
+		}
+		for i := range n {
+			if offset, ok := k.last(fmt.Append(nil, "key", i)); !ok || offset != i {
+				t.Fatalf("key %d has the offset %d, %v", i, offset, ok)
+			}
+		}
+	}
+}
+
 // TestPassesAgainstModel: random batches and passes with few keys at a time; in the end the last value of each key is
 // left, and nothing that was not there.
 func TestPassesAgainstModel(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/penstockio/penstock/broker/compact"
 	"github.com/penstockio/penstock/broker/queue"
 )
 
@@ -21,7 +20,6 @@ type compactor struct {
 	reclaimer *reclaimer
 
 	looks map[queue.ID]queueLook // what was found when a queue was last looked at
-	keys  *compact.Keys          // made for the first compaction
 }
 
 // queueLook is what was found when a queue was last looked at. As long as it is not outdated, the queue need not be

@@ -25,15 +25,14 @@ type compaction struct {
 	end    int64
 	now    int64 // Unix ms
 
+	keys    *compact.Keys
 	aborted abortedTransactions
 	buffer  []byte // holds the batch that is looked at
 }
 
 // run returns when the first tombstone or marker that is left may go, in Unix ms, 0 if there is none.
 func (c *compaction) run(ctx context.Context) (tombstonesExpire int64, err error) {
-	if c.keys == nil {
-		c.keys = compact.NewKeys(c.options.CompactionMemory)
-	}
+	c.keys = compact.NewKeys(c.options.CompactionMemory)
 
 	for {
 		state, _, ok := c.Queues.Get(c.queue)
