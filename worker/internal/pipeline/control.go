@@ -41,10 +41,11 @@ type State struct {
 	sentAt      time.Time
 	resendAt    time.Time
 	resendDelay time.Duration
-	config      string             // see Flow.Config
-	tables      map[Key]tableState // never changed
-	failures    map[Key]string     // the causes of the tables that have failed, and have not streamed since; never changed
-	loadedRows  map[Key]int64      // see followLoads; never changed
+	config      string                   // see Flow.Config
+	tables      map[Key]tableState       // never changed
+	failures    map[Key]string           // the causes of the tables that have failed, and have not streamed since; never changed
+	loadedRows  map[Key]int64            // see followLoads; never changed
+	unlisted    map[string]unlistedTable // by topic; never changed
 
 	isSettled bool
 }
@@ -113,13 +114,15 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		return s, nil
 	}
 
-	s.loadedRows = s.followLoads(f)
+	s.loadedRows, s.unlisted = s.followLoads(f), s.followUnlisted(f, now)
 	if s.failures = s.followFailures(f); s.config != f.Config { // the edit may have removed an obstacle
 		s.config, s.tables = f.Config, maps.Clone(s.tables)
 		maps.DeleteFunc(s.tables, func(_ Key, t tableState) bool { return t.hasFailed })
 	}
 
 	p := plan{now: now, loads: map[string][]string{}, reasons: map[string]string{}, next: map[Key]tableState{}}
+	undecided, overdue := s.countUnlisted(now)
+	p.unanswered += overdue
 	if f.Source.Tables == nil { // a source may list its tables only with a barrier
 		p.unanswered++
 		maps.Copy(p.next, s.tables)
@@ -170,7 +173,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		state.awaited = s.Barrier
 		p.next[key] = state
 	}
-	s.isSettled = len(signals) == 0 && len(s.tables) == 0 && len(p.next) == 0 && !isWaiting
+	s.isSettled = len(signals) == 0 && len(s.tables) == 0 && len(p.next) == 0 && !isWaiting && undecided == 0
 	s.tables = p.next
 	return s, signals
 }
@@ -201,8 +204,7 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		if sink.Barrier < requested && !isHalted(sink) && !isBeingLoaded && sink.Loads == "" {
 			p.unanswered++
 		}
-		isLoading := sink.State == connectapi.TableLoading || sink.State == connectapi.TableResyncing
-		if isLoading && t.loads > 0 { // the load may still fail
+		if isLoading(sink) && t.loads > 0 { // the load may still fail
 			return tableState{loads: t.loads, loadDelay: t.loadDelay, nextLoad: t.nextLoad, neededAt: p.now, need: t.need}
 		}
 		if p.now.Sub(t.neededAt) >= quietTime {
