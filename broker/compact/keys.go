@@ -8,7 +8,7 @@ import (
 // slotBytes is the size of a slot: half of a SHA-256 hash and an offset.
 const slotBytes = 24
 
-// A map begins small, since most queues have few keys. It grows in large steps, so that the old table adds little to the new one.
+// A map begins small, since most queues have few keys. Both tables exist while it grows, so large steps keep the peak low.
 const (
 	minSlots     = 64
 	growthFactor = 16
@@ -27,7 +27,7 @@ type slot struct {
 	offsetPlusOne int64 // 0: the slot is free
 }
 
-// NewKeys returns an empty map that grows to at most memory bytes.
+// NewKeys returns an empty map that grows to at most memory bytes, and takes a sixteenth more during its last step.
 func NewKeys(memory int64) *Keys {
 	return &Keys{slots: make([]slot, minSlots), maxSlots: int(max(memory/slotBytes, minSlots))}
 }
@@ -67,6 +67,7 @@ func (k *Keys) put(key []byte, offset int64) bool {
 	return true
 }
 
+// grow moves the keys to the next size. The sizes are derived downward from the largest.
 func (k *Keys) grow() {
 	old, size := k.slots, k.maxSlots
 	for size/growthFactor > len(old) {

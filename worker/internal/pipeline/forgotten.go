@@ -1,23 +1,25 @@
 package pipeline
 
 import (
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // A source that is killed forgets the tables that it has found since its last offset. If one of them is dropped before the
-// source is back, a target that has begun to load it is never told. A source lists all its tables by the time that it passes
-// a barrier. So a table is forgotten if it is still missing after a barrier that is newer than the target's report.
+// source is back, no target is told, and a load that has begun never ends. The controller finds such tables, so that the
+// status shows them as dropped. It can't rely on one report, since the source and the targets report independently. But a
+// source has listed all its tables by the time that it passes a barrier.
 
-// maxListingDelay is how long a table may be missing in the source's list before a barrier is sent for it.
+// maxListingDelay is how long a table may be missing in the source's list before the controller takes an interest.
 const maxListingDelay = 10 * time.Second
 
 // unlistedTable is a table that a target loads, and that the source does not list.
 type unlistedTable struct {
 	since       time.Time
-	lastBarrier int64 // no barrier that was sent by then is higher
-	isForgotten bool
+	lastBarrier int64 // an upper bound of the barriers that were sent before then
+	isGone      bool  // the source will not list it
 }
 
 // followUnlisted returns the unlisted tables by their topics.
@@ -26,52 +28,69 @@ func (s State) followUnlisted(f Flow, now time.Time) map[string]unlistedTable {
 		return s.unlisted
 	}
 
-	all := map[string]unlistedTable{}
-	for _, target := range f.Targets {
-		for topic, sink := range target.Tables {
-			if _, isListed := f.Source.Tables[topic]; !isListed && isLoading(sink) {
-				all[topic] = unlistedTable{since: now, lastBarrier: max(s.Barrier, now.UnixMilli())}
-			}
-		}
-	}
-	if len(all) == 0 {
+	passed, hasWorkingTable := f.Source.passedBarrier()
+	hasNoTables := len(f.Source.Tables) == 0
+	if !hasWorkingTable && !hasNoTables { // no answer to a barrier would be seen
 		return nil
 	}
 
-	passed := f.passedBarriers()
-	for topic, t := range all {
-		if earlier, isKnown := s.unlisted[topic]; isKnown {
-			t = earlier
+	all := map[string]unlistedTable{}
+	for _, topic := range s.unlistedTopics(f) {
+		t, isKnown := s.unlisted[topic]
+		if !isKnown {
+			t = unlistedTable{since: now, lastBarrier: max(s.Barrier, passed, now.UnixMilli())}
 		}
-
-		// An empty list comes only from a source that has caught up.
-		barrier, hasBarrier := passed[f.ServerOf(topic)]
-		t.isForgotten = t.isForgotten || barrier > t.lastBarrier || len(f.Source.Tables) == 0 && !f.HasServers
-		if all[topic] = t; !hasBarrier && !t.isForgotten { // no answer to a barrier would be seen
-			delete(all, topic)
+		if t.isOverdue(now) && (passed > t.lastBarrier || hasNoTables) {
+			t.isGone = true
 		}
+		all[topic] = t
 	}
 	return all
 }
 
-// passedBarriers returns the last barrier that each server of the source has passed. It lacks those without a working table.
-func (f Flow) passedBarriers() map[string]int64 {
-	passed := map[string]int64{}
-	for topic, table := range f.Source.Tables {
-		if server := f.ServerOf(topic); !isHalted(table) {
-			passed[server] = max(passed[server], table.Barrier)
+func (t unlistedTable) isOverdue(now time.Time) bool { return now.Sub(t.since) >= maxListingDelay }
+
+// unlistedTopics returns the topics that a target loads and the source does not list. They may repeat. Those that are gone
+// stay while a target restarts.
+func (s State) unlistedTopics(f Flow) (topics []string) {
+	for _, target := range f.Targets {
+		for topic, sink := range target.Tables {
+			if isLoading(sink) {
+				topics = append(topics, topic)
+			}
+		}
+		for topic, t := range s.unlisted {
+			if t.isGone && target.Tables == nil {
+				topics = append(topics, topic)
+			}
 		}
 	}
-	return passed
+
+	return slices.DeleteFunc(topics, func(topic string) bool {
+		_, isListed := f.Source.Tables[topic]
+		return isListed
+	})
 }
 
-// countUnlisted returns how many unlisted tables are not known to be forgotten, and how many of those need a barrier.
+// passedBarrier returns the highest barrier among the tables that are neither paused nor failed.
+func (s Side) passedBarrier() (barrier int64, hasWorkingTable bool) {
+	for _, table := range s.Tables {
+		if !isHalted(table) {
+			barrier, hasWorkingTable = max(barrier, table.Barrier), true
+		}
+	}
+	return barrier, hasWorkingTable
+}
+
+// countUnlisted returns how many unlisted tables are not known to be gone, and how many of those need a barrier.
 func (s State) countUnlisted(now time.Time) (undecided, overdue int) {
 	for _, t := range s.unlisted {
-		if t.isForgotten {
+		if t.isGone {
 			continue
 		}
-		if undecided++; now.Sub(t.since) >= maxListingDelay {
+
+		undecided++
+		if t.isOverdue(now) {
 			overdue++
 		}
 	}

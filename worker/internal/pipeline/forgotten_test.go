@@ -53,14 +53,33 @@ func TestATableIsNotForgottenBeforeTheSourceHasPassedABarrier(t *testing.T) {
 }
 
 func TestATableThatTheSourceListsLateNeedsNoBarrier(t *testing.T) {
+	for _, listed := range [][]string{{"a"}, nil} {
+		w, stateOf := newWorldWithUnlistedTable(t, listed...)
+		sent := w.sent
+
+		w.run(maxListingDelay / 2)
+		early := stateOf()
+		w.flow.Source.Tables[topicOf("z")] = w.sink("all").Tables[topicOf("z")]
+		w.run(time.Minute)
+
+		if early != api.TableLoading || stateOf() != api.TableLoading || w.sent != sent {
+			t.Errorf("beside the tables %v it was %s, and is %s after %d signals", listed, early, stateOf(), w.sent-sent)
+		}
+	}
+}
+
+func TestAForgottenTableStaysDroppedWhenItsTargetRestarts(t *testing.T) {
 	w, stateOf := newWorldWithUnlistedTable(t, "a")
-	sent := w.sent
+	w.run(2 * maxListingDelay)
+	sink := w.sink("all")
+	reported := sink.Tables
 
-	w.run(maxListingDelay / 2)
-	w.flow.Source.Tables[topicOf("z")] = w.sink("all").Tables[topicOf("z")]
-	w.run(time.Minute)
+	sink.IsRunning, sink.Tables = false, nil
+	w.control()
+	sink.IsRunning, sink.Tables = true, reported
+	w.control()
 
-	if stateOf() != api.TableLoading || w.sent != sent {
-		t.Errorf("it is %s after %d signals", stateOf(), w.sent-sent)
+	if stateOf() != api.TableDropped {
+		t.Errorf("it is %s", stateOf())
 	}
 }

@@ -27,8 +27,8 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 		for _, target := range f.Targets {
 			key := Key{target.Name, topic}
 			if state, isKept := stateIn(f, target, topic, s.HasFailed(key)); isKept {
-				if table.Source == nil && s.unlisted[topic].isForgotten && isLoading(target.Tables[topic]) {
-					state.State, state.Cause = api.TableDropped, "the source has lost it before its load ended"
+				if table.Source == nil && s.unlisted[topic].isGone && isLoading(target.Tables[topic]) {
+					state.State, state.Cause = api.TableDropped, "the source no longer has it, and its load has not ended"
 				}
 				if state.State == api.TableLoading || state.State == api.TableResyncing {
 					state.Failure = s.failures[key]

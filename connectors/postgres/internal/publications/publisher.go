@@ -59,13 +59,14 @@ func (c *Coverage) Publish(
 
 	err := p.takeSteps(streamed,
 		p.setIdentities, p.sendGeneratedColumns, p.replaceRootsByLeaves, p.dropWithoutIdentity, p.createMain, p.addTables)
-	if isSurveyed := !p.hasChanged; isSurveyed {
+	if !p.hasChanged { // it stays set only if a survey has failed
 		p.Seamless = p.seamlessAdditions()
 	}
 	return p.Coverage, err
 }
 
-// ProtectWriters takes the steps of Publish that can't wait while the task is paused. See dropWithoutIdentity.
+// ProtectWriters takes the steps of Publish that can't wait while the task is paused. See dropWithoutIdentity. A table that
+// only lacks its generated columns gets those first, and so stays published.
 func (c *Coverage) ProtectWriters(conn *server.Conn, status *relational.Status) error {
 	if conn.IsStandby {
 		return nil
@@ -116,7 +117,8 @@ func (p *publisher) run(statement string) error {
 	return fmt.Errorf("running %.200s: %w", statement, err)
 }
 
-// isConcurrentUpdate reports whether two sessions have changed a row of the catalog at once. That has no code of its own.
+// isConcurrentUpdate reports whether two sessions have changed a row of the catalog at once. PostgreSQL has no
+// SQLSTATE for that.
 func isConcurrentUpdate(err error) bool {
 	return strings.Contains(err.Error(), "tuple concurrently updated")
 }

@@ -11,8 +11,8 @@ import (
 // it does not even ask for the stamps. A small catalog has no stamps, and is read again once any transaction has ended.
 
 const (
-	minCachedTables = 200 // fewer are read faster than their stamps
-	oidsPerStamp    = 256 // that is about 40 tables
+	minStampedTables = 200 // fewer are read faster than their stamps
+	oidsPerStamp     = 256 // that is about 40 tables
 
 	surveyStamp = -1 // the key of the stamp for what belongs to no table
 )
@@ -55,7 +55,7 @@ func (c *Conn) checkCache() (isUsable bool, err error) {
 		return false, nil
 	}
 
-	needsStamps := cache.tableCount >= minCachedTables
+	needsStamps := cache.tableCount >= minStampedTables
 	isUnchanged := cache.surveyed != nil && !c.IsStandby && cache.snapshot.Equal(cache.stampedAt)
 	if isUnchanged && needsStamps == (cache.stamps != nil) {
 		return true, nil
@@ -85,7 +85,7 @@ func (c *Conn) checkCache() (isUsable bool, err error) {
 
 // CatalogEdition returns a number that grows when a stamp of a large catalog changes. It is 0 for a small catalog.
 func (c *Conn) CatalogEdition() (edition int64, _ error) {
-	if c.cache.tableCount < minCachedTables {
+	if c.cache.tableCount < minStampedTables {
 		return 0, nil
 	}
 
@@ -132,7 +132,7 @@ func (c *Conn) querySurvey(sql string) ([][]string, error) {
 // StorageOf returns the storage of tables by their OIDs. That of a table that does not exist is missing. The values must not
 // be changed.
 func (c *Conn) StorageOf(oids ...uint32) (map[uint32]*Storage, error) {
-	if len(oids) < minCachedTables {
+	if len(oids) < minStampedTables {
 		return c.readStorage(oids)
 	}
 	if isCached, err := c.checkCache(); err != nil {
