@@ -42,6 +42,10 @@ type ruledColumn struct {
 	first, name string // in the rules, and now
 	types       []string
 	values      []string
+
+	// mayBeUnseen says that it was added in this round. PostgreSQL logs no DDL, so a source that is behind can't know that a
+	// new column has had another name.
+	mayBeUnseen bool
 }
 
 // columnModel changes the table of columnRules, and above all the columns that those name.
@@ -78,6 +82,10 @@ func runColumnModel(t *testing.T, seed uint64, kind string, targets ...string) {
 		}
 		p.once()
 		m.expectIn(p.targets)
+
+		for _, c := range m.others() {
+			c.mayBeUnseen = false
+		}
 	}
 	p.expectVerified()
 }
@@ -85,7 +93,7 @@ func runColumnModel(t *testing.T, seed uint64, kind string, targets ...string) {
 func newColumnModel(base *model) *columnModel {
 	db := base.db
 	named := func(name string, types []string, values ...string) *ruledColumn {
-		return &ruledColumn{name, name, types, values}
+		return &ruledColumn{first: name, name: name, types: types, values: values}
 	}
 	outOfLine := db.either("'{}'", `(SELECT json_build_object('address', '{"city": "Oslo"}'::json, 'rest', string_agg(md5(n::text), ''))
 		FROM generate_series(1, 200) n)`)
@@ -137,6 +145,7 @@ func (m *columnModel) step() {
 		m.try("DELETE FROM %s WHERE %s", m.table, some)
 	case n < 14:
 		m.try("%s ADD %s VARCHAR(9) DEFAULT 'secret'", alter, m.name("later"))
+	case n < 17 && withKey.mayBeUnseen:
 	case n < 17:
 		name := m.name("NewName")
 		m.try("%s RENAME COLUMN %s TO %s", alter, quote(withKey.name), quote(name))
@@ -147,7 +156,7 @@ func (m *columnModel) step() {
 	default:
 		m.try("%s DROP COLUMN %s", alter, quote(c.name))
 		m.try("%s ADD %s %s DEFAULT %s", alter, quote(c.first), c.types[0], c.values[0])
-		c.name = c.first
+		c.name, c.mayBeUnseen = c.first, m.db.kind == postgres
 	}
 }
 
