@@ -230,22 +230,44 @@ func (j *job) removeTagsOf(ctx context.Context, places []*placeInTarget) {
 	}
 }
 
-// forgetIn removes the rows, and then reads the tables again.
+// removeUntilClean removes the rows, and returns what the tables have of them afterwards. A compaction that was under way
+// can still write a copy of a row, which it then fails to commit. So it tries again if something is left without a cause.
+func (j *job) removeUntilClean(ctx context.Context, p *placeInTarget) (erasures.Findings, error) {
+	const maxAttempts = 3
+	for attempt := 1; ; attempt++ {
+		if _, err := askTarget(ctx, j, p.target, erasures.Forget, p.Place); err != nil {
+			return erasures.Findings{}, err
+		}
+		left, err := askTarget(ctx, j, p.target, erasures.Survey, p.Place)
+		if err != nil || attempt == maxAttempts || !slices.ContainsFunc(left.Tables, p.hasUnexplainedTraces) {
+			return left, err
+		}
+
+		if !wait.Sleep(ctx, time.Duration(attempt)*time.Second) {
+			return left, ctx.Err()
+		}
+	}
+}
+
+// hasUnexplainedTraces reports whether a table has rows or files of the keys, and names no reason.
+func (p *placeInTarget) hasUnexplainedTraces(f erasures.Finding) bool {
+	// Without a key, any dead row counts as a trace, and a table that is written gets new ones all the time.
+	hasFiles := f.Files > 0 && len(p.Keyless) == 0
+	return f.Problem == "" && (f.Rows > 0 || hasFiles)
+}
+
+// forgetIn removes the rows, and notes what is left of them.
 func (j *job) forgetIn(ctx context.Context, p *placeInTarget) error {
 	if len(p.findings) == 0 {
 		return nil
 	}
-	if _, err := askTarget(ctx, j, p.target, erasures.Forget, p.Place); err != nil {
-		return err
-	}
-	left, err := askTarget(ctx, j, p.target, erasures.Survey, p.Place)
+	left, err := j.removeUntilClean(ctx, p)
 	if err != nil {
 		return err
 	}
 
 	for i, now := range left.Tables {
-		// Without a key, any dead row counts as a trace, and a table that is written gets new ones all the time.
-		if hasFiles := now.Files > 0 && len(p.Keyless) == 0; now.Problem == "" && (now.Rows > 0 || hasFiles) {
+		if p.hasUnexplainedTraces(now) {
 			now.Problem = fmt.Sprintf("%d rows and %d files are left. Run the command again", now.Rows, now.Files)
 		}
 		if at := slices.IndexFunc(p.findings, func(f erasures.Finding) bool { return f.Table == now.Table }); at >= 0 {
