@@ -177,6 +177,8 @@ func (r *reportRun) runServerStep(directive, argument string) bool {
 		r.standby.Exec(r.t, "STOP REPLICA")
 	case "on-replica":
 		r.standby.Exec(r.t, argument)
+	case "make-directory":
+		r.server.MakeDirectory(r.t, argument)
 	default:
 		return r.runOutageStep(directive, argument)
 	}

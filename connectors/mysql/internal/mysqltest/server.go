@@ -251,3 +251,9 @@ func must(t testing.TB, err error) {
 		t.Fatal(err)
 	}
 }
+
+// MakeDirectory creates a directory within the server's data directory.
+func (s *Server) MakeDirectory(t testing.TB, name string) {
+	t.Helper()
+	must(t, os.Mkdir(filepath.Join(s.dir, "data", name), 0o755))
+}

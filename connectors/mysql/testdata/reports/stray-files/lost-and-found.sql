@@ -1,9 +1,9 @@
 -- The data directory is the root of a file system, so the server lists lost+found as a database.
--- Here InnoDB makes that directory.
 -- Derived from: https://github.com/adfinis/openshift-mariadb-galera/issues/10
 
 -- @only mariadb
--- @own-server --innodb-undo-directory=./lost+found --innodb-undo-tablespaces=2
+-- @own-server
+-- @make-directory lost+found
 -- @config database.include.list=shop,.*lost.*
 -- The subquery has a second row, and so fails, only if the server lists that database.
 -- @fails 1242 SET @x = (SELECT 1 UNION ALL SELECT 2 FROM information_schema.schemata WHERE schema_name LIKE '%lost%')
