@@ -30,13 +30,14 @@ func (s State) followUnlisted(f Flow, now time.Time) map[string]unlistedTable {
 
 	passed, hasWorkingTable := f.Source.passedBarrier()
 	hasNoTables := len(f.Source.Tables) == 0
-	if !hasWorkingTable && !hasNoTables { // no answer to a barrier would be seen
-		return nil
-	}
 
 	all := map[string]unlistedTable{}
 	for _, topic := range s.unlistedTopics(f) {
 		t, isKnown := s.unlisted[topic]
+		if !t.isGone && !hasWorkingTable && !hasNoTables { // no answer to a barrier would be seen
+			continue
+		}
+
 		if !isKnown {
 			t = unlistedTable{since: now, lastBarrier: max(s.Barrier, passed, now.UnixMilli())}
 		}
@@ -51,7 +52,7 @@ func (s State) followUnlisted(f Flow, now time.Time) map[string]unlistedTable {
 func (t unlistedTable) isOverdue(now time.Time) bool { return now.Sub(t.since) >= maxListingDelay }
 
 // unlistedTopics returns the topics that a target loads and the source does not list. They may repeat. Those that are gone
-// stay while a target restarts.
+// stay while a target reports nothing.
 func (s State) unlistedTopics(f Flow) (topics []string) {
 	for _, target := range f.Targets {
 		for topic, sink := range target.Tables {

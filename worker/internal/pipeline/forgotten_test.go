@@ -68,7 +68,7 @@ func TestATableThatTheSourceListsLateNeedsNoBarrier(t *testing.T) {
 	}
 }
 
-func TestAForgottenTableStaysDroppedWhenItsTargetRestarts(t *testing.T) {
+func TestAForgottenTableStaysDroppedThroughARestartAndAPause(t *testing.T) {
 	w, stateOf := newWorldWithUnlistedTable(t, "a")
 	w.run(2 * maxListingDelay)
 	sink := w.sink("all")
@@ -77,6 +77,7 @@ func TestAForgottenTableStaysDroppedWhenItsTargetRestarts(t *testing.T) {
 	sink.IsRunning, sink.Tables = false, nil
 	w.control()
 	sink.IsRunning, sink.Tables = true, reported
+	w.setSourceState(topicOf("a"), connectapi.TablePaused)
 	w.control()
 
 	if stateOf() != api.TableDropped {

@@ -51,7 +51,7 @@ func (c *Conn) LockWithin(locker *Conn, statement string, patience time.Duration
 // LongStatement describes a statement that has run for two seconds or more, without its text. It is empty if the user can
 // see none. The statements of other users are visible with PROCESS, or with SELECT on the performance schema.
 func (c *Conn) LongStatement() string {
-	// The threads that apply a replica's log show the command Query also while they are idle.
+	// The threads that apply a replica's log are left out, since they show the command Query also while they are idle.
 	const condition = ` WHERE command IN ('Query', 'Execute') AND time >= 2 AND id <> CONNECTION_ID() AND user <> 'system user'
 		ORDER BY time DESC LIMIT 1`
 	const threads = `(SELECT processlist_id AS id, processlist_user AS user, processlist_time AS time,
