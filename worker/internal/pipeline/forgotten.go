@@ -12,7 +12,8 @@ import (
 // status shows them as dropped. It can't rely on one report, since the source and the targets report independently. But a
 // source has listed all its tables by the time that it passes a barrier.
 
-// maxListingDelay is how long a table may be missing in the source's list before the controller takes an interest.
+// maxListingDelay is how long a table may be missing in the source's list before a barrier is sent to find out
+// whether it is gone.
 const maxListingDelay = 10 * time.Second
 
 // unlistedTable is a table that a target loads, and that the source does not list.

@@ -65,8 +65,9 @@ func (c *Coverage) Publish(
 	return p.Coverage, err
 }
 
-// ProtectWriters takes the steps of Publish that can't wait while the task is paused. See dropWithoutIdentity. A table that
-// only lacks its generated columns gets those first, and so stays published.
+// ProtectWriters changes the connector's publication so that the server does not refuse the application's updates. It
+// publishes generated columns where that is enough, and otherwise removes the tables that have no replica identity. Unlike
+// the rest of Publish, this must also happen while the task is paused.
 func (c *Coverage) ProtectWriters(conn *server.Conn, status *relational.Status) error {
 	if conn.IsStandby {
 		return nil

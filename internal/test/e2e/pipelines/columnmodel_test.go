@@ -43,8 +43,8 @@ type ruledColumn struct {
 	types       []string
 	values      []string
 
-	// mayBeUnseen says that it was added in this round. PostgreSQL logs no DDL, so a source that is behind can't know that a
-	// new column has had another name.
+	// mayBeUnseen is true for a PostgreSQL column that was added in this round. The model does not rename such a column:
+	// PostgreSQL logs no DDL, so a source that is behind would never learn its first name.
 	mayBeUnseen bool
 }
 
