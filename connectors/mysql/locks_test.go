@@ -97,6 +97,26 @@ func TestNoLockIsAskedForWhileALongStatementRuns(t *testing.T) {
 	}
 }
 
+func TestTheIdleApplierOfAReplicaIsNoLongStatement(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
+	primary := mysqltest.StartServer(t, mysqltest.MySQL)
+	primary.Exec(t, "CREATE DATABASE other")
+	f := newFixture(t, primary.StartReplica(t))
+	f.Server.AwaitReplication(t, primary)
+	f.session.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	testenv.Eventually(t, time.Minute, "the applier has been idle for two seconds", func() bool {
+		return len(f.session.Query("SELECT 1 FROM information_schema.processlist WHERE state LIKE '%read all relay log%' AND time >= 2")) > 0
+	})
+	flushes := f.counter("Com_flush")
+
+	f.run()
+
+	if f.counter("Com_flush") == flushes {
+		t.Error("the connector has taken no lock")
+	}
+}
+
 func filter[T any](all []T, keeps func(T) bool) (kept []T) {
 	for _, element := range all {
 		if keeps(element) {
