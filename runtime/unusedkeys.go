@@ -236,8 +236,13 @@ func (s configSection) find(name string) (index int) {
 
 type configSections []configSection
 
-// newConfigSections returns the sections of a configuration. The last one has the connector's own keys, which have no
-// prefix.
+// frameworkKeysOf has the results of [FrameworkKeys] by its argument. They take long to make, and must not be changed.
+var frameworkKeysOf = sync.OnceValue(func() map[bool][]connectapi.ConfigKey {
+	return map[bool][]connectapi.ConfigKey{false: FrameworkKeys(false), true: FrameworkKeys(true)}
+})
+
+// newConfigSections returns the sections that the keys of a configuration may be in. The last one has the connector's own
+// keys, which have no prefix.
 func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) configSections {
 	named := func(names ...string) []connectapi.ConfigKey {
 		keys := make([]connectapi.ConfigKey, len(names))
@@ -268,18 +273,32 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 	}
 	for _, converter := range []string{"key.converter", "value.converter", "header.converter"} {
 		s := configSection{prefix: converter + "."}
+		if !hasKeyWithPrefix(cfg, s.prefix) {
+			continue
+		}
 		if definition, err := convert.DefinitionIn(cfg, converter); err == nil {
 			s.keys = append(s.keys, definition.Keys()...)
 		}
 		sections = append(sections, s)
 	}
 	for _, client := range []string{"producer", "consumer", "admin"} {
-		sections = append(sections, configSection{prefix: client + ".override.", keys: kafka.ClientKeys(client)})
+		if prefix := client + ".override."; hasKeyWithPrefix(cfg, prefix) {
+			sections = append(sections, configSection{prefix: prefix, keys: kafka.ClientKeys(client)})
+		}
 	}
 	sections = append(sections, configSection{prefix: topicCreationPrefix, takesOther: true})
 
-	connectorKeys := slices.Concat(FrameworkKeys(class.Sink), class.Config.Keys())
+	connectorKeys := slices.Concat(frameworkKeysOf()[class.Sink], class.Config.Keys())
 	return append(sections, configSection{keys: connectorKeys})
+}
+
+func hasKeyWithPrefix(cfg map[string]string, prefix string) bool {
+	for name := range cfg {
+		if strings.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // check reports whether a key is unused, and why.

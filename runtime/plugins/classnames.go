@@ -1,21 +1,28 @@
 package plugins
 
 import (
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/penstockio/penstock/internal/legacy"
 )
 
 // findJavaClass returns the Java class that a user means. Like Kafka Connect it takes the class without its package,
 // and without "Connector" at its end. It returns nil if no such class is known.
-func findJavaClass(name string) *legacy.JavaClass {
-	for i := range legacy.JavaClasses {
-		if isClassName(name, legacy.JavaClasses[i].Class) {
-			return &legacy.JavaClasses[i]
+func findJavaClass(name string) *legacy.JavaClass { return javaClassesByName()[name] }
+
+// javaClassesByName has all names that [isClassName] takes. Of two classes with the same short name, the first counts.
+var javaClassesByName = sync.OnceValue(func() map[string]*legacy.JavaClass {
+	byName := map[string]*legacy.JavaClass{}
+	for i, java := range slices.Backward(legacy.JavaClasses) {
+		simple := java.Class[strings.LastIndex(java.Class, ".")+1:]
+		for _, name := range []string{java.Class, simple, strings.TrimSuffix(simple, "Connector")} {
+			byName[name] = &legacy.JavaClasses[i]
 		}
 	}
-	return nil
-}
+	return byName
+})
 
 // isClassName reports whether a name as users write it stands for a class.
 func isClassName(name, class string) bool {

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/transform"
@@ -27,6 +28,7 @@ type configFacts struct {
 	keys   *connectapi.ConfigDef
 
 	keyWarnings func() []string
+	ownTopics   func() []string
 	secrets     func() *providers.Resolved
 	masked      func() map[string]string
 	changes     func() transform.Changes // of a source
@@ -74,11 +76,14 @@ func (c *catalog) factsOf(name string, config map[string]string) *configFacts {
 		class:       class,
 		keys:        keys,
 		keyWarnings: sync.OnceValue(func() []string { return unusedKeyWarnings(c.runtime.UnusedKeys(config)) }),
-		secrets:     sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
-		masked:      sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
-		changes:     sync.OnceValue(func() transform.Changes { return changesOf(plugins.CapabilitiesOf(class, config), config) }),
+		ownTopics: sync.OnceValue(func() []string {
+			return runtime.OwnTopics(config, cmp.Or(class, c.runtime.Plugins().Select(plugins.SelectorOf(config).AnyVersion())))
+		}),
+		secrets: sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
+		masked:  sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
+		changes: sync.OnceValue(func() transform.Changes { return changesOf(plugins.CapabilitiesOf(class, config), config) }),
 	}
-	connectors := len(c.configs.Names())
+	connectors := c.configs.Count()
 
 	cache.mu.Lock()
 	defer cache.mu.Unlock()

@@ -67,13 +67,12 @@ func (s *statusReader) summarize(name string) (_ api.ConnectorSummary, _ api.Sta
 		RunningTasks:    states.CountTasks(api.Running),
 		FailedTasks:     states.CountTasks(api.Failed),
 		Owner:           runtime.OwnerOf(connector.Config).User,
+		OwnTopics:       s.catalog.factsOf(name, connector.Config).ownTopics(),
 		Workers:         map[string]int{status.WorkerID: 0},
 	}
-	class := s.runtime.Plugins().Select(plugins.SelectorOf(connector.Config).AnyVersion())
-	if class != nil {
+	if class := s.runtime.Plugins().Select(plugins.SelectorOf(connector.Config).AnyVersion()); class != nil {
 		summary.Plugin = class.Name
 	}
-	summary.OwnTopics = runtime.OwnTopics(connector.Config, class)
 	if stored := s.statuses.StoredConditions(name); len(stored) > 0 {
 		summary.Warning = stored[len(stored)-1].Message
 	}

@@ -146,6 +146,13 @@ func (c *Config) Offset() int64 { return c.table.NextOffset(0) }
 // ReadToEnd waits until the view has everything that could be read from the topic when it was called.
 func (c *Config) ReadToEnd(ctx context.Context) error { return c.table.ReadToEnd(ctx) }
 
+// Count returns the number of connectors.
+func (c *Config) Count() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.connectors)
+}
+
 // Names returns the names of all connectors, sorted.
 func (c *Config) Names() []string {
 	c.mu.Lock()
