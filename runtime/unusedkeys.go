@@ -236,13 +236,13 @@ func (s configSection) find(name string) (index int) {
 
 type configSections []configSection
 
-// frameworkKeysOf has the results of [FrameworkKeys] by its argument. They take long to make, and must not be changed.
-var frameworkKeysOf = sync.OnceValue(func() map[bool][]connectapi.ConfigKey {
+// cachedFrameworkKeys returns the framework keys of sinks (true) and sources (false). They must not be changed.
+var cachedFrameworkKeys = sync.OnceValue(func() map[bool][]connectapi.ConfigKey {
 	return map[bool][]connectapi.ConfigKey{false: FrameworkKeys(false), true: FrameworkKeys(true)}
 })
 
-// newConfigSections returns the sections that the keys of a configuration may be in. The last one has the connector's own
-// keys, which have no prefix.
+// newConfigSections returns the sections of a configuration, without those of converters and clients that have no key in
+// it. The last one has the connector's own keys, which have no prefix.
 func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) configSections {
 	named := func(names ...string) []connectapi.ConfigKey {
 		keys := make([]connectapi.ConfigKey, len(names))
@@ -288,7 +288,7 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 	}
 	sections = append(sections, configSection{prefix: topicCreationPrefix, takesOther: true})
 
-	connectorKeys := slices.Concat(frameworkKeysOf()[class.Sink], class.Config.Keys())
+	connectorKeys := slices.Concat(cachedFrameworkKeys()[class.Sink], class.Config.Keys())
 	return append(sections, configSection{keys: connectorKeys})
 }
 

@@ -12,7 +12,8 @@ import (
 // and without "Connector" at its end. It returns nil if no such class is known.
 func findJavaClass(name string) *legacy.JavaClass { return javaClassesByName()[name] }
 
-// javaClassesByName has all names that [isClassName] takes. Of two classes with the same short name, the first counts.
+// javaClassesByName returns the Java classes by every name that [isClassName] accepts. Of two classes with the same short
+// name, the first counts.
 var javaClassesByName = sync.OnceValue(func() map[string]*legacy.JavaClass {
 	byName := map[string]*legacy.JavaClass{}
 	for i, java := range slices.Backward(legacy.JavaClasses) {

@@ -1,6 +1,11 @@
 package plugins
 
-import "testing"
+import (
+	"slices"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/legacy"
+)
 
 func TestJavaClassesAreFoundByTheNamesThatKafkaConnectTakes(t *testing.T) {
 	for name, want := range map[string]string{
@@ -14,6 +19,15 @@ func TestJavaClassesAreFoundByTheNamesThatKafkaConnectTakes(t *testing.T) {
 	} {
 		if got := ownName(name); got != want {
 			t.Errorf("%q stands for %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestANameStandsForTheFirstJavaClassThatAcceptsIt(t *testing.T) {
+	for name, got := range javaClassesByName() {
+		first := slices.IndexFunc(legacy.JavaClasses, func(java legacy.JavaClass) bool { return isClassName(name, java.Class) })
+		if first < 0 || got != &legacy.JavaClasses[first] {
+			t.Errorf("%q stands for %s, but the first class that accepts it has the index %d", name, got.Class, first)
 		}
 	}
 }
