@@ -1744,7 +1744,7 @@ paths:
         - $ref: "#/components/parameters/bus"
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/BusRules"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/BusRuleChanges"}}}
       responses:
         <<: *errors
         "204": {description: Done}
@@ -2096,17 +2096,18 @@ components:
   schemas:
     Bus:
       type: object
+      description: In a bus, its rules and its replays, a member that is null counts as left out.
       properties:
-        name: {type: string}
-        partitions: {type: integer}
-        sources: {type: array, items: {type: string}}
-        webhooks: {type: object, additionalProperties: {$ref: "#/components/schemas/InboundWebhook"}}
-        schemas: {enum: ["off", check, require]}
-        trace: {enum: [all, failed, "off"]}
-        rules: {type: integer, readOnly: true}
-        lag: {type: integer, readOnly: true}
-        dead_letters: {type: integer, readOnly: true}
-        problem: {type: string, readOnly: true}
+        name: {type: [string, "null"]}
+        partitions: {type: [integer, "null"]}
+        sources: {type: [array, "null"], items: {type: string}}
+        webhooks: {type: [object, "null"], additionalProperties: {$ref: "#/components/schemas/InboundWebhook"}}
+        schemas: {enum: ["off", check, require, "", null]}
+        trace: {enum: [all, failed, "off", "", null]}
+        rules: {type: [integer, "null"], readOnly: true}
+        lag: {type: [integer, "null"], readOnly: true}
+        dead_letters: {type: [integer, "null"], readOnly: true}
+        problem: {type: [string, "null"], readOnly: true}
     InboundWebhook:
       type: object
       required: [scheme, secrets]
@@ -2119,45 +2120,50 @@ components:
       properties:
         rules: {type: array, items: {$ref: "#/components/schemas/BusRule"}}
         next: {type: string}
+    BusRuleChanges:
+      type: object
+      properties:
+        rules: {type: [array, "null"], items: {$ref: "#/components/schemas/BusRule"}}
+        next: {type: [string, "null"], description: "It is ignored, so that a page of rules can be sent back"}
     BusRule:
       type: object
       required: [pattern]
       properties:
-        name: {type: string}
+        name: {type: [string, "null"]}
         pattern: {type: object}
-        targets: {type: object, additionalProperties: {$ref: "#/components/schemas/BusTarget"}}
-        disabled: {type: boolean}
-        states: {type: object, additionalProperties: {$ref: "#/components/schemas/BusTargetState"}}
+        targets: {type: [object, "null"], additionalProperties: {$ref: "#/components/schemas/BusTarget"}}
+        disabled: {type: [boolean, "null"]}
+        states: {type: [object, "null"], additionalProperties: {$ref: "#/components/schemas/BusTargetState"}}
     BusTarget:
       type: object
       properties:
-        webhook: {$ref: "#/components/schemas/WebhookTarget"}
-        topic: {type: string}
-        bus: {type: string}
-        sink: {$ref: "#/components/schemas/Config"}
-        transform: {$ref: "#/components/schemas/BusTransform"}
+        webhook: {anyOf: [{$ref: "#/components/schemas/WebhookTarget"}, {type: "null"}]}
+        topic: {type: [string, "null"]}
+        bus: {type: [string, "null"]}
+        sink: {anyOf: [{$ref: "#/components/schemas/Config"}, {type: "null"}]}
+        transform: {anyOf: [{$ref: "#/components/schemas/BusTransform"}, {type: "null"}]}
     BusTransform:
       type: object
       properties:
-        path: {type: string}
+        path: {type: [string, "null"]}
         constant: {}
-        template: {type: string}
-        variables: {type: object, additionalProperties: {type: string}}
+        template: {type: [string, "null"]}
+        variables: {type: [object, "null"], additionalProperties: {type: string}}
     WebhookTarget:
       type: object
       required: [url]
       properties:
         url: {type: string}
-        method: {enum: [POST, PUT, PATCH]}
-        mode: {enum: [binary, structured]}
-        headers: {type: object, additionalProperties: {type: string}}
-        secrets: {type: array, items: {type: string}}
-        timeout_ms: {type: integer}
-        concurrency: {type: integer}
-        attempts: {type: integer}
-        delay_ms: {type: integer}
-        max_delay_ms: {type: integer}
-        max_age_ms: {type: integer}
+        method: {enum: [POST, PUT, PATCH, "", null]}
+        mode: {enum: [binary, structured, "", null]}
+        headers: {type: [object, "null"], additionalProperties: {type: string}}
+        secrets: {type: [array, "null"], items: {type: string}}
+        timeout_ms: {type: [integer, "null"]}
+        concurrency: {type: [integer, "null"]}
+        attempts: {type: [integer, "null"]}
+        delay_ms: {type: [integer, "null"]}
+        max_delay_ms: {type: [integer, "null"]}
+        max_age_ms: {type: [integer, "null"]}
     BusTargetState:
       type: object
       properties:
@@ -2171,7 +2177,7 @@ components:
       required: [event]
       properties:
         event: {type: object}
-        rule: {$ref: "#/components/schemas/BusRule"}
+        rule: {anyOf: [{$ref: "#/components/schemas/BusRule"}, {type: "null"}]}
     BusTestResult:
       type: object
       required: [matches]
@@ -2206,11 +2212,11 @@ components:
       properties:
         name: {type: string}
         from: {type: string, format: date-time}
-        to: {type: string, format: date-time}
+        to: {type: [string, "null"], format: date-time}
         rules: {type: array, items: {type: string}}
-        dead_letters: {type: boolean}
-        rate: {type: integer}
-        remaining: {type: integer, readOnly: true}
+        dead_letters: {type: [boolean, "null"]}
+        rate: {type: [integer, "null"]}
+        remaining: {type: [integer, "null"], readOnly: true}
     EventType:
       type: object
       properties:
