@@ -63,7 +63,8 @@ func pluginMegabytes(t *testing.T, penstock *testenv.Penstock, field string) (mo
 
 func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	db := ownDatabase(t, "log_statement=all", "log_line_prefix=[%p] ")
+	// Without a limit for the slot there is a warning, and the worker repeats the validation until that is gone.
+	db := ownDatabase(t, "log_statement=all", "max_slot_wal_keep_size=50GB")
 	db.Exec(keyedTable)
 	penstock := startPenstockFor(t, db, "", nil)
 	other := pgtest.NewDatabase(t, db.Server)
@@ -76,14 +77,10 @@ func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
 		return db.Value("SELECT pg_current_wal_lsn() - restart_lsn < 16 << 20 FROM pg_replication_slots") == "t"
 	})
 
-	pids := db.Query("SELECT pid FROM pg_stat_activity WHERE application_name = 'penstock-shop'")
-	countQueries := func() (count int) {
+	countQueries := func() int {
 		log, err := os.ReadFile(filepath.Join(db.Server.Dir, "log"))
 		must(t, err)
-		for _, pid := range pids {
-			count += strings.Count(string(log), "["+pid[0]+"] LOG:  statement")
-		}
-		return count
+		return strings.Count(string(log), "LOG:  statement")
 	}
 	before := countQueries()
 	time.Sleep(30 * time.Second)
