@@ -106,8 +106,7 @@ func TestAnIdleApplierDoesNotDelayTheSnapshotOfAReplica(t *testing.T) {
 	f.Server.AwaitReplication(t, primary)
 	f.session.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)")
 	testenv.Eventually(t, time.Minute, "the applier has been idle for two seconds", func() bool {
-		return len(f.session.Query("SELECT 1 FROM information_schema.processlist "+
-			"WHERE command = 'Query' AND state LIKE '%read all relay log%' AND time >= 2")) > 0
+		return len(f.session.Query("SELECT 1 FROM information_schema.processlist WHERE state LIKE '%read all relay log%' AND time >= 2")) > 0
 	})
 	flushes := f.counter("Com_flush")
 
