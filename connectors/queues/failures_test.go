@@ -24,7 +24,7 @@ import (
 )
 
 func (b *broker) testFailures(t *testing.T) {
-	t.Run("Hang", func(t *testing.T) { b.testOutage(t, "hang", b.Hang, b.Continue) })
+	t.Run("Hang", func(t *testing.T) { b.testOutage(t, "hang", func() { b.Hang(t) }, b.Continue) })
 	t.Run("Restart", func(t *testing.T) { b.testOutage(t, "restart", b.Stop, func() { b.Start(t) }) })
 	t.Run("StalledWorker", b.testStalledWorker)
 	t.Run("Kills", b.testKills)

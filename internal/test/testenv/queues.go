@@ -74,8 +74,12 @@ func (s *QueueServer) Stop() {
 	s.process.kill() // the rest of its group
 }
 
-// Hang suspends the server until Continue is called. Its sockets stay open.
-func (s *QueueServer) Hang() { _ = syscall.Kill(-s.process.cmd.Process.Pid, syscall.SIGSTOP) }
+// Hang suspends the server until Continue is called, and waits until all of its threads have stopped. Its sockets stay open.
+func (s *QueueServer) Hang(t testing.TB) {
+	t.Helper()
+	_ = syscall.Kill(-s.process.cmd.Process.Pid, syscall.SIGSTOP)
+	Eventually(t, 30*time.Second, "a server that got SIGSTOP has stopped", s.process.isSuspended)
+}
 
 // Continue lets the server go on after Hang.
 func (s *QueueServer) Continue() { _ = syscall.Kill(-s.process.cmd.Process.Pid, syscall.SIGCONT) }
@@ -98,7 +102,8 @@ func StartNATS(t testing.TB, args ...string) *QueueServer {
 func StartMosquitto(t testing.TB, lines ...string) *QueueServer {
 	t.Helper()
 	s := newQueueServer(t, "mosquitto", 1)
-	acl := s.write(t, "acl", "topic deny denied/#\ntopic readwrite #\n")
+	// After a restart, mosquitto applies no "topic" rule to an anonymous session until its client is back, and drops its messages.
+	acl := s.write(t, "acl", "pattern deny denied/#\npattern readwrite #\n")
 	own := []string{"acl_file " + acl, "persistence true", "persistence_location " + s.dir + "/", "max_packet_size 1000000"}
 	own = append(own, "set_tcp_nodelay true")
 	return s.startMosquitto(t, append(own, lines...))
