@@ -64,7 +64,7 @@ func findPostgres(t testing.TB, version int) *postgresPrograms {
 	version = cmp.Or(version, defaultVersion)
 	if version != defaultVersion {
 		tier.In(t, tier.Oracle)
-		Need(t, "postgres-versions")
+		Need(t, fmt.Sprintf("postgres-%d", version))
 	}
 
 	programs, err := programsOfPostgres(version)
