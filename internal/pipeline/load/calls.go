@@ -192,6 +192,11 @@ func (s *Scheduler) renew(r renewal) (lost []int64) {
 		le.renewedAt, le.rows = now, rows
 		s.workers.charge(le, max(rows, le.charged), now)
 
+		// A large range takes minutes, and the other copiers need not wait for it to learn that the sinks have the load.
+		if l := le.load; l.problem.Kind == TargetBehind && slices.Contains(r.Opened, id) {
+			l.problem = problem{}
+		}
+
 		// A commit may take a minute, and the other copiers need not wait for it. But it may be the commit that keeps failing.
 		if l := le.load; slices.Contains(r.Written, id) && l.problem.Kind != TargetFailed && l.problem.Kind != TargetBlocked {
 			s.outages.noteSuccess(l)

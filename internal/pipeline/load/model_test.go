@@ -243,6 +243,27 @@ func TestATargetThatIsDownHoldsUpNoOtherAndShowsAsFailed(t *testing.T) {
 	})
 }
 
+func TestALateSinkDoesNotLeaveTheFirstLargeRangeToOneReader(t *testing.T) {
+	inWorld(t, 900, func(w *world, _ *process) {
+		const rangeTime = 30 * time.Second // of each third of the table
+		w.locked(func() { w.tables["large"].isScattered, w.targets["sql"].isLate = true, true })
+		w.startWorker("0", Settings{Readers: 3, MaxRangeTime: DefaultRangeTime})
+		time.Sleep(10 * time.Second)
+
+		began := time.Now()
+		w.locked(func() { w.targets["sql"].isLate, w.rowTime = false, rangeTime/300 })
+		time.Sleep(rangeTime / 3)
+		if p := w.scheduler.Status("large", time.Now()).Loads[0]; p.Cause != "" {
+			t.Errorf("while rows are read, the status says that %s", p.Cause)
+		}
+
+		w.await("the table is loaded", w.isSettled)
+		if took := time.Since(began); took > rangeTime*3/2 { // of the bubble's clock
+			t.Errorf("three readers have taken %v for three ranges of %v", took, rangeTime)
+		}
+	})
+}
+
 func TestMalformedMessagesAreRefused(t *testing.T) {
 	s := NewScheduler(nil)
 	for _, request := range []string{"", "{}", magic, magic + "\xff", string(encode(nil, "other", 1)), string(encode(nil, opAcquire, "text"))} {

@@ -76,6 +76,9 @@ func (w *Worker) renew(ctx context.Context) {
 		if r.Rows[id] = j.rows.Load(); j.isWritten.Load() {
 			r.Written = append(r.Written, id)
 		}
+		if wait.IsClosed(j.ready) {
+			r.Opened = append(r.Opened, id)
+		}
 	}
 	w.mu.Unlock()
 

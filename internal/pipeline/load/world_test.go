@@ -37,6 +37,7 @@ type world struct {
 
 	snapshots   map[string]map[int]int // the shared ones that are open; nil if the source can't share any
 	yieldsAfter int                    // a read gives way to DDL after so many rows; 0: never
+	rowTime     time.Duration          // that a reader takes for a row
 
 	scheduler *Scheduler // nil while the source's task is down
 	passed    int        // the entries that any task has read
@@ -300,11 +301,14 @@ func (r *reader) Read(_ context.Context, request *ReadRequest, out *Output) (Rep
 		err = out.Start(start)
 	}
 
+	var rowTime time.Duration
+	r.locked(func() { rowTime = r.rowTime })
 	for i := 0; i < len(rows) && err == nil; i++ {
 		if i > 0 && i == r.yieldsAfter {
 			time.Sleep(time.Second)
 			return Report{}, Fail(SourceBusy, errors.New("another session has waited for the table"))
 		}
+		time.Sleep(rowTime)
 		text, _ := json.Marshal(rows[i])
 		out.Rows = append(out.Rows, text...)
 		err = out.Add()
@@ -394,7 +398,8 @@ func number(bound []string) int {
 type target struct {
 	name           string
 	isLake, isDown bool
-	read           int // records of the topic
+	isLate         bool // its system is up, but its sink reads nothing
+	read           int  // records of the topic
 	tables         map[string]*replica
 }
 
@@ -423,7 +428,7 @@ func (w *world) runSinks(ctx context.Context) {
 	for wait.Sleep(ctx, 30*time.Millisecond) {
 		w.locked(func() {
 			for _, g := range w.targets {
-				for ; !g.isDown && g.read < len(w.topic) && w.random.IntN(20) > 0; g.read++ {
+				for ; !g.isDown && !g.isLate && g.read < len(w.topic) && w.random.IntN(20) > 0; g.read++ {
 					w.take(g, w.topic[g.read])
 				}
 			}

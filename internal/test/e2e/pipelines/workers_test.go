@@ -127,7 +127,8 @@ func TestAllWorkersTakePartInALoadAndOneMayBeKilled(t *testing.T) {
 	g := startGroup(t, testenv.StartKafka(t), rows)
 	stop := g.keepUpdating(rows)
 
-	g.file.Loads.RowsPerSecond = 200
+	// The updates may scatter the keys before the load begins. A large range then counts only at its end, so it must be short.
+	g.file.Loads.RowsPerSecond, g.file.Loads.MaxRangeTime = 200, "30s"
 	g.apply()
 	testenv.Eventually(t, 2*patience, "each worker has loaded rows", func() bool { return slices.Min(g.loadedRows()) > 0 })
 	for _, worker := range g.workers {
