@@ -2096,7 +2096,7 @@ components:
   schemas:
     Bus:
       type: object
-      description: In a bus, its rules and its replays, a member that is null counts as left out.
+      description: In a bus, its rules and its replays, a member that is null counts as left out, except the constant of a transform.
       properties:
         name: {type: [string, "null"]}
         partitions: {type: [integer, "null"]}
@@ -2216,7 +2216,7 @@ components:
         rules: {type: array, items: {type: string}}
         dead_letters: {type: [boolean, "null"]}
         rate: {type: [integer, "null"]}
-        remaining: {type: [integer, "null"], readOnly: true}
+        remaining: {type: integer, readOnly: true}
     EventType:
       type: object
       properties:

@@ -192,9 +192,9 @@ func (s *Scheduler) renew(r renewal) (lost []int64) {
 		le.renewedAt, le.rows = now, rows
 		s.workers.charge(le, max(rows, le.charged), now)
 
-		// A large range takes minutes, and the other copiers need not wait for it to learn that the sinks have the load.
-		if l := le.load; l.problem.Kind == TargetBehind && slices.Contains(r.Opened, id) {
-			l.problem = problem{}
+		// A large range takes minutes. Once its targets are open, a sink that was late has the load, and the other copiers can begin.
+		if p := &le.load.problem; p.Kind == TargetBehind && le.grantedAt.After(p.since) && slices.Contains(r.Opened, id) {
+			*p = problem{}
 		}
 
 		// A commit may take a minute, and the other copiers need not wait for it. But it may be the commit that keeps failing.

@@ -235,7 +235,7 @@ type verdict struct {
 type renewal struct {
 	Worker  string          `json:"worker"`
 	Rows    map[int64]int64 `json:"rows"`              // that were read so far, by lease
-	Opened  []int64         `json:"opened,omitempty"`  // the leases whose targets have begun a commit
+	Opened  []int64         `json:"opened,omitempty"`  // the leases whose targets are open
 	Written []int64         `json:"written,omitempty"` // the leases whose ranges only wait for their commit
 }
 
