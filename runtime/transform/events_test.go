@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"slices"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -41,6 +42,23 @@ func TestEventPatternsFilterAndShapeRecords(t *testing.T) {
 		keep, err := chain.Apply(t.Context(), &r)
 		if err != nil || keep != (want != "") || keep && string(r.Value.Encoded()) != want {
 			t.Errorf("got %s, %v, %v; want %s", r.Value.Encoded(), keep, err, want)
+		}
+	}
+}
+
+func TestOnlyAShortKeyIsTheSubjectOfItsEvent(t *testing.T) {
+	chain := newChain(t, "ShapeEvent; path=$.subject")
+	schema := connectapi.NewStruct("key").Field("ids", connectapi.NewArray(connectapi.Int32Schema).MustBuild()).MustBuild()
+
+	for ids, want := range map[int]string{2: `"{\"ids\":[7,7]}"`, 1000: "", 100_000: ""} {
+		key, err := connectapi.Encode(schema, map[string]any{"ids": slices.Repeat([]any{int32(7)}, ids)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := Record{Topic: "t", Key: key, Value: connectapi.NewValue(nil, []byte("{}"))}
+
+		if _, err := chain.Apply(t.Context(), &r); err != nil || string(r.Value.Encoded()) != want {
+			t.Errorf("%d ids: got %.100s, %v; want %s", ids, r.Value.Encoded(), err, want)
 		}
 	}
 }

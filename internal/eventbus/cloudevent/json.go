@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
@@ -82,6 +83,7 @@ func (e Event) AppendJSON(dst []byte) []byte {
 	switch contentType := mediaType(e.Get(ContentType)); {
 	case e.Data == nil:
 	case isJSONType(contentType):
+		dst = slices.Grow(dst, len(`,"data":}`)+len(e.Data))
 		dst = append(append(dst, `,"data":`...), e.Data...)
 	case contentType != "" && contentType != BinaryType && utf8.Valid(e.Data):
 		dst = jsonvalue.AppendString(append(dst, `,"data":`...), e.Data)

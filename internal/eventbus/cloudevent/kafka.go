@@ -1,6 +1,7 @@
 package cloudevent
 
 import (
+	"bytes"
 	"cmp"
 	"strconv"
 	"strings"
@@ -15,6 +16,9 @@ import (
 
 // RecordType is the type of the events that stand for records which are no CloudEvents.
 const RecordType = "penstock.record"
+
+// maxSubjectBytes is the size of the longest key that becomes a subject.
+const maxSubjectBytes = 1 << 10
 
 const (
 	headerPrefix      = "ce_"
@@ -88,16 +92,13 @@ func ParseRecord(r *kgo.Record) (e Event, isEvent bool, err error) {
 // Wrap returns the event that stands for a record. key and value are the record's, in the form in which rules shall see
 // them. The value is the data: JSON if it is valid, and else bytes.
 func Wrap(r *kgo.Record, key, value []byte) Event {
-	const maxSubjectBytes = 1 << 10
-
 	id := strconv.Itoa(int(r.Partition)) + "-" + strconv.FormatInt(r.Offset, 10)
 	e := New(id, "/topics/"+r.Topic, RecordType)
 	if r.Timestamp.UnixMilli() > 0 && r.Timestamp.Year() <= 9999 {
 		e.Attributes = append(e.Attributes, Attribute{"time", r.Timestamp.UTC().Format(time.RFC3339Nano)})
 	}
 
-	isText := utf8.Valid(key) && !strings.ContainsFunc(string(key), unicode.IsControl)
-	if isText && len(key) > 0 && len(key) <= maxSubjectBytes {
+	if len(key) > 0 && len(key) <= maxSubjectBytes && utf8.Valid(key) && !bytes.ContainsFunc(key, unicode.IsControl) {
 		e.Attributes = append(e.Attributes, Attribute{"subject", string(key)})
 	}
 

@@ -29,7 +29,7 @@ type scratch struct {
 	buffer []byte
 }
 
-// element is an object or an array that is in an array.
+// element is an object or an array that is in an array, and has one of the values.
 type element struct {
 	parent int32 // the element that its array is in
 	array  int32 // the same for all elements of one array
@@ -63,11 +63,16 @@ func (s *scratch) walk(raw []byte, n *node, in int32) {
 	case '[':
 		array := int32(len(s.elements))
 		for member := range rawjson.Elements(raw) {
-			inner := in
-			if member[0] == '{' || member[0] == '[' {
-				inner, s.elements = int32(len(s.elements)), append(s.elements, element{in, array})
+			if member[0] != '{' && member[0] != '[' {
+				s.walk(member, n, in)
+				continue
 			}
-			s.walk(member, n, inner)
+
+			inner, values := int32(len(s.elements)), len(s.values)
+			s.elements = append(s.elements, element{in, array})
+			if s.walk(member, n, inner); len(s.values) == values {
+				s.elements = s.elements[:inner]
+			}
 		}
 
 	default:

@@ -187,6 +187,18 @@ func TestWorkForOneEventIsBounded(t *testing.T) {
 	}
 }
 
+func TestElementsWithoutValuesAreNotKept(t *testing.T) {
+	single, _ := NewSingle([]byte(`{"l":{"a":[1],"b":[1]}}`))
+	others := strings.Repeat(`{"c":[{}]},`, 1000)
+
+	for last, want := range map[string]bool{`{"a":1,"b":1}`: true, `{"a":1},` + others + `{"b":1}`: false} {
+		isMatch, err := single.Matches([]byte(`{"l":[` + others + last + `]}`))
+		if kept := len(single.search.elements); isMatch != want || err != nil || kept > 3 {
+			t.Errorf("%.20s: got %v, %v, with %d elements; want %v", last, isMatch, err, kept, want)
+		}
+	}
+}
+
 func TestMatchAllocatesNothing(t *testing.T) {
 	single, _ := NewSingle([]byte(`{"type":[{"prefix":"com."}],"data":{"total":[{"numeric":[">",1]}]}}`))
 	event := []byte(sampleEvent(1))

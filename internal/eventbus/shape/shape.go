@@ -134,18 +134,22 @@ func (s *Shape) placeValues() error {
 	return nil
 }
 
+var errLargeResult = fmt.Errorf("the result has more than %d MiB", maxResultBytes>>20)
+
 // Append appends the data for an event, which is valid JSON. A missing value is null in JSON, and nothing in text.
 func (s *Shape) Append(dst, event []byte) ([]byte, error) {
 	start := len(dst)
 	for _, p := range s.pieces {
 		if p.path == nil {
 			dst = append(dst, p.literal...)
+		} else if value := p.path.find(event); len(value) <= len(`\u0000`)*maxResultBytes+len(`""`) {
+			dst = s.appendValue(dst, value, p.isInString)
 		} else {
-			dst = s.appendValue(dst, p.path.find(event), p.isInString)
+			return nil, errLargeResult // even if the value is a string of escapes
 		}
 
 		if len(dst)-start > maxResultBytes {
-			return nil, fmt.Errorf("the result has more than %d MiB", maxResultBytes>>20)
+			return nil, errLargeResult
 		}
 	}
 	return dst, nil

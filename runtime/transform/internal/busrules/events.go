@@ -114,26 +114,32 @@ func (t *shapeEvent) Apply(r *smt.Record) (keep bool, err error) {
 
 // viewer writes records as events. It keeps its memory for the next record.
 type viewer struct {
-	format jsonvalue.Format
-	event  []byte
+	format, keyFormat jsonvalue.Format
+	event             []byte
 }
 
+// maxKeyBytes is where the JSON of a key is given up. Only a far shorter key becomes the subject of its event.
+const maxKeyBytes = 64 << 10
+
 func newViewer() *viewer {
-	return &viewer{format: jsonvalue.Format{NumericDecimals: true}.Remembering()}
+	format := jsonvalue.Format{NumericDecimals: true}
+	return &viewer{format: format.Remembering(), keyFormat: format.Limited(maxKeyBytes)}
 }
 
 // view returns the event of a record in the JSON format. It is valid until the next call.
 func (v *viewer) view(r *smt.Record) (_ []byte, err error) {
 	record := kgo.Record{Topic: r.Topic, Partition: r.Origin.Partition, Offset: r.Origin.Offset}
 	record.Timestamp = time.UnixMilli(r.Millis)
-	if record.Key, err = v.bytesOf(r.Key); err != nil {
+	if record.Key, err = bytesOf(r.Key, v.keyFormat); len(record.Key) > maxKeyBytes {
+		record.Key = nil
+	} else if err != nil {
 		return nil, fmt.Errorf("reading the key: %w", err)
 	}
-	if record.Value, err = v.bytesOf(r.Value); err != nil {
+	if record.Value, err = bytesOf(r.Value, v.format); err != nil {
 		return nil, fmt.Errorf("reading the value: %w", err)
 	}
 	for _, h := range r.Headers {
-		if text, err := v.bytesOf(h.Value); err == nil {
+		if text, err := bytesOf(h.Value, v.format); err == nil {
 			record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Name, Value: unquoted(text)})
 		}
 	}
@@ -153,14 +159,14 @@ func (v *viewer) view(r *smt.Record) (_ []byte, err error) {
 }
 
 // bytesOf returns strings and bytes as they are, and other values as JSON.
-func (v *viewer) bytesOf(value connectapi.Value) ([]byte, error) {
+func bytesOf(value connectapi.Value, format jsonvalue.Format) ([]byte, error) {
 	switch s := value.Schema(); {
 	case value.IsNull():
 		return nil, nil
 	case s == nil, isString(value), s.Type() == connectapi.TypeBytes && s.Name() == "":
 		return value.Encoded(), nil
 	}
-	return v.format.Append(nil, value)
+	return format.Append(make([]byte, 0, 2*len(value.Encoded())), value) // JSON is seldom shorter
 }
 
 func isString(v connectapi.Value) bool {
