@@ -53,6 +53,10 @@ type proof struct {
 	from  netip.Prefix
 }
 
+func (p proof) matches(hash []byte) bool {
+	return time.Now().Before(p.until) && hmac.Equal(p.hash, hash)
+}
+
 const (
 	proofTime = time.Minute
 	maxProofs = 10_000
@@ -126,6 +130,10 @@ func (a *Authenticator) checkInTurn(
 	if a.isBlocked(from, try.name) { // by the attempts that it has waited for
 		return false, ErrTooManyFailures
 	}
+	if a.remembers(try) { // or else a guesser who also has a right password would get checks without a pause
+		hashing.forgive(network)
+		return true, nil
+	}
 
 	credential := a.cfg.Store.Decoy(try.name, access.SCRAMSHA256)
 	if len(user.Credentials) > 0 {
@@ -189,11 +197,19 @@ func (a *Authenticator) recall(from access.Origin, name string, hash []byte) rec
 		return notRecalled
 	}
 
-	if time.Now().Before(p.until) && hmac.Equal(p.hash, hash) {
+	if p.matches(hash) {
 		return recalledRight
 	}
 	a.misses.add(from.Address, name)
 	return recalledOther
+}
+
+// remembers reports whether an attempt has the remembered password. Only an attempt that has its turn may ask, since
+// a miss is not counted.
+func (a *Authenticator) remembers(try attempt) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.proofs[try.name].matches(try.hash)
 }
 
 func (a *Authenticator) addProof(name string, hash []byte, from access.Origin) {

@@ -240,6 +240,34 @@ func TestGuessesThatAreNeverCheckedAreLimitedAndAudited(t *testing.T) {
 	}
 }
 
+// Each check renews the proof.
+func TestTheRememberedPasswordIsNotCheckedAgainAfterGuesses(t *testing.T) {
+	a := newAuthenticator(t, Config{}, nil)
+	logIn := func(password string) error {
+		_, err := a.Password(t.Context(), from, Plain, "ann", password)
+		return err
+	}
+	if err := logIn("ann-secret"); err != nil {
+		t.Fatal(err)
+	}
+	first := a.proofs["ann"]
+	for range maxFailuresForUser {
+		a.misses.add(from.Address, "ann")
+	}
+
+	if right, wrong := logIn("ann-secret"), logIn("wrong"); right != nil || !errors.Is(wrong, ErrFailed) {
+		t.Errorf("the right password gives %v, and a wrong one %v", right, wrong)
+	}
+	if !a.proofs["ann"].until.Equal(first.until) {
+		t.Error("the password was checked again")
+	}
+
+	a.proofs["ann"] = proof{hash: first.hash, until: time.Now()}
+	if err := logIn("ann-secret"); err != nil || !a.proofs["ann"].matches(first.hash) {
+		t.Errorf("the password was not checked after its proof had ended (%v)", err)
+	}
+}
+
 func TestAttemptsCountWhileTheyWaitAndNotIfTheyAreRight(t *testing.T) {
 	a := newAuthenticator(t, Config{LimitsFailures: true}, nil)
 	hasTooManyMisses := func() bool { forUser, _ := a.misses.areTooMany(from.Address, "ann"); return forUser }
