@@ -64,8 +64,9 @@ const (
 	maxGuessPause = 20 * time.Millisecond
 )
 
-// hashing limits how many passwords are checked at a time, to half the CPUs. A wrong one keeps its turn for ten times as long
-// as its check took, but at most maxGuessPause longer. So guesses leave most of the CPUs to others.
+// hashing limits how many passwords are checked at a time, to half the CPUs. One that is wrong, or replaces a remembered
+// one, keeps its turn for ten times as long as its check took, but at most maxGuessPause longer. The remembered one is not
+// checked again. So neither guesses nor repeated logins take most of the CPUs.
 var hashing = &turns{free: max(runtime.GOMAXPROCS(0)/2, 1)}
 
 // New returns an authenticator.
@@ -130,7 +131,10 @@ func (a *Authenticator) checkInTurn(
 	if a.isBlocked(from, try.name) { // by the attempts that it has waited for
 		return false, ErrTooManyFailures
 	}
-	if a.remembers(try) { // or else a guesser who also has a right password would get checks without a pause
+
+	// A miss is not counted here, since the check below follows it in any case.
+	remembered := a.proofOf(try.name)
+	if remembered.matches(try.hash) {
 		hashing.forgive(network)
 		return true, nil
 	}
@@ -140,8 +144,11 @@ func (a *Authenticator) checkInTurn(
 		credential = user.Credentials[0]
 	}
 	began := time.Now()
-	if len(try.password) > access.MaxPasswordBytes || !credential.Matches(try.password) {
+	isRight := len(try.password) <= access.MaxPasswordBytes && credential.Matches(try.password)
+	if !isRight || began.Before(remembered.until) { // HMAC takes a right password in several spellings
 		time.Sleep(min(9*time.Since(began), maxGuessPause)) // not ended by ctx, or a guesser would hang up to skip it
+	}
+	if !isRight {
 		a.countFailure(from, try.name)
 		return false, nil
 	}
@@ -204,12 +211,10 @@ func (a *Authenticator) recall(from access.Origin, name string, hash []byte) rec
 	return recalledOther
 }
 
-// remembers reports whether an attempt has the remembered password. Only an attempt that has its turn may ask, since
-// a miss is not counted.
-func (a *Authenticator) remembers(try attempt) bool {
+func (a *Authenticator) proofOf(name string) proof {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.proofs[try.name].matches(try.hash)
+	return a.proofs[name]
 }
 
 func (a *Authenticator) addProof(name string, hash []byte, from access.Origin) {

@@ -240,7 +240,7 @@ func TestGuessesThatAreNeverCheckedAreLimitedAndAudited(t *testing.T) {
 	}
 }
 
-// Each check renews the proof.
+// Each check renews the proof, so an unchanged end shows that none has run.
 func TestTheRememberedPasswordIsNotCheckedAgainAfterGuesses(t *testing.T) {
 	a := newAuthenticator(t, Config{}, nil)
 	logIn := func(password string) error {

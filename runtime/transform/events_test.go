@@ -50,7 +50,7 @@ func TestOnlyAShortKeyIsTheSubjectOfItsEvent(t *testing.T) {
 	chain := newChain(t, "ShapeEvent; path=$.subject")
 	schema := connectapi.NewStruct("key").Field("ids", connectapi.NewArray(connectapi.Int32Schema).MustBuild()).MustBuild()
 
-	for ids, want := range map[int]string{2: `"{\"ids\":[7,7]}"`, 1000: "", 100_000: ""} {
+	for ids, want := range map[int]string{2: `"{\"ids\":[7,7]}"`, 1000: "", 50_000: "", 100_000: ""} {
 		key, err := connectapi.Encode(schema, map[string]any{"ids": slices.Repeat([]any{int32(7)}, ids)})
 		if err != nil {
 			t.Fatal(err)

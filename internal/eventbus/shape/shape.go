@@ -142,10 +142,10 @@ func (s *Shape) Append(dst, event []byte) ([]byte, error) {
 	for _, p := range s.pieces {
 		if p.path == nil {
 			dst = append(dst, p.literal...)
-		} else if value := p.path.find(event); len(value) <= len(`\u0000`)*maxResultBytes+len(`""`) {
+		} else if value := p.path.find(event); s.mayFit(value) {
 			dst = s.appendValue(dst, value, p.isInString)
 		} else {
-			return nil, errLargeResult // even if the value is a string of escapes
+			return nil, errLargeResult
 		}
 
 		if len(dst)-start > maxResultBytes {
@@ -153,6 +153,15 @@ func (s *Shape) Append(dst, event []byte) ([]byte, error) {
 		}
 	}
 	return dst, nil
+}
+
+// mayFit reports whether a value is worth appending. A string loses its quotes, and in text also its escapes.
+func (s *Shape) mayFit(value []byte) bool {
+	limit := maxResultBytes
+	if !s.IsJSON {
+		limit *= len(`\u0000`)
+	}
+	return len(value) <= limit+len(`""`)
 }
 
 func (s *Shape) appendValue(dst, value []byte, isInString bool) []byte {

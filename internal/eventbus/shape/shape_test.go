@@ -57,3 +57,23 @@ func TestResultIsBounded(t *testing.T) {
 		t.Error("a result of 2 GiB is made")
 	}
 }
+
+func TestAValueThatCannotFitIsNotCopied(t *testing.T) {
+	s, _ := New(Spec{Path: "$"})
+	event := []byte(`"` + strings.Repeat("x", 2*maxResultBytes) + `"`)
+
+	var err error
+	if allocations := testing.AllocsPerRun(1, func() { _, err = s.Append(nil, event) }); err == nil || allocations > 0 {
+		t.Errorf("got %v after %v allocations", err, allocations)
+	}
+}
+
+func TestEscapesDoNotCountForText(t *testing.T) {
+	s, _ := New(Spec{Template: "a <$>"})
+
+	result, err := s.Append(nil, []byte(`"`+strings.Repeat(`\u0041`, 1<<20)+`"`))
+
+	if want := "a " + strings.Repeat("A", 1<<20); err != nil || string(result) != want {
+		t.Errorf("got %.20s, %v", result, err)
+	}
+}

@@ -118,7 +118,7 @@ type viewer struct {
 	event             []byte
 }
 
-// maxKeyBytes is where the JSON of a key is given up. Only a far shorter key becomes the subject of its event.
+// maxKeyBytes limits a key and its JSON. Only a far shorter key becomes the subject of its event.
 const maxKeyBytes = 64 << 10
 
 func newViewer() *viewer {
@@ -130,9 +130,7 @@ func newViewer() *viewer {
 func (v *viewer) view(r *smt.Record) (_ []byte, err error) {
 	record := kgo.Record{Topic: r.Topic, Partition: r.Origin.Partition, Offset: r.Origin.Offset}
 	record.Timestamp = time.UnixMilli(r.Millis)
-	if record.Key, err = bytesOf(r.Key, v.keyFormat); len(record.Key) > maxKeyBytes {
-		record.Key = nil
-	} else if err != nil {
+	if record.Key, err = v.keyOf(r); err != nil {
 		return nil, fmt.Errorf("reading the key: %w", err)
 	}
 	if record.Value, err = bytesOf(r.Value, v.format); err != nil {
@@ -156,6 +154,18 @@ func (v *viewer) view(r *smt.Record) (_ []byte, err error) {
 	}
 	v.event = e.AppendJSON(v.event[:0])
 	return v.event, nil
+}
+
+// keyOf returns the bytes of a record's key, or nil if there are too many.
+func (v *viewer) keyOf(r *smt.Record) ([]byte, error) {
+	if len(r.Key.Encoded()) > maxKeyBytes {
+		return nil, nil
+	}
+	key, err := bytesOf(r.Key, v.keyFormat)
+	if len(key) > maxKeyBytes { // the format has stopped at its limit
+		return nil, nil
+	}
+	return key, err
 }
 
 // bytesOf returns strings and bytes as they are, and other values as JSON.
