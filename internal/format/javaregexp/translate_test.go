@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -74,6 +75,7 @@ func TestPatternsMatchAsInJava(t *testing.T) {
 			continue
 		}
 
+		compiled.SetTimeout(time.Hour) // about one random pattern in 20,000 backtracks for seconds
 		for j, name := range names {
 			if got, err := compiled.Matches(name); err != nil || got != (answers[i][j] == '1') {
 				t.Errorf("%s on %q: got %t (%v), unlike Java", pattern, name, got, err)
