@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -90,10 +91,12 @@ func TestUsersLeaveTurnsForOthers(t *testing.T) {
 			<-r.ctx.Done()
 			return responseOfSize(1)
 		})
+		var senders sync.WaitGroup
+		t.Cleanup(senders.Wait) // before the handler is put back
 		flood := func(user string) (started int64) {
 			before := running.Load()
 			for range 2 * turnsOfUser {
-				go sendAs(t.Context(), s, user, kmsg.ListGroups)
+				senders.Go(func() { sendAs(t.Context(), s, user, kmsg.ListGroups) })
 			}
 			synctest.Wait()
 			return running.Load() - before
