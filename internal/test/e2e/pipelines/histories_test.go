@@ -32,7 +32,8 @@ func (s *server) awaitBarrier() api.PipelineStatus {
 		hasCaughtUp := barrier != 0 && status.State == api.TableStreaming && len(status.Tables) > 0
 		for _, table := range status.Tables {
 			for _, state := range table.Targets {
-				hasCaughtUp = hasCaughtUp && state.Barrier >= barrier
+				isForgotten := table.Source == nil && state.State == api.TableDropped // no barrier comes for it
+				hasCaughtUp = hasCaughtUp && (isForgotten || state.Barrier >= barrier)
 			}
 		}
 
