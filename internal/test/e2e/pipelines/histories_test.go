@@ -24,16 +24,19 @@ func startHistory(db *database, variables ...string) (*server, *database) {
 	return s, copied
 }
 
-// awaitBarrier waits until all tables are streaming, and have all that the source has committed so far.
+// awaitBarrier waits until the tables are streaming, and have all that the source has committed so far. No barrier comes
+// for a dropped table that the source no longer lists.
 func (s *server) awaitBarrier() api.PipelineStatus {
 	s.t.Helper()
 	var barrier int64
 	return s.await("all tables have caught up", func(status api.PipelineStatus) bool {
-		hasCaughtUp := barrier != 0 && status.State == api.TableStreaming && len(status.Tables) > 0
+		hasCaughtUp := barrier != 0 && status.State == api.TableStreaming
+		hasArrived := false
 		for _, table := range status.Tables {
 			for _, state := range table.Targets {
-				isForgotten := table.Source == nil && state.State == api.TableDropped // no barrier comes for it
+				isForgotten := table.Source == nil && state.State == api.TableDropped
 				hasCaughtUp = hasCaughtUp && (isForgotten || state.Barrier >= barrier)
+				hasArrived = hasArrived || state.Barrier >= barrier
 			}
 		}
 
@@ -41,7 +44,7 @@ func (s *server) awaitBarrier() api.PipelineStatus {
 			info, _ := s.Client().SendBarrier(s.t.Context(), s.file.Name) // after an error it is sent again
 			barrier = info.Barrier
 		}
-		return hasCaughtUp
+		return hasCaughtUp && hasArrived
 	})
 }
 
