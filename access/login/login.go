@@ -37,7 +37,8 @@ type Config struct {
 // Authenticator checks logins. It is safe for concurrent use.
 type Authenticator struct {
 	cfg      Config
-	failures failures // wrong passwords, if LimitsFailures is set
+	failures failures            // wrong passwords, if LimitsFailures is set
+	sleep    func(time.Duration) // tests replace it
 
 	// A password takes milliseconds to check, so one that was right is remembered for a while. proofs has keyed hashes
 	// of them, which are of no use outside this process.
@@ -64,14 +65,14 @@ const (
 	maxGuessPause = 20 * time.Millisecond
 )
 
-// hashing limits how many passwords are checked at a time, to half the CPUs. One that is wrong, or replaces a remembered
-// one, keeps its turn for ten times as long as its check took, but at most maxGuessPause longer. The remembered one is not
-// checked again. So neither guesses nor repeated logins take most of the CPUs.
+// hashing limits how many passwords are checked at a time, to half the CPUs. A password that is wrong, or replaces the
+// remembered password, keeps its turn for ten times as long as its check took, but at most maxGuessPause longer. The
+// remembered password is not checked again. So neither guesses nor repeated logins take most of the CPUs.
 var hashing = &turns{free: max(runtime.GOMAXPROCS(0)/2, 1)}
 
 // New returns an authenticator.
 func New(cfg Config) *Authenticator {
-	return &Authenticator{cfg: cfg, proofKey: []byte(rand.Text()), proofs: map[string]proof{}}
+	return &Authenticator{cfg: cfg, sleep: time.Sleep, proofKey: []byte(rand.Text()), proofs: map[string]proof{}}
 }
 
 // AcceptsTokens reports whether an issuer of tokens is configured.
@@ -145,8 +146,10 @@ func (a *Authenticator) checkInTurn(
 	}
 	began := time.Now()
 	isRight := len(try.password) <= access.MaxPasswordBytes && credential.Matches(try.password)
-	if !isRight || began.Before(remembered.until) { // HMAC takes a right password in several spellings
-		time.Sleep(min(9*time.Since(began), maxGuessPause)) // not ended by ctx, or a guesser would hang up to skip it
+
+	// HMAC pads its key with zero bytes, so a user could force checks by alternating between two right passwords.
+	if !isRight || began.Before(remembered.until) {
+		a.sleep(min(9*time.Since(began), maxGuessPause)) // not ended by ctx, or a guesser would hang up to skip it
 	}
 	if !isRight {
 		a.countFailure(from, try.name)

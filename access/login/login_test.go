@@ -268,6 +268,31 @@ func TestTheRememberedPasswordIsNotCheckedAgainAfterGuesses(t *testing.T) {
 	}
 }
 
+func TestAPauseFollowsAPasswordThatIsWrongOrReplacesTheRememberedOne(t *testing.T) {
+	a := newAuthenticator(t, Config{}, nil)
+	steps := []struct {
+		password        string
+		isRight, pauses bool
+	}{
+		{"ann-secret", true, false},
+		{"ann-secret", true, false},
+		{"ann-secret\x00", true, true},
+		{"ann-secret", true, true},
+		{"wrong", false, true},
+	}
+
+	for i, step := range steps {
+		hasPaused := false
+		a.sleep = func(time.Duration) { hasPaused = true }
+
+		_, err := a.Password(t.Context(), from, Plain, "ann", step.password)
+
+		if (err == nil) != step.isRight || hasPaused != step.pauses {
+			t.Errorf("login %d with %q: the error is %v, and a pause follows: %t", i, step.password, err, hasPaused)
+		}
+	}
+}
+
 func TestAttemptsCountWhileTheyWaitAndNotIfTheyAreRight(t *testing.T) {
 	a := newAuthenticator(t, Config{LimitsFailures: true}, nil)
 	hasTooManyMisses := func() bool { forUser, _ := a.misses.areTooMany(from.Address, "ann"); return forUser }
