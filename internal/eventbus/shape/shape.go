@@ -155,7 +155,7 @@ func (s *Shape) Append(dst, event []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// mayFit reports whether a value is worth appending. A string loses its quotes, and in text also its escapes.
+// mayFit reports whether a value could fit in maxResultBytes. A string loses its quotes, and in text also its escapes.
 func (s *Shape) mayFit(value []byte) bool {
 	limit := maxResultBytes
 	if !s.IsJSON {
