@@ -41,6 +41,9 @@ func TestMatchingEndsAtTheTimeLimit(t *testing.T) {
 	if err != nil {
 		t.Fatalf("got no pattern with a time limit: %v", err)
 	}
+	if whole, part := patterns[0].whole.MatchTimeout, patterns[0].part.MatchTimeout; whole != MatchTimeout || part != MatchTimeout {
+		t.Errorf("the limits are %s and %s by default", whole, part)
+	}
 	patterns[0].SetTimeout(50 * time.Millisecond)
 
 	_, err = patterns.Match(strings.Repeat("a", 64))

@@ -75,7 +75,10 @@ func TestPatternsMatchAsInJava(t *testing.T) {
 			continue
 		}
 
-		compiled.SetTimeout(time.Hour) // about one random pattern in 20,000 backtracks for seconds
+		// About one random pattern in 15,000 nests repetitions so that it backtracks for seconds, and far longer than in Java.
+		if i >= len(validPatterns) {
+			compiled.SetTimeout(time.Hour)
+		}
 		for j, name := range names {
 			if got, err := compiled.Matches(name); err != nil || got != (answers[i][j] == '1') {
 				t.Errorf("%s on %q: got %t (%v), unlike Java", pattern, name, got, err)
