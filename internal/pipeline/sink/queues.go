@@ -44,6 +44,7 @@ type queue struct {
 	records    []queuedRecord
 	bytes      int
 	cutOff     *int64 // the commit of the record at which its topic is postponed, since the queues were too large; or nil
+	ignored    []ignoredRun
 
 	// The table has all records of the commits so far when reached is at or after needed.
 	needed, reached tablestream.Position
@@ -77,6 +78,22 @@ type queuedRecord struct {
 	origin connectapi.Origin
 	last   tablestream.Position
 	size   int
+}
+
+// ignoredRun stands for consecutive records of a table that replica.tables leaves out. Their offset has to wait for their commits
+// too. A task with a longer list would otherwise meet a commit without its records, and a dropped or renamed table gets no more.
+type ignoredRun struct {
+	first      connectapi.Origin
+	lastCommit int64
+}
+
+// ignore notes an ignored record. A queue has two runs at most: one stays as it is until its commits are stored, and the other grows.
+func (q *queue) ignore(origin connectapi.Origin, commit int64) {
+	if len(q.ignored) < 2 {
+		q.ignored = append(q.ignored, ignoredRun{first: origin})
+	}
+	last := &q.ignored[len(q.ignored)-1]
+	last.lastCommit = max(last.lastCommit, commit)
 }
 
 // later returns the latest of some positions.
@@ -131,6 +148,7 @@ func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
 		x.status.noteChange()
 	}
 	if q.definition = r.Definition; x.catalog.ignores(r.Definition.Name) {
+		q.ignore(origin, r.Commit)
 		return nil
 	}
 	if t := x.dispatcher.topics[origin.Topic]; t != nil && t.failure != nil { // it is tried again

@@ -58,6 +58,7 @@ type transactions struct {
 
 	current      *tablestream.Commit  // the last one that was begun; nil if there is none, or if it is void
 	firstCommit  *connectapi.Origin   // the first one that the target lacks, or nil
+	storedCommit int64                // the number of the last one that the target has; 0 if that is not known
 	latest       tablestream.Position // of the records that members have taken
 	latestCommit int64                // the highest number in a record that a table has taken
 	touched      []*queue             // those with firstTaken
@@ -459,6 +460,7 @@ func (x *transactions) commit(ctx context.Context) error {
 		x.noteCommitted(ctx, q)
 	}
 	x.members, x.touched, x.firstCommit = x.members[:0], x.touched[:0], nil
+	x.storedCommit = x.queues.log.number
 
 	if wasOpen { // the offsets move, and other tables may have waited
 		x.task.FlushAt(time.Now())
@@ -493,7 +495,10 @@ func (x *transactions) renewHold() {
 	}
 
 	for _, q := range x.queues.byTopic {
+		q.ignored = slices.DeleteFunc(q.ignored, func(run ignoredRun) bool { return run.lastCommit <= x.storedCommit })
 		switch {
+		case len(q.ignored) > 0:
+			hold.Add(q.ignored[0].first)
 		case len(q.records) > 0 && (q.firstTaken == nil || q.records[0].origin.Offset < q.firstTaken.Offset):
 			hold.Add(q.records[0].origin)
 		case q.firstTaken != nil:
@@ -544,7 +549,7 @@ func (x *transactions) leaveTopic(tp connectapi.TopicPartition) {
 		x.dismiss(q)
 	}
 	x.queues.dequeue(q, 0, len(q.records))
-	q.cutOff, q.firstTaken = nil, nil
+	q.cutOff, q.firstTaken, q.ignored = nil, nil, nil
 }
 
 // Close rolls back what the target has not committed.
