@@ -10,6 +10,9 @@ type Cascade struct {
 
 	// Loaded names the targets that have been loaded meanwhile. They may have any part of the changes already.
 	Loaded []string `json:"loaded,omitempty"`
+
+	// IsOvertaken says that another cascade may have changed the same rows again. A load may have read them in between.
+	IsOvertaken bool `json:"overtaken,omitempty"`
 }
 
 // Link is a foreign key that changes rows.
@@ -40,7 +43,7 @@ type Outcome struct {
 	Failure string   `json:"failure,omitempty"` // why it has to be tried again
 	Missed  []string `json:"missed,omitempty"`  // the topics of the tables for which no target has current rows
 
-	// Reloads has, by topic, the targets that only a load can repair: they can't be read, and all others were loaded meanwhile.
+	// Reloads has, by topic, the targets that only a load can repair, since no other target shows what they lack.
 	Reloads map[string][]string `json:"reloads,omitempty"`
 
 	// IsEverywhere is true once the worker has waited for all running targets to commit the repairs.

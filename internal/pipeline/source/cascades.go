@@ -132,6 +132,9 @@ func (cs *Cascades) noteChange(t *sourceTable, c *Change) {
 		switch {
 		case actsOn(l, c.Operation) && !keepsValues:
 			origin, isUpdate = q.NewOrigin(cs.state.Barrier), c.Operation == Update
+			if hasValues && c.Before != nil {
+				q.NoteOvertaking(l, columns.valueIn(c.Before))
+			}
 		case !isWatched || c.Operation == Update && keepsValues && !t.mayReplaceValues(l, c):
 			continue
 		case t == nil || !l.RefersToKey(t.Key): // the row that it replaces may have had other values

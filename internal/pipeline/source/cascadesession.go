@@ -60,7 +60,7 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		if repair == nil {
 			repair = e.Cascades.RepairOf(e.Cascades, c)
 		}
-		repair.Loaded = slices.Clone(c.Loaded)
+		repair.Loaded, repair.IsOvertaken = slices.Clone(c.Loaded), c.IsOvertaken
 		return repair, nil
 	})
 }
@@ -69,7 +69,7 @@ func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAw
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (bool, error) {
 		for _, topic := range slices.Sorted(maps.Keys(o.Reloads)) {
-			const reason = "a foreign key may have changed its rows while the other targets were loaded"
+			const reason = "a foreign key may have changed its rows while targets were loaded"
 			e.loads.Request([]string{topic}, load.Request{Targets: o.Reloads[topic], Reason: reason})
 		}
 		if hasEnded, err := e.Cascades.End(s, o, e.state.Barrier); !hasEnded {

@@ -30,6 +30,9 @@ type Cascade struct {
 	// Loaded names the targets whose load of a table that it reaches has ended since it was queued.
 	Loaded []string `json:"loaded,omitempty"`
 
+	// IsOvertaken says that a later cascade may have changed the rows of an update again; see [Queue.NoteOvertaking].
+	IsOvertaken bool `json:"overtaken,omitempty"`
+
 	origin            Origin
 	bytes             int
 	isNoted           map[tablescan.Tuple]bool
@@ -38,7 +41,8 @@ type Cascade struct {
 
 	taker        Taker // nil unless the worker is at it
 	takenAt      time.Time
-	loadedAtTake int // the length of Loaded
+	loadedAtTake int  // the length of Loaded
+	wasOvertaken bool // when it was taken
 	failure      string
 	failedAt     time.Time
 }
@@ -135,7 +139,7 @@ func (q *Queue) open(like Cascade) *Cascade {
 	if like.origin.serial < c.origin.serial {
 		c.origin, q.watched = like.origin, nil
 	}
-	c.notedAt = time.Now()
+	c.notedAt, c.IsOvertaken = time.Now(), c.IsOvertaken || like.IsOvertaken
 
 	if q.DocumentsMissedBy != nil {
 		if c.documents == nil {
@@ -174,6 +178,26 @@ func (q *Queue) add(like Cascade, value tablescan.Tuple) {
 			q.add(like, value)
 		}
 	}
+}
+
+// NoteOvertaking is called with the old value of a parent row whose change causes a cascade, before that is added. If a queued update
+// has passed the value down, a load may have read its rows between the two cascades. No other target will ever have that state.
+func (q *Queue) NoteOvertaking(l *Link, value tablescan.Tuple) {
+	for _, c := range q.queue {
+		if c.IsUpdate && !c.IsOvertaken && c.hasPartOf(value) && slices.Contains(append(q.LinksBelow(c), q.LinksOf(c)...), l) {
+			c.IsOvertaken, q.isChanged = true, true
+		}
+	}
+}
+
+// hasPartOf reports whether some adjacent texts of a value are one of the cascade's values, as in the composite key of a child.
+func (c *Cascade) hasPartOf(value tablescan.Tuple) bool {
+	for texts := value.Texts(); len(texts) >= len(c.Columns); texts = texts[1:] {
+		if c.isNoted[tablescan.TupleOf(texts[:len(c.Columns)]...)] {
+			return true
+		}
+	}
+	return false
 }
 
 // NoteRepaired is for rows that a repair replaces. A cascade other than the one that is being repaired may have changed them.
@@ -240,7 +264,7 @@ func (q *Queue) Store(text *string) {
 	room := maxStoredBytes
 	for _, c := range q.queue {
 		if c.bytes > room {
-			c = &Cascade{Table: c.Table, Loaded: c.Loaded}
+			c = &Cascade{Table: c.Table, Loaded: c.Loaded, IsOvertaken: c.IsOvertaken}
 		}
 		stored, room = append(stored, c), room-c.bytes
 	}
@@ -262,10 +286,10 @@ func (q *Queue) Restore(text string) error {
 
 	for _, c := range stored {
 		if c.IsWhole() {
-			q.AddWhole(c.Table, Origin{})
+			q.open(Cascade{Table: c.Table, IsOvertaken: c.IsOvertaken})
 		}
 		for _, value := range c.Values {
-			q.add(Cascade{Table: c.Table, Parent: c.Parent, Columns: c.Columns, IsUpdate: c.IsUpdate}, value)
+			q.add(Cascade{Table: c.Table, Parent: c.Parent, Columns: c.Columns, IsUpdate: c.IsUpdate, IsOvertaken: c.IsOvertaken}, value)
 		}
 		for _, queued := range q.queue {
 			queued.addLoaded(c.Loaded)

@@ -1,6 +1,7 @@
 package cascades
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"testing"
@@ -94,6 +95,41 @@ func TestACascadeIsRepairedAgainIfALoadEndsDuringItsRepair(t *testing.T) {
 
 		if hasEnded, err := q.End(taker, tablescan.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
 			t.Fatalf("repair %d leaves %d cascades (%t, %v)", round, len(q.queue), hasEnded, err)
+		}
+	}
+}
+
+func TestOnlyACascadeOfTheSameRowsOvertakesAnUpdate(t *testing.T) {
+	shops := TableID{"shop", "shops"}
+	keys := []ForeignKey{
+		{Table: orders, Parent: shops, Columns: []string{"shop"}, ParentColumns: []string{"id"}, ActsOnUpdate: true},
+		{Table: items, Parent: orders, Columns: []string{"shop", "sale"}, ParentColumns: []string{"shop", "id"}, ActsOnUpdate: true},
+	}
+	tuple := func(text string) tablescan.Tuple { return tablescan.TupleOf(bytes.Fields([]byte(text))...) }
+	cases := []struct {
+		isUpdate bool
+		parent   TableID
+		value    string
+		want     bool
+	}{
+		{true, shops, "11", true},
+		{true, orders, "11 1", true},
+		{true, shops, "12", false},
+		{true, orders, "12 1", false},
+		{false, shops, "11", false},
+	}
+
+	for _, c := range cases {
+		q, restarted, text := &Queue{}, &Queue{}, ""
+		q.SetForeignKeys(keys)
+		q.Add(q.LinksFrom(shops)[0], Origin{}, tuple("11"), c.isUpdate)
+		q.Store(&text)
+
+		q.NoteOvertaking(q.LinksFrom(c.parent)[0], tuple(c.value))
+		q.Store(&text)
+
+		if err := restarted.Restore(text); err != nil || restarted.queue[0].IsOvertaken != c.want {
+			t.Errorf("%+v leaves the offset %s (%v)", c, text, err)
 		}
 	}
 }

@@ -44,11 +44,12 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) (due *Cascade) 
 
 // Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile.
 func (c *Cascade) Take(taker Taker) {
-	c.taker, c.takenAt, c.loadedAtTake = taker, time.Now(), len(c.Loaded)
+	c.taker, c.takenAt, c.loadedAtTake, c.wasOvertaken = taker, time.Now(), len(c.Loaded), c.IsOvertaken
 }
 
 // End is called when a session has repaired its cascade, or has failed to. It reports false, and keeps it, if a barrier waits
-// for the cascade and not all targets have the repair yet. If a load has ended during the repair, the cascade stays in the queue.
+// for the cascade and not all targets have the repair yet. The cascade stays in the queue if a load has ended during the
+// repair, or if it was overtaken then.
 func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded bool, _ error) {
 	i := slices.IndexFunc(q.queue, func(c *Cascade) bool { return c.taker == taker })
 	if i < 0 {
@@ -79,6 +80,9 @@ func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded b
 		return true, nil
 	}
 	if len(c.Loaded) > c.loadedAtTake { // the session may have waited for a load, and then relied on its target
+		return true, nil
+	}
+	if c.IsOvertaken && !c.wasOvertaken {
 		return true, nil
 	}
 	q.queue = slices.Delete(q.queue, i, i+1)

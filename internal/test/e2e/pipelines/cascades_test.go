@@ -148,6 +148,45 @@ func TestCascadesReachRowsBelowThoseThatNoTargetHasSeen(t *testing.T) {
 	expectEqual(db, p.targets...)
 }
 
+// The loads read the rows between two cascades. The target in which the repair finds the rows never has that state.
+func TestTargetsThatAreLoadedBetweenTwoCascadesBecomeEqual(t *testing.T) {
+	tier.In(t, tier.Full)
+	for name, second := range map[string]string{
+		"the parent is deleted":       "DELETE FROM shops WHERE id = 11",
+		"the parent gets its old key": "UPDATE shops SET id = 10 WHERE id = 11",
+		"the child is deleted":        "DELETE FROM orders WHERE shop = 11",
+	} {
+		t.Run(name, func(t *testing.T) {
+			db, witness, mirror := newDatabase(t, mariaDB), newDatabase(t, postgres), newTarget(t, sqlite)
+			(&model{Rand: rand.New(rand.NewPCG(1, 0)), db: db}).createFamily()
+			db.exec("INSERT INTO shops VALUES (10, 0); INSERT INTO orders VALUES (10, 1, 100); INSERT INTO items VALUES (10, 1, 1, 0)")
+			s, copied := startServer(db), openTarget(t, mirror)
+			s.file.Targets["first"] = api.PipelineTarget{URL: witness.url}
+			s.file.Targets["mirror"] = api.PipelineTarget{URL: mirror.url}
+			s.apply()
+			s.awaitBarrier()
+
+			lock, err := witness.Begin() // it delays the repairs
+			must(t, err)
+			_, err = lock.Exec("LOCK TABLE " + db.name + ".orders")
+			must(t, err)
+			db.exec("UPDATE shops SET id = 11 WHERE id = 10")
+			s.await("the repair waits for the lock", func(api.PipelineStatus) bool {
+				_, waiting := query(t, witness.DB, "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'")
+				return len(waiting) > 0
+			})
+			_, err = s.Client().ResyncPipeline(t.Context(), s.file.Name, api.PipelineRequest{Tables: []string{"items"}, Targets: []string{"mirror"}})
+			must(t, err)
+			s.awaitIDs(copied, "items WHERE shop = 11", 1, 1)
+			db.exec(second)
+			must(t, lock.Rollback())
+			s.awaitBarrier()
+
+			expectEqual(db, targetIn(witness), mirror)
+		})
+	}
+}
+
 func TestCascadesPassThroughWhatIsNotReplicated(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, target := newDatabase(t, mariaDB), newTarget(t, sqlite)

@@ -32,6 +32,9 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 		r.outcome.Failure = err.Error()
 	} else {
 		r.outcome.Reloads = r.findReloads(c.Loaded)
+		if c.IsOvertaken {
+			r.reloadLoaded()
+		}
 	}
 
 	hasEnded, err := session.EndCascade(ctx, r.outcome)
@@ -66,9 +69,32 @@ func (r *cascadeRepair) findReloads(loaded []string) map[string][]string {
 	}
 
 	if !isBlind {
-		return nil
+		clear(histories)
 	}
 	return histories
+}
+
+// reloadLoaded asks for another load of the targets that may have read rows between two cascades. It leaves out a table that all
+// readable targets have loaded, since the repair has compared each of those.
+func (r *cascadeRepair) reloadLoaded() {
+	flow, _ := r.pipeline.Observe()
+	for _, topic := range r.topicsFrom(0) {
+		var loaded []string
+		hasWitness := false
+		for _, target := range flow.Targets {
+			switch source, isListed := flow.Source.Tables[topic]; {
+			case isListed && !flow.Keeps(target, source):
+			case slices.Contains(r.loaded, target.Name):
+				loaded = append(loaded, target.Name)
+			case target.Mode != "history":
+				hasWitness = true
+			}
+		}
+
+		if hasWitness && len(loaded) > 0 {
+			r.outcome.Reloads[topic] = slices.Compact(slices.Sorted(slices.Values(append(loaded, r.outcome.Reloads[topic]...))))
+		}
+	}
 }
 
 // cascadeRepair repairs the rows of the last level first. If it is interrupted, the target still has the rows that lead to the rest.
