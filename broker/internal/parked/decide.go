@@ -35,6 +35,8 @@ func (c *Coordinator) Decide(t *topic.Topic, h Handle, decision State) (isNew bo
 		return false, err
 	case e.state == decision:
 		return false, nil
+	case e.isCommitted(): // it has outlasted its decision, and must not be recalled like a delayed message
+		return false, ErrUnknown
 	case e.state.isDecision() || e.state.isOpenTransaction() == (decision == Recalled):
 		return false, fmt.Errorf("%w: the message is %s", ErrConflict, e.state)
 	}
@@ -71,7 +73,10 @@ func (c *Coordinator) commit(t *topic.Topic, e, decided entry) error {
 			return err
 		}
 	}
-	return c.write(&change{record: record{removed: []entry{e}, added: []entry{e.with(Blocked, c.now()), decided}}})
+
+	blocked := e.with(Blocked, c.now())
+	blocked.sender = max(blocked.sender, 1) // see isCommitted
+	return c.write(&change{record: record{removed: []entry{e}, added: []entry{blocked, decided}}})
 }
 
 func (c *Coordinator) publishCommitted(t *topic.Topic, e, decided entry) (isPublished bool, err error) {

@@ -97,6 +97,9 @@ type entry struct {
 	sender    Sender // of a transactional message
 }
 
+// isCommitted reports whether the entry is a transactional message that only waits to be published. A delayed one has no sender.
+func (e entry) isCommitted() bool { return e.state <= Delayed && e.sender != 0 }
+
 // with returns the entry in another state.
 func (e entry) with(state State, time int64) entry {
 	e.state, e.time = state, time

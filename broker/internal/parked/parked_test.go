@@ -97,6 +97,21 @@ func TestRefusedCopyLeavesTheMessageParked(t *testing.T) {
 	m.expectPublished("delayed", "committed")
 }
 
+func TestCommittedMessageIsNotRecalledAfterItsDecisionIsForgotten(t *testing.T) {
+	m := newMachine(t)
+	transaction := m.park("committed", 0)
+	m.setWritable(0)
+	m.decide(transaction, Committed)
+	m.pass(decisionRetention + time.Minute)
+
+	if _, err := m.Decide(m.orders(), transaction, Recalled); !errors.Is(err, ErrUnknown) {
+		t.Errorf("the recall gives %v", err)
+	}
+	m.setWritable(2)
+	m.pass(0)
+	m.expectPublished("committed")
+}
+
 func TestMessageOfAClosedPartitionGoesToAnOpenOne(t *testing.T) {
 	m := newMachine(t)
 	r := m.request("moved", time.Second)
