@@ -276,11 +276,25 @@ func textOf(columns []column, r row) string {
 	return strings.Join(parts, " ")
 }
 
+// wantedRows returns what the targets should have of a table. Zero dates become null, and MariaDB makes them of the number 0.
+func (db *database) wantedRows(table sourceTable) []row {
+	db.t.Helper()
+	_, rows := query(db.t, db.DB, "SELECT * FROM "+db.quote(table.name))
+	for _, c := range table.columns {
+		for _, r := range rows {
+			if kindOf(c) == timeKind && !c.isKey && strings.HasPrefix(r[c.name], "0000-00-00") {
+				delete(r, c.name)
+			}
+		}
+	}
+	return rows
+}
+
 // expectEqual fails the test unless each target has each table of a database, with its columns and its rows.
 func expectEqual(db *database, targets ...*target) {
 	db.t.Helper()
 	for _, table := range db.tables() {
-		_, want := query(db.t, db.DB, "SELECT * FROM "+db.quote(table.name))
+		want := db.wantedRows(table)
 		for _, target := range targets {
 			target.expect(db.t, table, want)
 		}

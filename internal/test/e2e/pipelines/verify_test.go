@@ -436,7 +436,7 @@ func listOf(count int, format string) string {
 
 // countDifferences returns how many rows only the source or only the target has.
 func (g *target) countDifferences(db *database, table sourceTable) (count int64) {
-	_, want := query(db.t, db.DB, "SELECT * FROM "+db.quote(table.name))
+	want := db.wantedRows(table)
 	_, rows := g.read(table)
 	surplus := map[string]int64{}
 	for _, r := range rows {
