@@ -124,6 +124,9 @@ func (t *sharedTable) planInPlace(s *state, d *tablestream.Definition) (*shapes.
 	}
 }
 
+// awaitsFit ends the cause of a part that waits for a change on some server. A stored state has only that text to tell.
+const awaitsFit = "It goes on when all servers have columns that fit together"
+
 // planRebuild returns the shape for the latest columns of all servers. Its error is the obstacle of the server that
 // needs the rebuild for some cause.
 func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes.Shape, error) {
@@ -144,7 +147,7 @@ func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes
 		var err error
 		loaded, _ := p.State.Loaded()
 		if joined, err = t.join(joined, cmp.Or(latest[other], definitionOf(loaded))); err != nil {
-			return nil, fmt.Errorf("%w. It goes on when all servers have columns that fit together", cause)
+			return nil, fmt.Errorf("%w. %s", cause, awaitsFit)
 		}
 	}
 

@@ -259,6 +259,9 @@ func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *co
 	switch {
 	case status.NeedsLoad:
 		obstacle = t.obstacleOf(s, server, d)
+		if strings.HasSuffix(status.Cause, awaitsFit) { // its last load came before another server had caught up
+			status.State, status.Cause = connectapi.TableResyncing, "the servers have columns that fit together again"
+		}
 	case s.IsStaging() && status.State == connectapi.TableStreaming && g.cfg.Copy != pollspec.CopyLoads:
 		cause := "the rebuild of the merged table waits for " + cmp.Or(strings.Join(s.unloaded(), ", "), "its swap")
 		status.State, status.Loads = connectapi.TableResyncing, load.EncodeProgress(load.Progress{Cause: cause})

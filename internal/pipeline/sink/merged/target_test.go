@@ -152,6 +152,23 @@ func TestAllServersLearnThatTheirTableWasRolledBack(t *testing.T) {
 	}
 }
 
+func TestAPartWhoseLoadCameTooEarlyHasNotFailedOnceTheServersFit(t *testing.T) {
+	f := newSharedTable(t)
+	g, s := f.step(t, "eu")
+	shared, _ := g.tableOf(s.Table.Name)
+	d := definitionOf(shared.stored.Load().Parts["eu"].State.Live)
+
+	for cause, want := range map[string]connectapi.TableState{
+		"its column id has another type. " + awaitsFit: connectapi.TableResyncing,
+		"the target has refused a row":                 connectapi.TableFailed,
+	} {
+		status := connectapi.TableStatus{State: connectapi.TableFailed, NeedsLoad: true, Cause: cause}
+		if g.Amend(s.Table.Name, d, &status); status.State != want || !status.NeedsLoad {
+			t.Errorf("after the failure %q, the status is %+v", cause, status)
+		}
+	}
+}
+
 // fakeReplacer has one index in each table. It panics if it is asked to keep constraints.
 type fakeReplacer struct {
 	fakeTarget
