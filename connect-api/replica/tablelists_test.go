@@ -28,6 +28,7 @@ func newListingPipeline(t *testing.T) (*pipeline, *memory) {
 func TestALongerListOfTablesDoesNotWaitForRecordsThatWereIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, m := newListingPipeline(t)
+		listed := tablestream.TopicOf("p", tablestream.Name{Table: "listed"})
 		p.insert("other", 1)
 		p.run()
 
@@ -38,8 +39,8 @@ func TestALongerListOfTablesDoesNotWaitForRecordsThatWereIgnored(t *testing.T) {
 		p.sendCommit()
 		p.run()
 
-		if rows := m.readAll(t); len(rows) == 0 {
-			t.Errorf("the listed table lacks its row, and the status is %+v", p.report())
+		if rows := m.readAll(t); len(rows) != 1 || p.statusOf(listed).State != connectapi.TableStreaming {
+			t.Errorf("the target has the rows %v, and the status %+v", rows, p.report())
 		}
 	})
 }

@@ -81,7 +81,7 @@ type queuedRecord struct {
 }
 
 // ignoredRun stands for consecutive records of a table that replica.tables leaves out. Their offset has to wait for their commits
-// too. A task with a longer list would otherwise meet a commit without its records, and a dropped or renamed table gets no more.
+// too. A task with a longer list would otherwise wait for records that have passed, and a dropped or renamed table gets no others.
 type ignoredRun struct {
 	first      connectapi.Origin
 	lastCommit int64

@@ -536,7 +536,7 @@ func (x *transactions) Revoked(ctx context.Context, partitions []connectapi.Topi
 
 func (x *transactions) leaveTopic(tp connectapi.TopicPartition) {
 	if tp == x.queues.log.partition {
-		x.queues.log, x.current, x.firstCommit, x.latestCommit = commitQueue{}, nil, nil, 0
+		x.queues.log, x.current, x.firstCommit, x.latestCommit, x.storedCommit = commitQueue{}, nil, nil, 0, 0
 	}
 
 	q := x.queues.byTopic[tp.Topic]

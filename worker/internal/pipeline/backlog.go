@@ -221,7 +221,7 @@ func (t Topic) bytesFrom(offset int64) int64 {
 func (n needs) deletions() map[string]int64 {
 	deleteBefore := map[string]int64{}
 	for topic := range n.byTopic {
-		if needed := n.first(topic, nil); needed > n.Topics[topic].Start {
+		if needed := min(n.first(topic, nil), n.firstNeededByCommits(topic)); needed > n.Topics[topic].Start {
 			deleteBefore[topic] = needed
 		}
 	}
@@ -231,6 +231,17 @@ func (n needs) deletions() map[string]int64 {
 		deleteBefore[commits] = needed
 	}
 	return deleteBefore
+}
+
+// firstNeededByCommits keeps the last record of a topic until all transactional targets have passed it, also those that ignore
+// its table. If their lists grow, their commits may wait for that table, and any record at or after a commit ends the wait.
+func (n needs) firstNeededByCommits(topic string) int64 {
+	end := n.Topics[topic].End
+	isBehind := func(target Side) bool { return target.IsTransactional && n.Committed[Key{target.Name, topic}] < end }
+	if slices.ContainsFunc(n.flow.Targets, isBehind) {
+		return end - 1
+	}
+	return end
 }
 
 // firstNeededCommit returns the offset before which no target needs the source's commits, or before which they are too many.

@@ -131,3 +131,19 @@ func TestCommitsAreKeptForTransactionalTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastRecordOfAnIgnoredTableIsKeptForTransactionalTargets(t *testing.T) {
+	w, b := newWorld(t, "b"), topicOf("b")
+	w.sink("some").IsTransactional = true
+
+	for committed, want := range map[int64]int64{40: 99, 100: 100} {
+		_, deleted := Pace(Pacing{}, w.flow, Backlogs{
+			Topics:    map[string]Topic{b: {End: 100, Bytes: 1 << 20}},
+			Committed: map[Key]int64{{"all", b}: 100, {"some", b}: committed},
+		}, w.now)
+
+		if deleted[b] != want {
+			t.Errorf("with the target at %d it deletes the records before %d, want %d", committed, deleted[b], want)
+		}
+	}
+}
