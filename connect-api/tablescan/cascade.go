@@ -11,7 +11,9 @@ type Cascade struct {
 	// Loaded names the targets that have been loaded meanwhile. They may have any part of the changes already.
 	Loaded []string `json:"loaded,omitempty"`
 
-	// IsOvertaken says that another cascade may have changed the same rows again. A load may have read them in between.
+	// MayMoveRows says that rows may have got other keys or values. If another cascade has changed them again, a target in Loaded
+	// may have rows that no other target has ever had. IsOvertaken says that the source has seen signs of such a cascade.
+	MayMoveRows bool `json:"may_move_rows,omitempty"`
 	IsOvertaken bool `json:"overtaken,omitempty"`
 }
 

@@ -60,7 +60,7 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		if repair == nil {
 			repair = e.Cascades.RepairOf(e.Cascades, c)
 		}
-		repair.Loaded, repair.IsOvertaken = slices.Clone(c.Loaded), c.IsOvertaken
+		repair.Loaded, repair.MayMoveRows, repair.IsOvertaken = slices.Clone(c.Loaded), c.MayMoveRows(), c.IsOvertaken
 		return repair, nil
 	})
 }
@@ -68,11 +68,12 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAwaited bool, _ error) {
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (bool, error) {
+		hasEnded, err := e.Cascades.End(e.Cascades, s, o, e.state.Barrier) // first, since the loads below need no verification
 		for _, topic := range slices.Sorted(maps.Keys(o.Reloads)) {
 			const reason = "a foreign key may have changed its rows while targets were loaded"
 			e.loads.Request([]string{topic}, load.Request{Targets: o.Reloads[topic], Reason: reason})
 		}
-		if hasEnded, err := e.Cascades.End(s, o, e.state.Barrier); !hasEnded {
+		if !hasEnded {
 			return err == nil, err
 		}
 

@@ -33,6 +33,9 @@ type Cascade struct {
 	// IsOvertaken says that a later cascade may have changed the rows of an update again; see [Queue.NoteOvertaking].
 	IsOvertaken bool `json:"overtaken,omitempty"`
 
+	// AwaitsLoad marks a verification that is queued only when a load of its table ends; see [Queue.deferVerifications].
+	AwaitsLoad bool `json:"awaits_load,omitempty"`
+
 	origin            Origin
 	bytes             int
 	isNoted           map[tablescan.Tuple]bool
@@ -49,6 +52,10 @@ type Cascade struct {
 
 // IsWhole reports whether any row of the cascade's table may have changed.
 func (c *Cascade) IsWhole() bool { return len(c.Columns) == 0 }
+
+// MayMoveRows reports whether the cascade may have given rows other keys or values. If a further cascade changes those rows, a
+// load may read them in between. Its target then has rows that no other target can lead to.
+func (c *Cascade) MayMoveRows() bool { return c.IsUpdate || c.IsWhole() }
 
 // Origin records when the change that caused a cascade was read. Barriers after that wait for its repair.
 type Origin struct {
@@ -70,6 +77,7 @@ type Queue struct {
 	DocumentsMissedBy func(*Cascade) *Documents
 
 	queue     []*Cascade
+	deferred  []*Cascade       // those with AwaitsLoad; at most one for each table
 	watched   map[*Link]Origin // see watchedBy; nil if it is outdated
 	bytes     int
 	serial    int64
@@ -180,8 +188,8 @@ func (q *Queue) add(like Cascade, value tablescan.Tuple) {
 	}
 }
 
-// NoteOvertaking is called with the old value of a parent row whose change causes a cascade, before that is added. If a queued update
-// has passed the value down, a load may have read its rows between the two cascades. No other target will ever have that state.
+// NoteOvertaking is called with the old value of a parent row whose change causes a cascade, before that is added. It marks the
+// queued updates that may have passed the value down. That only matters for a history, which can't be compared after its load.
 func (q *Queue) NoteOvertaking(l *Link, value tablescan.Tuple) {
 	for _, c := range q.queue {
 		if c.IsUpdate && !c.IsOvertaken && c.hasPartOf(value) && slices.Contains(append(q.LinksBelow(c), q.LinksOf(c)...), l) {
@@ -241,12 +249,39 @@ func (q *Queue) NoteReplaced(id TableID) bool {
 // is queued, so those targets can't tell what the others lack.
 func (q *Queue) NoteLoaded(id TableID, targets []string) {
 	q.NoteReplaced(id)
+	if i := q.indexOfDeferred(id); i >= 0 {
+		q.open(Cascade{Table: id, IsOvertaken: q.deferred[i].IsOvertaken, origin: q.deferred[i].origin})
+		q.deferred = slices.Delete(q.deferred, i, i+1)
+	}
+
 	for _, c := range q.queue {
 		if q.reaches(c, id) {
 			c.addLoaded(targets)
 			q.isChanged = true
 		}
 	}
+}
+
+// deferVerifications is for a repaired cascade that may have moved rows. The repair has not waited for the targets that are
+// loading its tables, so those tables are verified when their loads have ended.
+func (q *Queue) deferVerifications(tables Tables, c *Cascade) {
+	for _, l := range q.linksReachedBy(c) {
+		if tables.HasLoad(tables.TopicOf(l.Table)) {
+			q.addDeferred(l.Table, c)
+		}
+	}
+}
+
+func (q *Queue) addDeferred(id TableID, cause *Cascade) {
+	i := q.indexOfDeferred(id)
+	if i < 0 {
+		i, q.deferred = len(q.deferred), append(q.deferred, &Cascade{Table: id, AwaitsLoad: true, origin: cause.origin})
+	}
+	q.deferred[i].IsOvertaken, q.isChanged = q.deferred[i].IsOvertaken || cause.IsOvertaken, true
+}
+
+func (q *Queue) indexOfDeferred(id TableID) int {
+	return slices.IndexFunc(q.deferred, func(c *Cascade) bool { return c.Table == id })
 }
 
 func (c *Cascade) addLoaded(targets []string) {
@@ -262,7 +297,7 @@ func (q *Queue) Store(text *string) {
 
 	var stored []*Cascade
 	room := maxStoredBytes
-	for _, c := range q.queue {
+	for _, c := range slices.Concat(q.queue, q.deferred) {
 		if c.bytes > room {
 			c = &Cascade{Table: c.Table, Loaded: c.Loaded, IsOvertaken: c.IsOvertaken}
 		}
@@ -285,7 +320,9 @@ func (q *Queue) Restore(text string) error {
 	}
 
 	for _, c := range stored {
-		if c.IsWhole() {
+		if c.AwaitsLoad {
+			q.addDeferred(c.Table, &c)
+		} else if c.IsWhole() {
 			q.open(Cascade{Table: c.Table, IsOvertaken: c.IsOvertaken})
 		}
 		for _, value := range c.Values {

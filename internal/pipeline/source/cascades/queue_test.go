@@ -2,6 +2,7 @@ package cascades
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -65,6 +66,8 @@ func (loadingTopics) Replicated(TableID) *Table     { return nil }
 func (loadingTopics) TopicOf(id TableID) string     { return id.Name }
 func (l loadingTopics) IsLoading(topic string) bool { return slices.Contains(l, topic) }
 
+func (l loadingTopics) HasLoad(topic string) bool { return slices.Contains(l, topic) }
+
 func TestACascadeWaitsForALoadAndRemembersItsTargets(t *testing.T) {
 	q, restarted, text, later := newQueue(), newQueue(), "", time.Now().Add(time.Minute)
 	q.deleteOrders(1)
@@ -93,9 +96,42 @@ func TestACascadeIsRepairedAgainIfALoadEndsDuringItsRepair(t *testing.T) {
 		q.Due(loadingTopics{}, 0, later).Take(taker)
 		q.NoteLoaded(items, []string{"lake"})
 
-		if hasEnded, err := q.End(taker, tablescan.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
+		if hasEnded, err := q.End(loadingTopics{}, taker, tablescan.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
 			t.Fatalf("repair %d leaves %d cascades (%t, %v)", round, len(q.queue), hasEnded, err)
 		}
+	}
+}
+
+func TestATableIsVerifiedOnceAfterALoadDuringWhichAnUpdateWasRepaired(t *testing.T) {
+	for _, isUpdate := range []bool{true, false} {
+		q, restarted, text, taker, later := newQueue(), newQueue(), "", &session{}, time.Now().Add(time.Hour)
+		q.Add(q.LinksFrom(orders)[0], Origin{}, tablescan.TupleOf([]byte("1")), isUpdate)
+		q.Due(loadingTopics{}, 0, later).Take(taker)
+		_, endErr := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{}, 0)
+		q.Store(&text)
+
+		if err := errors.Join(endErr, restarted.Restore(text)); err != nil || len(restarted.queue) > 0 {
+			t.Fatalf("during the load, the offset has %s (%v)", text, err)
+		}
+		restarted.NoteLoaded(items, []string{"lake"})
+
+		c := restarted.Due(loadingTopics{}, 0, later)
+		if isVerified := c != nil && c.IsWhole() && slices.Equal(c.Loaded, []string{"lake"}); isVerified != isUpdate || len(restarted.deferred) > 0 {
+			t.Errorf("after the offset %s and the load, %+v is due", text, c)
+		}
+	}
+}
+
+func TestAHistoryIsLoadedAgainOnlyOnceForAnOvertakenCascade(t *testing.T) {
+	q, taker, later := newQueue(), &session{}, time.Now().Add(time.Hour)
+	q.open(Cascade{Table: items, IsOvertaken: true})
+	q.Due(loadingTopics{}, 0, later).Take(taker)
+
+	_, err := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{Reloads: map[string][]string{"items": {"past"}}}, 0)
+	q.NoteLoaded(items, []string{"past"})
+
+	if err != nil || slices.ContainsFunc(q.queue, func(c *Cascade) bool { return c.IsOvertaken }) {
+		t.Errorf("after the second load, the cascade is still overtaken (%v)", err)
 	}
 }
 

@@ -19,6 +19,9 @@ type Tables interface {
 
 	// IsLoading reports whether a topic's table is being loaded into all its targets.
 	IsLoading(topic string) bool
+
+	// HasLoad reports whether a topic's table is being loaded into any target.
+	HasLoad(topic string) bool
 }
 
 // Table is a replicated table.
@@ -138,7 +141,12 @@ func shortcutOver(l, next *Link) (direct *Link, texts []int) {
 // topicsReachedBy returns the topics of the tables that a cascade may have changed. A parent comes before its children, so that
 // the cascades of its repair find those.
 func (g *graph) topicsReachedBy(tables Tables, c *Cascade) []string {
-	return appendTopics(nil, tables, append([]*Link{{ForeignKey: ForeignKey{Table: c.Table}}}, g.LinksBelow(c)...))
+	return appendTopics(nil, tables, g.linksReachedBy(c))
+}
+
+// linksReachedBy is like LinksBelow, but begins with a link that only names the cascade's own table.
+func (g *graph) linksReachedBy(c *Cascade) []*Link {
+	return append([]*Link{{ForeignKey: ForeignKey{Table: c.Table}}}, g.LinksBelow(c)...)
 }
 
 // appendTopics appends those of the replicated tables that some links change, each once.

@@ -50,7 +50,7 @@ func (c *Cascade) Take(taker Taker) {
 // End is called when a session has repaired its cascade, or has failed to. It reports false, and keeps it, if a barrier waits
 // for the cascade and not all targets have the repair yet. The cascade stays in the queue if a load has ended during the
 // repair, or if it was overtaken then.
-func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded bool, _ error) {
+func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int64) (hasEnded bool, _ error) {
 	i := slices.IndexFunc(q.queue, func(c *Cascade) bool { return c.taker == taker })
 	if i < 0 {
 		return false, errors.New("the session has no cascade")
@@ -60,6 +60,7 @@ func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded b
 		before := len(c.Loaded)
 		c.addLoaded(targets)
 		c.loadedAtTake += len(c.Loaded) - before
+		c.IsOvertaken = c.IsOvertaken && !c.wasOvertaken // nor to load them once more
 	}
 	if o.Failure == "" && !o.IsEverywhere && c.origin.barrier < barrier {
 		return false, nil
@@ -84,6 +85,9 @@ func (q *Queue) End(taker Taker, o tablescan.Outcome, barrier int64) (hasEnded b
 	}
 	if c.IsOvertaken && !c.wasOvertaken {
 		return true, nil
+	}
+	if c.MayMoveRows() {
+		q.deferVerifications(tables, c)
 	}
 	q.queue = slices.Delete(q.queue, i, i+1)
 	q.bytes, q.watched, q.isChanged = q.bytes-c.bytes, nil, true

@@ -155,11 +155,14 @@ func TestTargetsThatAreLoadedBetweenTwoCascadesBecomeEqual(t *testing.T) {
 		"the parent is deleted":       "DELETE FROM shops WHERE id = 11",
 		"the parent gets its old key": "UPDATE shops SET id = 10 WHERE id = 11",
 		"the child is deleted":        "DELETE FROM orders WHERE shop = 11",
+		"another parent is deleted":   "DELETE FROM products",
 	} {
 		t.Run(name, func(t *testing.T) {
 			db, witness, mirror := newDatabase(t, mariaDB), newDatabase(t, postgres), newTarget(t, sqlite)
 			(&model{Rand: rand.New(rand.NewPCG(1, 0)), db: db}).createFamily()
-			db.exec("INSERT INTO shops VALUES (10, 0); INSERT INTO orders VALUES (10, 1, 100); INSERT INTO items VALUES (10, 1, 1, 0)")
+			db.exec("INSERT INTO shops VALUES (10, 0); INSERT INTO orders VALUES (10, 1, 100); INSERT INTO items VALUES (10, 1, 1, 0)",
+				"CREATE TABLE products (id INT PRIMARY KEY); INSERT INTO products SELECT DISTINCT n FROM items",
+				"ALTER TABLE items ADD FOREIGN KEY (n) REFERENCES products (id) ON DELETE CASCADE")
 			s, copied := startServer(db), openTarget(t, mirror)
 			s.file.Targets["first"] = api.PipelineTarget{URL: witness.url}
 			s.file.Targets["mirror"] = api.PipelineTarget{URL: mirror.url}

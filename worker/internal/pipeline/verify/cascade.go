@@ -28,13 +28,13 @@ const (
 // RepairCascade repairs a cascade that a session with the source has taken, and tells the session its outcome.
 func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade) error {
 	r := &cascadeRepair{pipeline: p, links: c.Links, loaded: c.Loaded, followed: map[linkValue]bool{}, repaired: map[string]bool{}}
+	if c.MayMoveRows {
+		r.suspects = slices.Clone(c.Loaded)
+	}
 	if err := r.follow(ctx, 0, c.Values, 0); err != nil {
 		r.outcome.Failure = err.Error()
 	} else {
-		r.outcome.Reloads = r.findReloads(c.Loaded)
-		if c.IsOvertaken {
-			r.reloadLoaded()
-		}
+		r.outcome.Reloads = r.findReloads(c)
 	}
 
 	hasEnded, err := session.EndCascade(ctx, r.outcome)
@@ -49,9 +49,10 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 
 // findReloads returns the histories of each table that the repair may have missed. A history can't be read, so it gets the rows
 // that another target lacks. But a target that was loaded after the cascade lacks none, and no longer leads to the rows below them.
-func (r *cascadeRepair) findReloads(loaded []string) map[string][]string {
+// Nor does any target have the rows that the load of a history has read between two cascades.
+func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
 	flow, _ := r.pipeline.Observe()
-	histories, isBlind := map[string][]string{}, false
+	histories, overtaken, isBlind := map[string][]string{}, map[string][]string{}, false
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(r.topicsFrom(0)))) {
 		var hasLoaded, hasWitness bool
 		for _, target := range flow.Targets {
@@ -59,7 +60,10 @@ func (r *cascadeRepair) findReloads(loaded []string) map[string][]string {
 			case isListed && !flow.Keeps(target, source):
 			case target.Mode == "history":
 				histories[topic] = append(histories[topic], target.Name)
-			case slices.Contains(loaded, target.Name):
+				if c.IsOvertaken && slices.Contains(c.Loaded, target.Name) {
+					overtaken[topic] = append(overtaken[topic], target.Name)
+				}
+			case slices.Contains(c.Loaded, target.Name):
 				hasLoaded = true
 			default:
 				hasWitness = true
@@ -69,32 +73,9 @@ func (r *cascadeRepair) findReloads(loaded []string) map[string][]string {
 	}
 
 	if !isBlind {
-		clear(histories)
+		return overtaken
 	}
 	return histories
-}
-
-// reloadLoaded asks for another load of the targets that may have read rows between two cascades. It leaves out a table that all
-// readable targets have loaded, since the repair has compared each of those.
-func (r *cascadeRepair) reloadLoaded() {
-	flow, _ := r.pipeline.Observe()
-	for _, topic := range r.topicsFrom(0) {
-		var loaded []string
-		hasWitness := false
-		for _, target := range flow.Targets {
-			switch source, isListed := flow.Source.Tables[topic]; {
-			case isListed && !flow.Keeps(target, source):
-			case slices.Contains(r.loaded, target.Name):
-				loaded = append(loaded, target.Name)
-			case target.Mode != "history":
-				hasWitness = true
-			}
-		}
-
-		if hasWitness && len(loaded) > 0 {
-			r.outcome.Reloads[topic] = slices.Compact(slices.Sorted(slices.Values(append(loaded, r.outcome.Reloads[topic]...))))
-		}
-	}
 }
 
 // cascadeRepair repairs the rows of the last level first. If it is interrupted, the target still has the rows that lead to the rest.
@@ -102,6 +83,7 @@ type cascadeRepair struct {
 	pipeline Pipeline
 	links    []tablescan.Link
 	loaded   []string // see tablescan.Cascade
+	suspects []string // those of them that may have rows which no other target has had
 	outcome  tablescan.Outcome
 
 	followed map[linkValue]bool
@@ -129,7 +111,7 @@ func (r *cascadeRepair) follow(ctx context.Context, index int, values []tablesca
 	case level >= maxCascadeLevels || len(r.followed) >= 4*maxCascadeRows:
 		err = errTooManyRows
 	case l.Topic != "":
-		err = r.inSomeTarget(ctx, l.Topic, func(t *Table) error { return r.compare(ctx, t, l, values, &changed) })
+		err = r.inSomeTarget(ctx, l.Topic, r.suspects, func(t *Table) error { return r.compare(ctx, t, l, values, &changed) })
 	}
 	if errors.Is(err, errTooManyRows) {
 		return r.repairWhole(ctx, r.topicsFrom(index)...)
@@ -180,8 +162,9 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 
 // inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same stream, so any
 // one tells what they lack. But a target that is being loaded, or has been loaded meanwhile, only tells what it lacks itself. So those
-// come last, and use is then called for each. It returns nil, and notes that, if none has current rows.
-func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func(*Table) error) (failure error) {
+// come last, and use is then called for each. It is called for the suspects in any case. It returns nil, and notes that,
+// if no target has current rows.
+func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, suspects []string, use func(*Table) error) (failure error) {
 	flow, _ := r.pipeline.Observe()
 	var names, loaded []string
 	for _, target := range flow.Targets {
@@ -197,8 +180,12 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func
 	}
 	names = append(names, loaded...)
 
-	hasSucceeded := false
+	var hasSucceeded, hasWitness bool
 	for _, name := range names {
+		if hasWitness && !slices.Contains(suspects, name) {
+			continue
+		}
+
 		t, err := Open(ctx, r.pipeline, topic, name)
 		if err == nil {
 			err = use(t)
@@ -207,7 +194,9 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, use func
 		switch {
 		case err == nil && slices.Contains(r.loaded, name):
 			hasSucceeded = true
-		case err == nil, errors.Is(err, errTooManyRows), ctx.Err() != nil:
+		case err == nil:
+			hasSucceeded, hasWitness, failure = true, true, nil
+		case errors.Is(err, errTooManyRows), ctx.Err() != nil:
 			return err
 		case failure == nil && !errors.Is(err, tablescan.ErrUnsupported) && !errors.Is(err, host.ErrCannotScan):
 			failure = fmt.Errorf("with target %s: %w", name, err)
@@ -354,7 +343,7 @@ func (r *cascadeRepair) repair(ctx context.Context, topic string, keys []tablesc
 	}
 	r.repaired[topic] = false
 
-	return r.inSomeTarget(ctx, topic, func(t *Table) (err error) {
+	return r.inSomeTarget(ctx, topic, nil, func(t *Table) (err error) {
 		if len(t.Definition.Key) == 0 {
 			err = t.Source.Load(ctx, nil, cascadeReason)
 		} else {
@@ -374,7 +363,7 @@ func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error
 			continue
 		}
 
-		err := r.inSomeTarget(ctx, topic, func(t *Table) error {
+		err := r.inSomeTarget(ctx, topic, r.suspects, func(t *Table) error {
 			if err := t.AwaitBarrier(ctx); err != nil { // the table may be loading
 				return err
 			}
