@@ -233,8 +233,9 @@ func (n needs) deletions() map[string]int64 {
 	return deleteBefore
 }
 
-// firstNeededByCommits keeps the last record of a topic until all transactional targets have passed it, also those that ignore
-// its table. If their lists grow, their commits may wait for that table, and any record at or after a commit ends the wait.
+// firstNeededByCommits returns the offset of a topic's last record until all transactional targets have passed it, also those that
+// ignore its table. Then it returns the end. If their lists grow, their commits may wait for that table, and any record at or after
+// a commit ends the wait.
 func (n needs) firstNeededByCommits(topic string) int64 {
 	end := n.Topics[topic].End
 	isBehind := func(target Side) bool { return target.IsTransactional && n.Committed[Key{target.Name, topic}] < end }

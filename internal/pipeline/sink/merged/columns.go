@@ -124,7 +124,8 @@ func (t *sharedTable) planInPlace(s *state, d *tablestream.Definition) (*shapes.
 	}
 }
 
-// awaitsFit ends the cause of a part that waits for a change on some server. A stored state has only that text to tell.
+// awaitsFit is the suffix of the cause that is stored when a part waits for a change on some server. It is the only sign of
+// that in a stored state, so it must not be reworded.
 const awaitsFit = "It goes on when all servers have columns that fit together"
 
 // planRebuild returns the shape for the latest columns of all servers. Its error is the obstacle of the server that
@@ -147,7 +148,7 @@ func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes
 		var err error
 		loaded, _ := p.State.Loaded()
 		if joined, err = t.join(joined, cmp.Or(latest[other], definitionOf(loaded))); err != nil {
-			return nil, fmt.Errorf("%w. %s", cause, awaitsFit)
+			return nil, fmt.Errorf("%.800w. %s", cause, awaitsFit)
 		}
 	}
 
