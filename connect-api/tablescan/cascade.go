@@ -15,6 +15,10 @@ type Cascade struct {
 	// may have rows that no other target has ever had. IsOvertaken says that the source has seen signs of such a cascade.
 	MayMoveRows bool `json:"may_move_rows,omitempty"`
 	IsOvertaken bool `json:"overtaken,omitempty"`
+
+	// Loading has, by topic, the targets that are loading a table, as a list like that of a status. It is only set with MayMoveRows.
+	// The source offers a verification of those tables when the loads have ended, so the repair need not wait for them.
+	Loading map[string]string `json:"loading,omitempty"`
 }
 
 // Link is a foreign key that changes rows.

@@ -116,8 +116,8 @@ func (cs *Cascades) IsLoading(topic string) bool {
 	return cs.scheduler.IsLoadingEverywhere(topic)
 }
 
-// HasLoad implements [cascades.Tables].
-func (cs *Cascades) HasLoad(topic string) bool { return cs.scheduler.LoadsFor(topic) != "" }
+// LoadsFor implements [cascades.Tables].
+func (cs *Cascades) LoadsFor(topic string) string { return cs.scheduler.LoadsFor(topic) }
 
 // noteChange queues what a change of the log may have done to other rows. t is its table, or nil.
 func (cs *Cascades) noteChange(t *sourceTable, c *Change) {

@@ -54,13 +54,13 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		if c == nil {
 			return nil, nil
 		}
-		c.Take(s)
 
 		repair := e.Cascades.repairOfDocuments(c)
 		if repair == nil {
 			repair = e.Cascades.RepairOf(e.Cascades, c)
 		}
 		repair.Loaded, repair.MayMoveRows, repair.IsOvertaken = slices.Clone(c.Loaded), c.MayMoveRows(), c.IsOvertaken
+		repair.Loading = e.Cascades.Take(e.Cascades, c, s)
 		return repair, nil
 	})
 }

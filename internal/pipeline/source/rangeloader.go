@@ -247,7 +247,9 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 		}
 		stream.isInvalid, stream.hasGap = false, false
 		stream.noteChange(nil)
-		s.cascades.NoteReplaced(stream.cascadeID())
+		for _, id := range stream.cascadeIDs() {
+			s.cascades.NoteReplaced(id)
+		}
 	case tablestream.StepRanges: // the readers make progress, so earlier failures are over
 		stream.mismatch = mismatch{digest: stream.mismatch.digest, redefinitions: stream.mismatch.redefinitions}
 	case tablestream.StepEnd:
@@ -260,20 +262,23 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 
 func (s scheduledStream) NoteLoaded(topic string, targets []string) {
 	stream := s.streams.byTopic[topic]
-	if stream.document != nil || len(stream.members) > 0 {
-		s.cascades.NoteLoaded(stream.cascadeID(), targets)
+	for _, id := range stream.cascadeIDs() {
+		s.cascades.NoteLoaded(id, targets)
 	}
 	s.holdLaterBarriers(stream, targets)
 	s.streams.describeLater(stream)
 	stream.load.isRepeated, stream.mismatch, stream.owesBarrier = true, mismatch{}, true
 }
 
-// cascadeID returns the ID under which the cascades into a stream are queued. Those into merged tables verify all of them.
-func (s *tableStream) cascadeID() cascades.TableID {
+// cascadeIDs returns the IDs under which the cascades into a stream are queued. A merged table has one for each member.
+func (s *tableStream) cascadeIDs() (ids []cascades.TableID) {
 	if s.document != nil {
-		return documentID(s.document)
+		return []cascades.TableID{documentID(s.document)}
 	}
-	return cascadeID(s.members[0].Name)
+	for _, member := range s.members {
+		ids = append(ids, cascadeID(member.Name))
+	}
+	return ids
 }
 
 func (s scheduledStream) Note(topic string, text json.RawMessage) {

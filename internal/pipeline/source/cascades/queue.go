@@ -41,6 +41,7 @@ type Cascade struct {
 	isNoted           map[tablescan.Tuple]bool
 	queuedAt, notedAt time.Time
 	documents         *Documents // nil if they are not known yet
+	wasDeferred       bool       // it has awaited a load
 
 	taker        Taker // nil unless the worker is at it
 	takenAt      time.Time
@@ -250,7 +251,7 @@ func (q *Queue) NoteReplaced(id TableID) bool {
 func (q *Queue) NoteLoaded(id TableID, targets []string) {
 	q.NoteReplaced(id)
 	if i := q.indexOfDeferred(id); i >= 0 {
-		q.open(Cascade{Table: id, IsOvertaken: q.deferred[i].IsOvertaken, origin: q.deferred[i].origin})
+		q.open(Cascade{Table: id, IsOvertaken: q.deferred[i].IsOvertaken, origin: q.deferred[i].origin}).wasDeferred = true
 		q.deferred = slices.Delete(q.deferred, i, i+1)
 	}
 
@@ -262,14 +263,22 @@ func (q *Queue) NoteLoaded(id TableID, targets []string) {
 	}
 }
 
-// deferVerifications is for a repaired cascade that may have moved rows. The repair has not waited for the targets that are
-// loading its tables, so those tables are verified when their loads have ended.
-func (q *Queue) deferVerifications(tables Tables, c *Cascade) {
+// deferVerifications is called before and after a repair, which does not wait for the targets that are loading its tables.
+// If the cascade may have moved rows, those tables are verified when their loads have ended. It returns the loads by topic.
+func (q *Queue) deferVerifications(tables Tables, c *Cascade) map[string]string {
+	if !c.MayMoveRows() {
+		return nil
+	}
+
+	loading := map[string]string{}
 	for _, l := range q.linksReachedBy(c) {
-		if tables.HasLoad(tables.TopicOf(l.Table)) {
+		topic := tables.TopicOf(l.Table)
+		if targets := tables.LoadsFor(topic); targets != "" {
+			loading[topic] = targets
 			q.addDeferred(l.Table, c)
 		}
 	}
+	return loading
 }
 
 func (q *Queue) addDeferred(id TableID, cause *Cascade) {
@@ -277,7 +286,10 @@ func (q *Queue) addDeferred(id TableID, cause *Cascade) {
 	if i < 0 {
 		i, q.deferred = len(q.deferred), append(q.deferred, &Cascade{Table: id, AwaitsLoad: true, origin: cause.origin})
 	}
-	q.deferred[i].IsOvertaken, q.isChanged = q.deferred[i].IsOvertaken || cause.IsOvertaken, true
+
+	// Only the first cause passes this on. Otherwise tables that refer to each other would be loaded in turn for ever.
+	isOvertaken := cause.IsOvertaken && !cause.wasDeferred
+	q.deferred[i].IsOvertaken, q.isChanged = q.deferred[i].IsOvertaken || isOvertaken, true
 }
 
 func (q *Queue) indexOfDeferred(id TableID) int {

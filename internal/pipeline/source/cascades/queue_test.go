@@ -66,7 +66,12 @@ func (loadingTopics) Replicated(TableID) *Table     { return nil }
 func (loadingTopics) TopicOf(id TableID) string     { return id.Name }
 func (l loadingTopics) IsLoading(topic string) bool { return slices.Contains(l, topic) }
 
-func (l loadingTopics) HasLoad(topic string) bool { return slices.Contains(l, topic) }
+func (l loadingTopics) LoadsFor(topic string) string {
+	if l.IsLoading(topic) {
+		return "lake"
+	}
+	return ""
+}
 
 func TestACascadeWaitsForALoadAndRemembersItsTargets(t *testing.T) {
 	q, restarted, text, later := newQueue(), newQueue(), "", time.Now().Add(time.Minute)
@@ -93,7 +98,7 @@ func TestACascadeIsRepairedAgainIfALoadEndsDuringItsRepair(t *testing.T) {
 	q.deleteOrders(1)
 
 	for round, wantLeft := range []int{1, 0} {
-		q.Due(loadingTopics{}, 0, later).Take(taker)
+		q.Take(loadingTopics{}, q.Due(loadingTopics{}, 0, later), taker)
 		q.NoteLoaded(items, []string{"lake"})
 
 		if hasEnded, err := q.End(loadingTopics{}, taker, tablescan.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
@@ -106,7 +111,7 @@ func TestATableIsVerifiedOnceAfterALoadDuringWhichAnUpdateWasRepaired(t *testing
 	for _, isUpdate := range []bool{true, false} {
 		q, restarted, text, taker, later := newQueue(), newQueue(), "", &session{}, time.Now().Add(time.Hour)
 		q.Add(q.LinksFrom(orders)[0], Origin{}, tablescan.TupleOf([]byte("1")), isUpdate)
-		q.Due(loadingTopics{}, 0, later).Take(taker)
+		q.Take(loadingTopics{}, q.Due(loadingTopics{}, 0, later), taker)
 		_, endErr := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{}, 0)
 		q.Store(&text)
 
@@ -122,16 +127,76 @@ func TestATableIsVerifiedOnceAfterALoadDuringWhichAnUpdateWasRepaired(t *testing
 	}
 }
 
+func TestATableIsVerifiedIfItsLoadEndsDuringTheRepairOfAnUpdate(t *testing.T) {
+	q, taker, later := newQueue(), &session{}, time.Now().Add(time.Hour)
+	q.Add(q.LinksFrom(orders)[0], Origin{}, tablescan.TupleOf([]byte("1")), true)
+	q.queue[0].addLoaded([]string{"lake"}) // with another table
+	if loading := q.Take(loadingTopics{"items"}, q.queue[0], taker); loading["items"] != "lake" {
+		t.Errorf("the repair is told of the loads %v", loading)
+	}
+
+	q.NoteLoaded(items, []string{"lake"})
+	_, err := q.End(loadingTopics{}, taker, tablescan.Outcome{}, 0)
+
+	if c := q.Due(loadingTopics{}, 0, later); err != nil || c == nil || !c.IsWhole() || c.Table != items {
+		t.Errorf("after the load, %+v is due (%v)", c, err)
+	}
+}
+
+func TestTheLoadsThatARepairAsksForAreNotVerified(t *testing.T) {
+	const barrier = 1
+	q, taker := newQueue(), &session{}
+	q.AddWhole(items, Origin{})
+	q.Take(loadingTopics{}, q.queue[0], taker)
+
+	_, firstErr := q.End(loadingTopics{}, taker, tablescan.Outcome{Reloads: map[string][]string{"items": {"past"}}}, barrier)
+	_, secondErr := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{IsEverywhere: true}, barrier)
+	q.NoteLoaded(items, []string{"past"})
+
+	if err := errors.Join(firstErr, secondErr); err != nil || len(q.queue) > 0 {
+		t.Errorf("%d cascades are left (%v)", len(q.queue), err)
+	}
+}
+
 func TestAHistoryIsLoadedAgainOnlyOnceForAnOvertakenCascade(t *testing.T) {
 	q, taker, later := newQueue(), &session{}, time.Now().Add(time.Hour)
 	q.open(Cascade{Table: items, IsOvertaken: true})
-	q.Due(loadingTopics{}, 0, later).Take(taker)
+	q.Take(loadingTopics{}, q.Due(loadingTopics{}, 0, later), taker)
 
 	_, err := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{Reloads: map[string][]string{"items": {"past"}}}, 0)
 	q.NoteLoaded(items, []string{"past"})
 
 	if err != nil || slices.ContainsFunc(q.queue, func(c *Cascade) bool { return c.IsOvertaken }) {
 		t.Errorf("after the second load, the cascade is still overtaken (%v)", err)
+	}
+}
+
+func TestTablesThatReferToEachOtherDoNotLoadAHistoryInTurn(t *testing.T) {
+	q, taker := &Queue{}, &session{}
+	q.SetForeignKeys([]ForeignKey{
+		{Table: items, Parent: orders, Columns: []string{"sale"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true},
+		{Table: orders, Parent: items, Columns: []string{"first"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true},
+	})
+	repair := func(loading loadingTopics, reloads map[string][]string) (wasOvertaken bool) {
+		wasOvertaken = q.queue[0].IsOvertaken
+		q.Take(loading, q.queue[0], taker)
+		if _, err := q.End(loading, taker, tablescan.Outcome{Reloads: reloads}, 0); err != nil {
+			t.Fatal(err)
+		}
+		return wasOvertaken
+	}
+	q.open(Cascade{Table: items, IsOvertaken: true})
+	repair(loadingTopics{"items", "orders"}, nil)
+
+	q.NoteLoaded(items, []string{"past"})
+	reloadsItems := repair(loadingTopics{"orders"}, map[string][]string{"items": {"past"}})
+	q.NoteLoaded(orders, []string{"past"})
+	reloadsOrders := repair(loadingTopics{"items"}, map[string][]string{"orders": {"past"}})
+	q.NoteLoaded(items, []string{"past"})
+	reloadsItemsAgain := repair(loadingTopics{"orders"}, nil)
+
+	if !reloadsItems || !reloadsOrders || reloadsItemsAgain {
+		t.Errorf("the three verifications load the history again: %t, %t, %t", reloadsItems, reloadsOrders, reloadsItemsAgain)
 	}
 }
 

@@ -20,8 +20,8 @@ type Tables interface {
 	// IsLoading reports whether a topic's table is being loaded into all its targets.
 	IsLoading(topic string) bool
 
-	// HasLoad reports whether a topic's table is being loaded into any target.
-	HasLoad(topic string) bool
+	// LoadsFor lists the targets into which a topic's table is being loaded. It returns "" if there are none.
+	LoadsFor(topic string) string
 }
 
 // Table is a replicated table.

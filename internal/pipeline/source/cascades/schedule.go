@@ -42,9 +42,11 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) (due *Cascade) 
 	return due
 }
 
-// Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile.
-func (c *Cascade) Take(taker Taker) {
+// Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile. It returns
+// the loads that the repair need not wait for; see [tablescan.Cascade].
+func (q *Queue) Take(tables Tables, c *Cascade, taker Taker) (loading map[string]string) {
 	c.taker, c.takenAt, c.loadedAtTake, c.wasOvertaken = taker, time.Now(), len(c.Loaded), c.IsOvertaken
+	return q.deferVerifications(tables, c)
 }
 
 // End is called when a session has repaired its cascade, or has failed to. It reports false, and keeps it, if a barrier waits
@@ -56,11 +58,14 @@ func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int
 		return false, errors.New("the session has no cascade")
 	}
 	c := q.queue[i]
-	for _, targets := range o.Reloads { // the end of those loads is no reason to repeat the repair
+	for _, targets := range o.Reloads { // the end of those loads is no reason to repeat the repair, or the loads
 		before := len(c.Loaded)
 		c.addLoaded(targets)
 		c.loadedAtTake += len(c.Loaded) - before
-		c.IsOvertaken = c.IsOvertaken && !c.wasOvertaken // nor to load them once more
+		c.IsOvertaken = c.IsOvertaken && !c.wasOvertaken
+	}
+	if !o.IsEverywhere { // otherwise this is the second call, and the loads that the first one asked for have begun
+		q.deferVerifications(tables, c)
 	}
 	if o.Failure == "" && !o.IsEverywhere && c.origin.barrier < barrier {
 		return false, nil
@@ -85,9 +90,6 @@ func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int
 	}
 	if c.IsOvertaken && !c.wasOvertaken {
 		return true, nil
-	}
-	if c.MayMoveRows() {
-		q.deferVerifications(tables, c)
 	}
 	q.queue = slices.Delete(q.queue, i, i+1)
 	q.bytes, q.watched, q.isChanged = q.bytes-c.bytes, nil, true

@@ -244,10 +244,21 @@ func TestALoadInBlocksSaysThatChangesWait(t *testing.T) {
 
 func TestACascadeReachesATargetWhileAnotherOneIsLoaded(t *testing.T) {
 	tier.In(t, tier.Full)
+	t.Run("a delete", func(t *testing.T) {
+		testCascadeDuringALoad(t, "DELETE FROM parents WHERE id = 1")
+	})
+	t.Run("another key and a delete", func(t *testing.T) {
+		testCascadeDuringALoad(t, "UPDATE parents SET id = 100 WHERE id = 1", "DELETE FROM parents WHERE id = 100")
+	})
+}
+
+// testCascadeDuringALoad runs statements that end with the first parent deleted, while only one of two targets is loaded.
+func testCascadeDuringALoad(t *testing.T, statements ...string) {
 	const rows = 50_000 // at 40 a second, their load outlasts the test
 	db := newDatabase(t, mariaDB)
 	db.fill("parents", 10)
-	db.exec("CREATE TABLE children (id INT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)",
+	db.exec(`CREATE TABLE children (id INT PRIMARY KEY, parent INT,
+		FOREIGN KEY (parent) REFERENCES parents (id) ON UPDATE CASCADE ON DELETE CASCADE)`,
 		fmt.Sprintf("INSERT INTO children SELECT seq, IF(seq %% 10 = 0, seq / 10 %% 2 + 1, 3) FROM seq_1_to_%d", rows), "ANALYZE TABLE children")
 	s, older, added := startServer(db), newTarget(t, postgres), newTarget(t, postgres)
 	count := "SELECT count(*) FROM " + db.name + ".children"
@@ -261,7 +272,7 @@ func TestACascadeReachesATargetWhileAnotherOneIsLoaded(t *testing.T) {
 	s.file.Targets["copy"], s.file.Loads.RowsPerSecond = api.PipelineTarget{URL: added.url}, 40 // it comes first by its name
 	s.apply()
 	s.awaitRanges("children", 3)
-	db.exec("DELETE FROM parents WHERE id = 1")
+	db.exec(statements...)
 	status := s.awaitValue(openTarget(t, older), count, rows-rows/20)
 	if state := stateOf(status, "children", "copy"); state.State != api.TableLoading {
 		t.Errorf("the cascade has waited for the other target, which is %s", state.State)

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,9 +30,10 @@ const (
 func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade) error {
 	r := &cascadeRepair{pipeline: p, links: c.Links, loaded: c.Loaded, followed: map[linkValue]bool{}, repaired: map[string]bool{}}
 	if c.MayMoveRows {
-		r.suspects = slices.Clone(c.Loaded)
+		r.distrusted, r.loading = slices.Clone(c.Loaded), c.Loading
 	}
-	if err := r.follow(ctx, 0, c.Values, 0); err != nil {
+	err := r.follow(ctx, 0, c.Values, 0)
+	if err = cmp.Or(err, r.lateFailure); err != nil {
 		r.outcome.Failure = err.Error()
 	} else {
 		r.outcome.Reloads = r.findReloads(c)
@@ -60,7 +62,7 @@ func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
 			case isListed && !flow.Keeps(target, source):
 			case target.Mode == "history":
 				histories[topic] = append(histories[topic], target.Name)
-				if c.IsOvertaken && slices.Contains(c.Loaded, target.Name) {
+				if c.IsOvertaken && slices.Contains(c.Loaded, target.Name) && !tablestream.NamesTarget(c.Loading[topic], target.Name) {
 					overtaken[topic] = append(overtaken[topic], target.Name)
 				}
 			case slices.Contains(c.Loaded, target.Name):
@@ -82,9 +84,12 @@ func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
 type cascadeRepair struct {
 	pipeline Pipeline
 	links    []tablescan.Link
-	loaded   []string // see tablescan.Cascade
-	suspects []string // those of them that may have rows which no other target has had
+	loaded   []string          // see tablescan.Cascade
+	loading  map[string]string // likewise
 	outcome  tablescan.Outcome
+
+	distrusted  []string // the loaded targets that may have rows which no other target has had
+	lateFailure error    // of such a target; the others are repaired before it is reported
 
 	followed map[linkValue]bool
 	repaired map[string]bool // by topic: whether the whole table is
@@ -111,7 +116,7 @@ func (r *cascadeRepair) follow(ctx context.Context, index int, values []tablesca
 	case level >= maxCascadeLevels || len(r.followed) >= 4*maxCascadeRows:
 		err = errTooManyRows
 	case l.Topic != "":
-		err = r.inSomeTarget(ctx, l.Topic, r.suspects, func(t *Table) error { return r.compare(ctx, t, l, values, &changed) })
+		err = r.inSomeTarget(ctx, l.Topic, r.distrusted, func(t *Table) error { return r.compare(ctx, t, l, values, &changed) })
 	}
 	if errors.Is(err, errTooManyRows) {
 		return r.repairWhole(ctx, r.topicsFrom(index)...)
@@ -162,9 +167,9 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 
 // inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same stream, so any
 // one tells what they lack. But a target that is being loaded, or has been loaded meanwhile, only tells what it lacks itself. So those
-// come last, and use is then called for each. It is called for the suspects in any case. It returns nil, and notes that,
-// if no target has current rows.
-func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, suspects []string, use func(*Table) error) (failure error) {
+// come last, and use is then called for each. After a success it is still called for the distrusted ones, unless they are loading this
+// table, which the source has verified after that load. inSomeTarget returns nil, and notes that, if no target has current rows.
+func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrusted []string, use func(*Table) error) (failure error) {
 	flow, _ := r.pipeline.Observe()
 	var names, loaded []string
 	for _, target := range flow.Targets {
@@ -182,7 +187,7 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, suspects
 
 	var hasSucceeded, hasWitness bool
 	for _, name := range names {
-		if hasWitness && !slices.Contains(suspects, name) {
+		if hasWitness && (!slices.Contains(distrusted, name) || tablestream.NamesTarget(r.loading[topic], name)) {
 			continue
 		}
 
@@ -195,7 +200,7 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, suspects
 		case err == nil && slices.Contains(r.loaded, name):
 			hasSucceeded = true
 		case err == nil:
-			hasSucceeded, hasWitness, failure = true, true, nil
+			hasWitness, failure = true, nil
 		case errors.Is(err, errTooManyRows), ctx.Err() != nil:
 			return err
 		case failure == nil && !errors.Is(err, tablescan.ErrUnsupported) && !errors.Is(err, host.ErrCannotScan):
@@ -203,6 +208,10 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, suspects
 		}
 	}
 
+	if hasWitness {
+		r.lateFailure = cmp.Or(r.lateFailure, failure)
+		return nil
+	}
 	if failure == nil && len(names) > 0 && !hasSucceeded && !slices.Contains(r.outcome.Missed, topic) {
 		r.outcome.Missed = append(r.outcome.Missed, topic)
 	}
@@ -363,7 +372,7 @@ func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error
 			continue
 		}
 
-		err := r.inSomeTarget(ctx, topic, r.suspects, func(t *Table) error {
+		err := r.inSomeTarget(ctx, topic, r.distrusted, func(t *Table) error {
 			if err := t.AwaitBarrier(ctx); err != nil { // the table may be loading
 				return err
 			}
