@@ -17,7 +17,6 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
-	"github.com/apache/iceberg-go/catalog/hadoop"
 	"github.com/apache/iceberg-go/catalog/rest"
 	sqlcatalog "github.com/apache/iceberg-go/catalog/sql"
 	"github.com/apache/iceberg-go/table"
@@ -112,7 +111,7 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 			err = makeWarehouse(properties["warehouse"])
 		}
 		if err == nil {
-			c.catalog, err = hadoop.NewCatalog(o.Name, properties["warehouse"], properties)
+			c.catalog, err = newLocalCatalog(o)
 		}
 	default:
 		err = c.openSQL(ctx, o, properties)

@@ -145,3 +145,21 @@ func TestAMaskSecretThatIsEasyToGuessIsRefused(t *testing.T) {
 	p.useFile(db, file+"mask_secret: ${env:MASK_SECRET}")
 	p.expectFailure("mask_secret must have at least 16 bytes")
 }
+
+func TestReadersSeeACommitToIcebergThatWasKilledBeforeItsHint(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.fill("t", 3)
+	p := newPipeline(db, iceberg)
+	p.once()
+	hint := filepath.Join(strings.TrimPrefix(p.targets[0].url, "iceberg://"), db.name, "t", "metadata", "version-hint.text")
+	earlier, err := os.ReadFile(hint)
+	must(t, err)
+	db.exec("UPDATE t SET n = 1")
+	p.once()
+
+	must(t, os.WriteFile(hint, earlier, 0o600))
+	p.once()
+
+	expectEqual(db, p.targets...)
+}
