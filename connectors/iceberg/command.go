@@ -41,6 +41,7 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 	if err != nil {
 		return err
 	}
+	s.Catalog.CreatesNothing = command != "upkeep" // the others must also work without the right, or the room, to write
 	catalog, err := tables.Open(ctx, s.Catalog)
 	if err != nil {
 		return err

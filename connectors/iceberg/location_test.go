@@ -108,6 +108,22 @@ func TestCatalogOutsideTheWarehouseHasTablesAnywhere(t *testing.T) {
 	}
 }
 
+func TestListingTablesWritesNothing(t *testing.T) {
+	l := newLake(t, nil)
+	l.start().commit(fruit.insert(1, "kiwi"))
+	warehouse := l.config[warehouseKey]
+	must(t, os.Remove(filepath.Join(warehouse, "shop/fruit/metadata/version-hint.text")))
+	before := pathsIn(t, warehouse)
+
+	must(t, l.run("tables"))
+	l.config[warehouseKey] = filepath.Join(warehouse, "new")
+	must(t, l.run("tables"))
+
+	if after := pathsIn(t, warehouse); !slices.Equal(before, after) {
+		t.Errorf("the warehouse had %q, and now has %q", before, after)
+	}
+}
+
 func TestCommandsNameTheTablesThatTheyLeaveOut(t *testing.T) {
 	l := newLake(t, nil)
 	l.start().commit(fruit.insert(1, "kiwi"))

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,6 +41,15 @@ func (c *localCatalog) LoadTable(ctx context.Context, id table.Identifier) (*tab
 	}
 	number, _ := strconv.Atoi(match[1])
 	return loaded, syncedFS{}.advanceHint(filepath.Dir(LocalFolder(loaded.MetadataLocation())), number)
+}
+
+// ListNamespaces returns none if the warehouse has not been created yet.
+func (c *localCatalog) ListNamespaces(ctx context.Context, parent table.Identifier) ([]table.Identifier, error) {
+	namespaces, err := c.Catalog.ListNamespaces(ctx, parent)
+	if len(parent) == 0 && errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	return namespaces, err
 }
 
 // Rename is how the library replaces a hint. A slow commit may replace that of a later one, which is then restored.
