@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -34,6 +36,18 @@ func HasOnlyExactTexts(t *table.Type, forms tablestream.Forms) bool {
 // AppendExactFloat appends the exact text of a float in MySQL, which differs for any two that have different bits.
 func AppendExactFloat(dst []byte, f float64) []byte {
 	return strconv.AppendFloat(dst, f, 'g', -1, 64)
+}
+
+// appendUCS2 appends a text in ucs2 as MySQL prints it. That is UTF-8, except that each surrogate gets three bytes of its own.
+func appendUCS2(dst, text []byte) []byte {
+	for ; len(text) >= 2; text = text[2:] {
+		if char := rune(binary.BigEndian.Uint16(text)); utf16.IsSurrogate(char) {
+			dst = append(dst, 0xe0|byte(char>>12), 0x80|byte(char>>6)&0x3f, 0x80|byte(char)&0x3f)
+		} else {
+			dst = utf8.AppendRune(dst, char)
+		}
+	}
+	return dst
 }
 
 // SetExact sets the exact texts of the columns that have forms, after all canonical texts were added. It does not call
@@ -123,6 +137,8 @@ func (e *Encoder) addWithForms(column int) {
 	switch {
 	case o.Form != "" && HasOnlyExactTexts(t, e.formsOf(column)):
 		e.row.Add(append(e.row.data, o.Data...))
+	case o.Loss == tablestream.LossOfText && o.Form == tablestream.MySQLText+"ucs2":
+		e.row.Add(appendUCS2(e.row.data, o.Data))
 	case o.Loss != "" && !isConvertedAlike:
 		e.row.Add(AppendText(e.row.data, t, o.Data))
 	case v.IsNull():

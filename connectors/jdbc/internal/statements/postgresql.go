@@ -37,18 +37,32 @@ func rowsOfArrays(format string, columns int) string {
 	return "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
 }
 
+// matchKey returns the condition that a row t has the key of a row v. PostgreSQL only compares arrays of the very same type, and
+// castType gives another one for those of a domain or of bit. For other arrays the cast does nothing, and the index is used.
+func (w *sqlWriter) matchKey() string {
+	var matches []string
+	for _, c := range w.keyColumns() {
+		column := "t." + w.dialect.Quote(c.Name)
+		if strings.HasSuffix(c.Type, "[]") {
+			column += "::" + castType(c)
+		}
+		matches = append(matches, column+" = "+w.value(c))
+	}
+	return strings.Join(matches, " AND ")
+}
+
 // FindKeySQL returns a query for PostgreSQL that has a row if one of the keys is in the table. OFFSET keeps the planner
 // from making a join of it, for which it might read the whole table.
 func (s Statement) FindKeySQL() string {
 	w := sqlWriter{Statement: s, dialect: sqldb.PostgreSQL}
 	return fmt.Sprintf("SELECT FROM %s WHERE EXISTS (SELECT FROM %s AS t WHERE %s OFFSET 0) LIMIT 1",
-		rowsOfArrays("$%d", s.KeyCount), w.dialect.QuoteTable(s.Table.Name), w.list(w.keyColumns(), "t.# = ?", " AND "))
+		rowsOfArrays("$%d", s.KeyCount), w.dialect.QuoteTable(s.Table.Name), w.matchKey())
 }
 
 // withArrays returns a statement for PostgreSQL.
 func (w *sqlWriter) withArrays() string {
 	rows := rowsOfArrays("$%d", len(w.Columns))
-	match := w.list(w.keyColumns(), "t.# = ?", " AND ")
+	match := w.matchKey()
 
 	switch w.Verb {
 	case Remove:
@@ -76,7 +90,7 @@ func (s Statement) MergeSQL() string {
 
 	w := sqlWriter{Statement: s, dialect: sqldb.PostgreSQL}
 	text := fmt.Sprintf("MERGE INTO ONLY %s AS t USING %s ON %s",
-		w.dialect.QuoteTable(s.Table.Name), rows, w.list(w.keyColumns(), "t.# = ?", " AND "))
+		w.dialect.QuoteTable(s.Table.Name), rows, w.matchKey())
 	if len(w.otherColumns()) > 0 {
 		text += " WHEN MATCHED THEN UPDATE SET " + w.assignments("")
 	}

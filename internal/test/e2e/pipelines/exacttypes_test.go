@@ -193,7 +193,7 @@ var typesOfMySQL = []exactType{
 	expressions("CHAR(3) CHARACTER SET sjis", "x'5c'|x'815f'|x'f040'"),
 	expressions("VARCHAR(3) CHARACTER SET gbk", "x'd6d0'|x'a140'"),
 	expressions("VARCHAR(3) CHARACTER SET swe7", "x'5b'|x'7f'"),
-	expressions("CHAR(3) COLLATE ucs2_bin", "''|x'0061'|x'd800'"),
+	expressions("CHAR(3) COLLATE ucs2_bin", "''|x'0061'|x'd800'|x'00e9d83dde00'"),
 	expressions("VARCHAR(3) CHARACTER SET utf16", "''|x'd83dde00'"),
 	expressions("TEXT CHARACTER SET utf32", "''|x'0010ffff'"),
 	texts("TINYTEXT", "|a "),
@@ -289,10 +289,25 @@ func (g *exactGenerator) createTables(keyed int) {
 	}
 
 	for i := 0; i < len(types) && keyed > 0; i++ {
-		if t := types[i]; !strings.HasSuffix(t.declared, " NULL") && g.create([]exactType{t}, ", PRIMARY KEY (c0)") {
+		if g.createKeyed(types[i]) {
 			keyed--
 		}
 	}
+	for _, t := range types {
+		if slices.Contains(awkwardKeys, t.declared) {
+			g.createKeyed(t)
+		}
+	}
+}
+
+// awkwardKeys are the types that get a key with every seed, since each needs code of its own there.
+var awkwardKeys = []string{"amount[]", "bit(70)[]", `"bit"[]`, "CHAR(3) COLLATE ucs2_bin"}
+
+// createKeyed creates a table whose key has a type, if the source can have such a key. PostgreSQL accepts any array as a key, but
+// if it can't compare the elements, the table takes no second row.
+func (g *exactGenerator) createKeyed(t exactType) bool {
+	isComparable := g.db.kind != postgres || g.try(fmt.Sprintf("SELECT %s::%s < %[1]s::%[2]s", t.values[0], t.declared))
+	return isComparable && !strings.HasSuffix(t.declared, " NULL") && g.create([]exactType{t}, ", PRIMARY KEY (c0)")
 }
 
 func (g *exactGenerator) create(columns []exactType, key string) bool {
