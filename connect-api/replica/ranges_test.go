@@ -98,7 +98,7 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 	must(p.t, d.Seal())
 
-	h.Position, h.Millis = tablestream.Position{0, p.position}, time.Now().UnixMilli()
+	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()
 	if c := p.nextCommit; c != nil {
 		topic, h.Commit, c.Position = tablestream.TopicOf("p", d.Name), c.Number, h.Position
 		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position})

@@ -27,7 +27,7 @@ type queueSet struct {
 
 	byTopic     map[string]*queue
 	queuedBytes int
-	pending     []*queue // those that are behind, or have a record that is due
+	pending     []*queue // those that are behind, or have a record that is due or premature
 	log         commitQueue
 }
 
@@ -117,12 +117,35 @@ func (qs *queueSet) isDue(q *queue) bool {
 	if len(q.records) > 0 {
 		commit = &q.records[0].Commit
 	}
-	if commit == nil {
+	if commit == nil || qs.isPremature(q) {
 		return false
 	}
 
 	isVoid := *commit > qs.log.voidAfter && *commit < qs.log.voidBefore
 	return *commit <= qs.log.number && !isVoid || q.isBehind() || q.stage == resyncLoading
+}
+
+// isPremature reports whether a table's next record is from an earlier task of the source, and begins after all that the present
+// task has repeated. A description gets a later position each time it is sent, so a table that is behind may have to get past such
+// records to find one. It must not: the task would reach no boundary until the source had caught up with them, and a target without
+// atomic DDL would commit a part of a transaction at each statement on the way.
+func (qs *queueSet) isPremature(q *queue) bool {
+	if len(q.records) == 0 || qs.log.repeated == (tablestream.Position{}) || q.isApart || q.stage != noResync {
+		return false
+	}
+	r := q.records[0]
+	if r.Commit == 0 || r.Commit >= qs.log.number {
+		return false
+	}
+
+	first, limit := r.Position, later(qs.log.repeated, q.needed)
+	if r.Kind == tablestream.Changes {
+		for c := range r.All() { // enqueue has seen any error
+			first = c.Position
+			break
+		}
+	}
+	return slices.Compare(first[:2], limit[:2]) > 0 // the last number counts within a transaction
 }
 
 func (qs *queueSet) of(topic string) *queue {
@@ -159,7 +182,7 @@ func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
 	size := len(value) + queuedOverhead
 	q.records = append(q.records, queuedRecord{Record: r, origin: origin, last: last, size: size})
 	q.bytes, x.queues.queuedBytes = q.bytes+size, x.queues.queuedBytes+size
-	if x.queues.isDue(q) {
+	if x.queues.isDue(q) || x.queues.isPremature(q) {
 		x.queues.notePending(q)
 	}
 	return nil
@@ -223,7 +246,8 @@ type commitQueue struct {
 	next      int64 // the offset after the last one; 0 if that is not known
 	isCutOff  bool
 
-	number int64 // of the last commit that was begun
+	number   int64                // of the last commit that was begun
+	repeated tablestream.Position // of that commit if it may repeat earlier ones, and otherwise zero
 
 	// missed is the number of the last commit that the task has not seen, because an earlier task has or because the broker has
 	// deleted it. A table that lacks a record of such a commit may be behind the others.
@@ -273,6 +297,10 @@ func (x *transactions) enqueueCommit(origin connectapi.Origin, value []byte) err
 
 // noteNumber lets the tables take the records of a commit, and those of all commits that it has skipped.
 func (qs *queueSet) noteNumber(c queuedCommit) {
+	if qs.log.repeated = (tablestream.Position{}); c.MayRepeat {
+		qs.log.repeated = c.Position
+	}
+
 	last := qs.log.number
 	if qs.log.number = c.Number; last == 0 || c.followsGap {
 		qs.log.missed = c.Previous
@@ -285,7 +313,7 @@ func (qs *queueSet) noteNumber(c queuedCommit) {
 	}
 
 	for _, q := range slices.SortedFunc(maps.Values(qs.byTopic), compareQueues) {
-		if q.needsListing = q.needsListing || c.followsGap; qs.isDue(q) {
+		if q.needsListing = q.needsListing || c.followsGap; qs.isDue(q) || qs.isPremature(q) {
 			qs.notePending(q)
 		}
 	}

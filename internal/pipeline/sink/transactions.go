@@ -227,6 +227,10 @@ func (x *transactions) passRecords(ctx context.Context) error {
 			}
 		}
 
+		if x.queues.isPremature(q) { // it has all changes up to there
+			q.reached = later(q.reached, q.needed)
+		}
+
 		canTake := !x.resyncs.holds(q) && (x.open == nil || q.isAwaited())
 		if len(q.records) == 0 && x.queues.isDue(q) && canTake {
 			x.task.Resume(q.partition)
@@ -235,7 +239,7 @@ func (x *transactions) passRecords(ctx context.Context) error {
 	}
 
 	x.queues.pending = slices.DeleteFunc(x.queues.pending, func(q *queue) bool {
-		q.isPending = q.isBehind() || x.queues.isDue(q)
+		q.isPending = q.isBehind() || x.queues.isDue(q) || x.queues.isPremature(q)
 		return !q.isPending
 	})
 	return nil

@@ -1,0 +1,48 @@
+package replica_test
+
+import (
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+// Otherwise there would be no boundary before the next statement, at which MySQL commits whatever is written.
+func TestATableDoesNotRunAheadOfASourceThatRepeatsItsDescription(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMemory(true)
+		m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
+		p := newPipeline(t, newGroupingMemory(m))
+		p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+		p.sendEmptyLoad("altered")
+		p.sendEmptyLoad("other")
+		p.sendCommit()
+		p.run()
+
+		start, stored := p.position, p.nextCommit.Previous
+		transactions := []func(clock uint64){
+			func(clock uint64) {
+				p.position++
+				p.send("altered", tablestream.Header{Kind: tablestream.Describe, Position: tablestream.Position{2: clock}}, nil)
+				p.insert("other", 1)
+			},
+			func(uint64) { p.insert("altered", 2) },
+		}
+		for _, send := range transactions { // the source is killed, and its commit is lost
+			send(1)
+		}
+
+		p.position, p.nextCommit = start, &tablestream.Commit{Number: 100, Previous: stored}
+		for i, send := range transactions {
+			send(2)
+			p.nextCommit.MayRepeat = true
+			p.sendCommit()
+			p.run()
+
+			if rows := m.readAll(t); len(rows) != i+1 {
+				t.Errorf("after %d repeated transactions, the target has the rows %v", i+1, rows)
+			}
+		}
+	})
+}
