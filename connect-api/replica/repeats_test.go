@@ -10,39 +10,51 @@ import (
 
 // Otherwise there would be no boundary before the next statement, at which MySQL commits whatever is written.
 func TestATableDoesNotRunAheadOfASourceThatRepeatsItsDescription(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMemory(true)
-		m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
-		p := newPipeline(t, newGroupingMemory(m))
-		p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
-		p.sendEmptyLoad("altered")
-		p.sendEmptyLoad("other")
+	for _, restarts := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) { testRepeatedDescription(t, restarts) })
+	}
+}
+
+func testRepeatedDescription(t *testing.T, restarts int) {
+	m := newMemory(true)
+	m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
+	p := newPipeline(t, newGroupingMemory(m))
+	p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+	p.sendEmptyLoad("altered")
+	p.sendEmptyLoad("other")
+	p.sendCommit()
+	p.run()
+
+	start, stored := p.position, p.nextCommit.Previous
+	transactions := []func(clock uint64){
+		func(clock uint64) {
+			p.position++
+			p.send("altered", tablestream.Header{Kind: tablestream.Describe, Position: tablestream.Position{2: clock}}, nil)
+			p.insert("other", 1)
+		},
+		func(uint64) { p.insert("altered", 2) },
+	}
+	for _, send := range transactions { // the source is killed, and its commit is lost
+		send(1)
+	}
+
+	p.position, p.nextCommit = start, &tablestream.Commit{Number: 100, Previous: stored}
+	for range restarts - 1 { // a task begins with an empty commit, and this one gets no further
+		p.nextCommit.MayRepeat = true
+		p.sendCommit()
+		p.nextCommit.Number, p.nextCommit.MayRepeat = p.nextCommit.Number+100, true
+		p.sendCommit()
+		p.run()
+	}
+
+	for i, send := range transactions {
+		send(2)
+		p.nextCommit.MayRepeat = true
 		p.sendCommit()
 		p.run()
 
-		start, stored := p.position, p.nextCommit.Previous
-		transactions := []func(clock uint64){
-			func(clock uint64) {
-				p.position++
-				p.send("altered", tablestream.Header{Kind: tablestream.Describe, Position: tablestream.Position{2: clock}}, nil)
-				p.insert("other", 1)
-			},
-			func(uint64) { p.insert("altered", 2) },
+		if rows := m.readAll(t); len(rows) != i+1 {
+			t.Errorf("after %d restarts and %d transactions, the target has the rows %v", restarts, i+1, rows)
 		}
-		for _, send := range transactions { // the source is killed, and its commit is lost
-			send(1)
-		}
-
-		p.position, p.nextCommit = start, &tablestream.Commit{Number: 100, Previous: stored}
-		for i, send := range transactions {
-			send(2)
-			p.nextCommit.MayRepeat = true
-			p.sendCommit()
-			p.run()
-
-			if rows := m.readAll(t); len(rows) != i+1 {
-				t.Errorf("after %d repeated transactions, the target has the rows %v", i+1, rows)
-			}
-		}
-	})
+	}
 }

@@ -130,7 +130,7 @@ func (qs *queueSet) isDue(q *queue) bool {
 // records to find one. It must not: the task would reach no boundary until the source had caught up with them, and a target without
 // atomic DDL would commit a part of a transaction at each statement on the way.
 func (qs *queueSet) isPremature(q *queue) bool {
-	if len(q.records) == 0 || qs.log.repeated == (tablestream.Position{}) || q.isApart || q.stage != noResync {
+	if len(q.records) == 0 || !qs.log.mayRepeat || q.isApart || q.stage != noResync {
 		return false
 	}
 	r := q.records[0]
@@ -138,7 +138,7 @@ func (qs *queueSet) isPremature(q *queue) bool {
 		return false
 	}
 
-	first, limit := r.Position, later(qs.log.repeated, q.needed)
+	first, limit := r.Position, later(qs.log.position, q.needed)
 	if r.Kind == tablestream.Changes {
 		for c := range r.All() { // enqueue has seen any error
 			first = c.Position
@@ -246,8 +246,10 @@ type commitQueue struct {
 	next      int64 // the offset after the last one; 0 if that is not known
 	isCutOff  bool
 
-	number   int64                // of the last commit that was begun
-	repeated tablestream.Position // of that commit if it may repeat earlier ones, and otherwise zero
+	// These are of the last commit that was begun.
+	number    int64
+	position  tablestream.Position
+	mayRepeat bool
 
 	// missed is the number of the last commit that the task has not seen, because an earlier task has or because the broker has
 	// deleted it. A table that lacks a record of such a commit may be behind the others.
@@ -297,8 +299,10 @@ func (x *transactions) enqueueCommit(origin connectapi.Origin, value []byte) err
 
 // noteNumber lets the tables take the records of a commit, and those of all commits that it has skipped.
 func (qs *queueSet) noteNumber(c queuedCommit) {
-	if qs.log.repeated = (tablestream.Position{}); c.MayRepeat {
-		qs.log.repeated = c.Position
+	hasCaughtUp := qs.log.mayRepeat && !c.MayRepeat
+	qs.log.position, qs.log.mayRepeat = c.Position, c.MayRepeat
+	if hasCaughtUp { // no later commit will ask for the void records that are left
+		qs.log.voidAfter, qs.log.voidBefore = 0, 0
 	}
 
 	last := qs.log.number
@@ -308,7 +312,7 @@ func (qs *queueSet) noteNumber(c queuedCommit) {
 	if c.Number != c.Previous+1 {
 		qs.log.voidAfter, qs.log.voidBefore = c.Previous, c.Number
 	}
-	if c.Number == last+1 {
+	if c.Number == last+1 && !hasCaughtUp {
 		return
 	}
 
