@@ -140,7 +140,10 @@ func (qs *queueSet) isPremature(q *queue) bool {
 
 	first, limit := r.Position, later(qs.log.position, q.needed)
 	if r.Kind == tablestream.Changes {
-		for c := range r.All() { // enqueue has seen any error
+		for c, err := range r.All() {
+			if err != nil { // enqueue refuses such a record
+				return false
+			}
 			first = c.Position
 			break
 		}
