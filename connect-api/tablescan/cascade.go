@@ -11,13 +11,14 @@ type Cascade struct {
 	// Loaded names the targets that have been loaded meanwhile. They may have any part of the changes already.
 	Loaded []string `json:"loaded,omitempty"`
 
-	// MayMoveRows says that rows may have got other keys or values. If another cascade has changed them again, a target in Loaded
-	// may have rows that no other target has ever had. IsOvertaken says that the source has seen signs of such a cascade.
+	// MayMoveRows is true if the cascade may have given rows other keys or values. If a second cascade has changed those rows
+	// again, a target in Loaded may have rows that no other target has ever had. IsOvertaken is true if the source has seen
+	// such a second cascade.
 	MayMoveRows bool `json:"may_move_rows,omitempty"`
 	IsOvertaken bool `json:"overtaken,omitempty"`
 
-	// Loading has, by topic, the targets that are loading a table, as a list like that of a status. It is only set with MayMoveRows.
-	// The source offers a verification of those tables when the loads have ended, so the repair need not wait for them.
+	// Loading lists, by topic, the targets that are loading a table. It is only set with MayMoveRows. The source offers a
+	// verification of those tables when the loads have ended, so the repair need not wait for them.
 	Loading map[string]string `json:"loading,omitempty"`
 }
 

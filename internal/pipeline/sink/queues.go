@@ -80,14 +80,16 @@ type queuedRecord struct {
 	size   int
 }
 
-// ignoredRun stands for consecutive records of a table that replica.tables leaves out. Their offset has to wait for their commits
-// too. A task with a longer list would otherwise wait for records that have passed, and a dropped or renamed table gets no others.
+// ignoredRun is a series of records of a table that replica.tables leaves out. It holds the topic's offset back until
+// their commits are stored. Otherwise a later task that includes the table would wait for records that it can no longer
+// read.
 type ignoredRun struct {
 	first      connectapi.Origin
 	lastCommit int64
 }
 
-// ignore notes an ignored record. A queue has two runs at most: one stays as it is until its commits are stored, and the other grows.
+// ignore adds a record to the queue's ignored runs. There are at most two: the first stays as it is until its commits are
+// stored, and the second grows meanwhile.
 func (q *queue) ignore(origin connectapi.Origin, commit int64) {
 	if len(q.ignored) < 2 {
 		q.ignored = append(q.ignored, ignoredRun{first: origin})
@@ -125,10 +127,12 @@ func (qs *queueSet) isDue(q *queue) bool {
 	return *commit <= qs.log.number && !isVoid || q.isBehind() || q.stage == resyncLoading
 }
 
-// isPremature reports whether a table's next record is from an earlier task of the source, and begins after all that the present
-// task has repeated. A description gets a later position each time it is sent, so a table that is behind may have to get past such
-// records to find one. It must not: the task would reach no boundary until the source had caught up with them, and a target without
-// atomic DDL would commit a part of a transaction at each statement on the way.
+// isPremature reports whether a table's next record is from an earlier task of the source, and begins after all that the
+// present task has repeated.
+//
+// Such a record has to wait, even if the table is behind. Otherwise the sink would reach no boundary until the source had
+// caught up with the record, and a target without atomic DDL would commit a part of a transaction at each statement on the
+// way.
 func (qs *queueSet) isPremature(q *queue) bool {
 	if len(q.records) == 0 || !qs.log.mayRepeat || q.isApart || q.stage != noResync {
 		return false

@@ -233,9 +233,9 @@ func (n needs) deletions() map[string]int64 {
 	return deleteBefore
 }
 
-// firstNeededByCommits returns the offset of a topic's last record until all transactional targets have passed it, also those that
-// ignore its table. Then it returns the end. If their lists grow, their commits may wait for that table, and any record at or after
-// a commit ends the wait.
+// firstNeededByCommits returns the offset of a topic's last record while any transactional target has not passed it, and
+// otherwise the topic's end. A target that ignores the table counts too: if it includes the table later, it needs that
+// record to stop waiting for the table.
 func (n needs) firstNeededByCommits(topic string) int64 {
 	end := n.Topics[topic].End
 	isBehind := func(target Side) bool { return target.IsTransactional && n.Committed[Key{target.Name, topic}] < end }

@@ -37,8 +37,9 @@ func rowsOfArrays(format string, columns int) string {
 	return "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
 }
 
-// matchKey returns the condition that a row t has the key of a row v. PostgreSQL only compares arrays of the very same type, and
-// castType gives another one for those of a domain or of bit. For other arrays the cast does nothing, and the index is used.
+// matchKey returns the condition that a row t has the key of a row v. It casts an array column to the type of its
+// parameter, because PostgreSQL only compares arrays of the same type. The two types differ only for arrays of a domain or
+// of bit, so other arrays can still use their index.
 func (w *sqlWriter) matchKey() string {
 	var matches []string
 	for _, c := range w.keyColumns() {

@@ -30,7 +30,8 @@ type Cascade struct {
 	// Loaded names the targets whose load of a table that it reaches has ended since it was queued.
 	Loaded []string `json:"loaded,omitempty"`
 
-	// IsOvertaken says that a later cascade may have changed the rows of an update again; see [Queue.NoteOvertaking].
+	// IsOvertaken is true for an update whose rows a later cascade may have changed again. A history that was loaded between
+	// the two then needs another load; see [Queue.NoteOvertaking].
 	IsOvertaken bool `json:"overtaken,omitempty"`
 
 	// AwaitsLoad marks a verification that is queued only when a load of its table ends; see [Queue.deferVerifications].

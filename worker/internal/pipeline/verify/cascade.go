@@ -165,10 +165,12 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 	return topics
 }
 
-// inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same stream, so any
-// one tells what they lack. But a target that is being loaded, or has been loaded meanwhile, only tells what it lacks itself. So those
-// come last, and use is then called for each. After a success it is still called for the distrusted ones, unless they are loading this
-// table, which the source has verified after that load. inSomeTarget returns nil, and notes that, if no target has current rows.
+// inSomeTarget calls use with a table in one target after another, until that succeeds. All targets follow the same
+// stream, so any one tells what they lack. If no target has current rows, it notes that in the outcome and returns nil.
+//
+// A target that is being loaded, or has been loaded meanwhile, only tells what it lacks itself. So those come last, and
+// use is called for each of them. After a success it is still called for the distrusted targets, except those that are
+// loading this table. The source has them verified after that load.
 func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrusted []string, use func(*Table) error) (failure error) {
 	flow, _ := r.pipeline.Observe()
 	var names, loaded []string
