@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -49,8 +50,8 @@ func (t *Task) commitLoop(ctx context.Context) {
 		}
 		t.committing.Unlock()
 
-		if err != nil && ctx.Err() == nil && !t.hasEnded() {
-			t.cfg.Log.Warn("committing consumer offsets failed, trying again at the next interval", "error", err)
+		if err != nil {
+			t.warnOfCommit(ctx, err)
 		}
 		if pause := pauseFor(t.partitions.count()); pause > 0 && needsFlush {
 			wait.Sleep(ctx, pause)
@@ -83,17 +84,41 @@ func (t *Task) flush(ctx context.Context, scope flushScope) error {
 	if err != nil {
 		return err
 	}
+	return t.awaitFlush(ctx, flushed)
+}
 
+// awaitFlush waits for the answer to a flush, which takes as long as the target is down. A postponed commit must not wait with it,
+// or a pipeline would show a growing lag for tables that lack nothing.
+func (t *Task) awaitFlush(ctx context.Context, flushed <-chan *host.Flushed) error {
 	defer t.waits.Begin("the plugin to write the records it has")()
-	select {
-	case <-flushed:
-		return nil
-	case <-t.work.Done():
-		return context.Cause(t.work)
-	case <-t.stream.Done():
-		return errors.New("the plugin's stream has ended")
-	case <-ctx.Done():
-		return ctx.Err()
+
+	var commitDue <-chan time.Time
+	if t.cfg.StoresOffsets {
+		commitDue = time.After(minCommitInterval)
+	}
+	for {
+		select {
+		case <-flushed:
+			return nil
+		case <-commitDue:
+			if err := t.commit(ctx); err != nil {
+				t.warnOfCommit(ctx, err)
+				commitDue = time.After(t.cfg.CommitInterval)
+			}
+		case <-t.work.Done():
+			return context.Cause(t.work)
+		case <-t.stream.Done():
+			return errors.New("the plugin's stream has ended")
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// warnOfCommit logs a commit that has failed, unless the task ends anyway.
+func (t *Task) warnOfCommit(ctx context.Context, err error) {
+	if ctx.Err() == nil && !t.hasEnded() {
+		t.cfg.Log.Warn("committing consumer offsets failed, trying again at the next interval", "error", err)
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
@@ -127,6 +129,12 @@ func TestTheStatusSaysWhatIsMissing(t *testing.T) {
 	s.apply()
 	s.awaitIDs(copied.DB, "idle", 3, 6)
 	since := s.awaitRecovery()
+	admin := kadm.NewClient(s.kafkaClient())
+	testenv.Eventually(t, time.Minute, "the sink to commit the offsets of its loads", func() bool {
+		lags, err := admin.Lag(t.Context(), "connect-shop.copy")
+		group := lags["connect-shop.copy"]
+		return err == nil && !group.Lag.IsEmpty() && group.Lag.Total() == 0
+	})
 
 	t.Log("The target is down.")
 	target.Stop()
