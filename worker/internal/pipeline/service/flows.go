@@ -123,7 +123,14 @@ func (s *flowSet) update(ctx context.Context, wanted map[string]members, running
 		if f.members = m; f.stop == nil {
 			flowCtx, stop := context.WithCancel(ctx)
 			f.stop = stop
-			running.Go(func() { s.control(flowCtx, f) })
+			running.Go(func() {
+				// After an upgrade this restarts the source, and a load that had begun would begin again. If it fails, maintain
+				// tries again and tells why.
+				if m.pipeline != "" {
+					_ = s.reconcile(flowCtx, m.pipeline)
+				}
+				s.control(flowCtx, f)
+			})
 			running.Go(func() { s.maintain(flowCtx, f) })
 		}
 	}

@@ -1,8 +1,10 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
@@ -42,6 +45,29 @@ func TestOnlyTheLeaderAsksForLoads(t *testing.T) {
 
 		w.change(func() { w.isFollower = false })
 		w.awaitState(api.TableStreaming)
+	})
+}
+
+func TestANewLeaderAsksForNoLoadThatItsOwnEditWouldInterrupt(t *testing.T) {
+	withShop(t, func(w *world) {
+		w.leader.kill()
+		outdated := w.record() // as if the plugins of the targets had been others
+		outdated.Connectors = maps.Clone(outdated.Connectors)
+		outdated.Connectors["shop.source"] = maps.Clone(outdated.Connectors["shop.source"])
+		outdated.Connectors["shop.source"][tablestream.OriginalsKey] = "true"
+		w.equal("writing", w.write(func(ctx context.Context, c *topics.ConfigWriter) error { return c.PutPipeline(ctx, outdated) }), nil)
+		w.change(func() { w.replicas["a/orders"].NeedsLoad = true })
+		w.setFault(func(effect string) fault {
+			if effect == "signal load" {
+				w.equal("the outdated setting at a load", w.connector("source").Config[tablestream.OriginalsKey], "")
+			}
+			return noFault
+		})
+
+		w.restart()
+		time.Sleep(time.Minute)
+
+		w.equal("loads", w.loads(), "[a/items:1 a/orders:2 b/items:1 b/orders:1]")
 	})
 }
 
