@@ -15,8 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// minCommitInterval is the least time between two commits with Config.StoresOffsets. Such a plugin may flush dozens of times a
-// second, and each commit costs the broker a sync.
+// minCommitInterval is the least time between the commits after two flushes with Config.StoresOffsets. Such a plugin may flush
+// dozens of times a second, and each commit costs the broker a sync.
 const minCommitInterval = 250 * time.Millisecond
 
 // commitLoop commits durable offsets at each interval, and when the plugin asks for it, until ctx ends.
@@ -87,8 +87,8 @@ func (t *Task) flush(ctx context.Context, scope flushScope) error {
 	return t.awaitFlush(ctx, flushed)
 }
 
-// awaitFlush waits for the answer to a flush, which takes as long as the target is down. A postponed commit must not wait with it,
-// or a pipeline would show a growing lag for tables that lack nothing.
+// awaitFlush waits for the response to a flush, which blocks while the target is down. With Config.StoresOffsets, it commits the
+// durable offsets meanwhile. Otherwise a pipeline would show a growing lag for tables that are up to date.
 func (t *Task) awaitFlush(ctx context.Context, flushed <-chan *host.Flushed) error {
 	defer t.waits.Begin("the plugin to write the records it has")()
 
@@ -103,8 +103,8 @@ func (t *Task) awaitFlush(ctx context.Context, flushed <-chan *host.Flushed) err
 		case <-commitDue:
 			if err := t.commit(ctx); err != nil {
 				t.warnOfCommit(ctx, err)
-				commitDue = time.After(t.cfg.CommitInterval)
 			}
+			commitDue = time.After(t.cfg.CommitInterval)
 		case <-t.work.Done():
 			return context.Cause(t.work)
 		case <-t.stream.Done():

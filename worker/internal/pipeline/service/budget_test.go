@@ -72,6 +72,10 @@ func TestAtTheEndOfTheBudgetTheSourceWaitsForAHistory(t *testing.T) {
 		w.equal("used", fmt.Sprintf("%.2f", w.gauges("penstock_pipeline_backlog_budget_used_ratio")), "[1.25]")
 		w.equal("retention", retentionOf(must(w.config.Admin.DescribeTopicConfigs(w.ctx, w.topicOf("orders")))[0]).MaybeValue(), -1)
 
+		w.restart()
+		time.Sleep(time.Minute)
+		w.equal("resumed by a new leader", w.happened("STARTED"), "")
+
 		w.commit("b", 20)
 		w.await("the source is resumed", func() bool { return w.connector("source").Target == runtime.TargetStarted })
 	})

@@ -124,11 +124,7 @@ func (s *flowSet) update(ctx context.Context, wanted map[string]members, running
 			flowCtx, stop := context.WithCancel(ctx)
 			f.stop = stop
 			running.Go(func() {
-				// After an upgrade this restarts the source, and a load that had begun would begin again. If it fails, maintain
-				// tries again and tells why.
-				if m.pipeline != "" {
-					_ = s.reconcile(flowCtx, m.pipeline)
-				}
+				s.awaitSettings(flowCtx, m.pipeline)
 				s.control(flowCtx, f)
 			})
 			running.Go(func() { s.maintain(flowCtx, f) })
@@ -292,6 +288,23 @@ func (s *flowSet) pacingOf(source string) pipeline.Pacing {
 }
 
 func (s *flowSet) isThrottled(source string) bool { return s.pacingOf(source).IsThrottled }
+
+// awaitSettings waits until the connectors of a pipeline have the settings that their plugins allow. After an upgrade, maintain
+// changes them. That restarts the source, and a load that had begun would begin again.
+func (s *flowSet) awaitSettings(ctx context.Context, name string) {
+	const patience, interval = 10 * time.Second, 20 * time.Millisecond // a plugin may be missing
+	for began := time.Now(); time.Since(began) < patience; {
+		p, exists := s.configs.Pipeline(name)
+		if !exists || p.IsDeleting {
+			return
+		}
+
+		p.Connectors = s.withLoads(p)
+		if s.knowsPlugins(p) && s.hasConnectors(p) || !wait.Sleep(ctx, interval) {
+			return
+		}
+	}
+}
 
 // control sends barriers and loads until ctx ends.
 func (s *flowSet) control(ctx context.Context, f *flow) {

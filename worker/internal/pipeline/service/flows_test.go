@@ -51,7 +51,7 @@ func TestOnlyTheLeaderAsksForLoads(t *testing.T) {
 func TestANewLeaderAsksForNoLoadThatItsOwnEditWouldInterrupt(t *testing.T) {
 	withShop(t, func(w *world) {
 		w.leader.kill()
-		outdated := w.record() // as if the plugins of the targets had been others
+		outdated := w.record() // as if it had been written for other plugins
 		outdated.Connectors = maps.Clone(outdated.Connectors)
 		outdated.Connectors["shop.source"] = maps.Clone(outdated.Connectors["shop.source"])
 		outdated.Connectors["shop.source"][tablestream.OriginalsKey] = "true"

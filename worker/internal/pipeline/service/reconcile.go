@@ -83,9 +83,8 @@ func (e *editor) isReconciled(p topics.Pipeline) bool {
 
 // withLoads returns the connectors of a pipeline, with the way of loading and the originals that their plugins allow now. A
 // plugin may have been upgraded or replaced since the pipeline was applied.
-func (e *editor) withLoads(p topics.Pipeline) map[string]map[string]string {
-	isUnknown := func(name string) bool { return e.herder.TypeOf(p.Connectors[name]) == "unknown" }
-	if p.Connectors[sourcesOf(p)[0]] == nil || slices.ContainsFunc(connectorsOf(p), isUnknown) {
+func (e *environment) withLoads(p topics.Pipeline) map[string]map[string]string {
+	if p.Connectors[sourcesOf(p)[0]] == nil || !e.knowsPlugins(p) {
 		return p.Connectors
 	}
 
@@ -97,7 +96,12 @@ func (e *editor) withLoads(p topics.Pipeline) map[string]map[string]string {
 	return connectors
 }
 
-func (e *editor) hasConnectors(p topics.Pipeline) bool {
+func (e *environment) knowsPlugins(p topics.Pipeline) bool {
+	isUnknown := func(name string) bool { return e.herder.TypeOf(p.Connectors[name]) == "unknown" }
+	return !slices.ContainsFunc(connectorsOf(p), isUnknown)
+}
+
+func (e *environment) hasConnectors(p topics.Pipeline) bool {
 	for name, config := range p.Connectors {
 		if present, _ := e.configs.Get(name); !maps.Equal(present.Config, config) {
 			return false
