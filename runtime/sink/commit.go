@@ -15,8 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// minCommitInterval is the least time between the commits after two flushes with Config.StoresOffsets. Such a plugin may flush
-// dozens of times a second, and each commit costs the broker a sync.
+// minCommitInterval limits how often a task commits with Config.StoresOffsets. Such a plugin may flush dozens of times a second,
+// and each commit costs the broker a sync.
 const minCommitInterval = 250 * time.Millisecond
 
 // commitLoop commits durable offsets at each interval, and when the plugin asks for it, until ctx ends.

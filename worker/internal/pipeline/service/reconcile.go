@@ -96,9 +96,15 @@ func (e *environment) withLoads(p topics.Pipeline) map[string]map[string]string 
 	return connectors
 }
 
+// knowsPlugins reports whether all plugins of a pipeline are described. It asks for each, so that they are described together.
 func (e *environment) knowsPlugins(p topics.Pipeline) bool {
-	isUnknown := func(name string) bool { return e.herder.TypeOf(p.Connectors[name]) == "unknown" }
-	return !slices.ContainsFunc(connectorsOf(p), isUnknown)
+	knowsAll := true
+	for _, config := range p.Connectors {
+		if e.herder.TypeOf(config) == "unknown" {
+			knowsAll = false
+		}
+	}
+	return knowsAll
 }
 
 func (e *environment) hasConnectors(p topics.Pipeline) bool {
