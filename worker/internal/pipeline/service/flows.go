@@ -289,8 +289,8 @@ func (s *flowSet) pacingOf(source string) pipeline.Pacing {
 
 func (s *flowSet) isThrottled(source string) bool { return s.pacingOf(source).IsThrottled }
 
-// awaitSettings waits for a while until the connectors of a pipeline have the settings that their plugins allow. After an upgrade,
-// maintain changes those settings. The change restarts the source, which would interrupt a load.
+// awaitSettings waits for a while until the connectors of a pipeline have the settings that their plugins allow. After an
+// upgrade, maintain changes those settings. The change restarts the source, which would interrupt a load.
 func (s *flowSet) awaitSettings(ctx context.Context, name string) {
 	const patience, interval = 10 * time.Second, 20 * time.Millisecond // a plugin may be missing
 	for began := time.Now(); time.Since(began) < patience; {

@@ -55,7 +55,9 @@ func TestANewLeaderAsksForNoLoadThatItsOwnEditWouldInterrupt(t *testing.T) {
 		outdated.Connectors = maps.Clone(outdated.Connectors)
 		outdated.Connectors["shop.source"] = maps.Clone(outdated.Connectors["shop.source"])
 		outdated.Connectors["shop.source"][tablestream.OriginalsKey] = "true"
-		w.equal("writing", w.write(func(ctx context.Context, c *topics.ConfigWriter) error { return c.PutPipeline(ctx, outdated) }), nil)
+		put := func(ctx context.Context, writer *topics.ConfigWriter) error { return writer.PutPipeline(ctx, outdated) }
+		w.equal("writing", w.write(put), nil)
+
 		w.change(func() { w.replicas["a/orders"].NeedsLoad = true })
 		w.setFault(func(effect string) fault {
 			if effect == "signal load" {
