@@ -41,6 +41,8 @@
 //   - amqp.tar.zst has an AMQP exchange with queues and a dead letter, and an open request.
 //   - sources.tar.zst has pipelines from topics and from files, one from two servers whose load is half done, a tag, an
 //     unfinished forget, and a history with keep and synced_at.
+//   - scopes.tar.zst has a scope that waits for its load, column rules with a style of names, and an Iceberg table with delete
+//     files in a bucket of MinIO. The test shows that only the scope is read, and that tables and columns keep their names.
 //
 // The keys are integers, decimals, texts with emoji, UUIDs, bytes, dates, timestamps and composites. They go to topics with
 // five partitions, through the default converter and those for Avro, Protobuf, JSON Schema, JSON with and without schemas,

@@ -33,7 +33,7 @@ func checkOut(t *testing.T, commit string) string {
 func TestReleasedPluginsRunAndCompile(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	t.Setenv("CGO_ENABLED", "0")
-	for _, commit := range []string{"3875fe76", "003cfae1", "8471712d", "2d25ad07"} {
+	for _, commit := range []string{"3875fe76", "003cfae1", "8471712d", "2d25ad07", "21f591d1"} {
 		t.Run(commit, func(t *testing.T) { runReleasedConnectors(t, checkOut(t, commit)) })
 	}
 }
@@ -71,7 +71,7 @@ func runReleasedConnectors(t *testing.T, tree string) {
 func TestReleasedPluginsWorkInAPipeline(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	t.Setenv("CGO_ENABLED", "0")
-	for _, commit := range []string{"3c981030", "003cfae1", "8471712d", "2d25ad07"} {
+	for _, commit := range []string{"3c981030", "003cfae1", "8471712d", "2d25ad07", "21f591d1"} {
 		t.Run(commit, func(t *testing.T) { pairWithPresentPlugins(t, checkOut(t, commit)) })
 	}
 }

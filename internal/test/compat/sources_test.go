@@ -172,8 +172,17 @@ func (s *sourcesServer) continueFiles(t *testing.T, current facts) {
 	s.addSQLite(t, current, "files", "sales", "SELECT _op, id, amount, day, count(*) FROM sales GROUP BY _op, id")
 	s.addSQLite(t, current, "files", "notes", "SELECT _op, note, tags, count(*) FROM notes GROUP BY _op")
 	for _, table := range []string{"wanted", "other"} {
-		s.addSQLite(t, current, "chosen", table, "SELECT id, name FROM "+table)
+		if s.hasTable(t, "chosen", table) { // the facts show which of them a release has had
+			s.addSQLite(t, current, "chosen", table, "SELECT id, name FROM "+table)
+		}
 	}
+}
+
+func (s *sourcesServer) hasTable(t *testing.T, file, table string) (exists bool) {
+	db := s.openSQLite(t, file)
+	defer db.Close()
+	check(t, db.QueryRow("SELECT count(*) > 0 FROM sqlite_master WHERE name = ?", table).Scan(&exists))
+	return exists
 }
 
 // awaitRow waits until a query of one column finds a row in a SQLite target.
