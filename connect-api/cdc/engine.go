@@ -281,6 +281,7 @@ func (v *Version) columns(sendsOriginals bool) []rules.Column {
 
 			NeedsOriginals: described.NeedsOriginals && sendsOriginals,
 		}
+		columns[i].MayReplace = v.Absent
 		if len(c.Fill) <= tablestream.MaxFillBytes {
 			columns[i].Fill = c.Fill
 		}

@@ -76,6 +76,10 @@ type Version struct {
 	// IsGuessed says that the IDs of the columns were matched by their names, so that a rename looks like a drop.
 	IsGuessed bool
 
+	// Absent is for a table that keeps all columns which any of its rows has. It names those that the rows with a new column
+	// lack, and that may therefore have been renamed.
+	Absent []string
+
 	// Problem says why the log lacks changes of the table, and Statement what a user can run about it. The table is paused
 	// until it has a version without one.
 	Problem, Statement string

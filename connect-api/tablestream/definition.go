@@ -37,6 +37,10 @@ type Column struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 
+	// NameRank is above that of each column which had a similar name when this column got its own. If a target would give
+	// them the same name, it leaves that to the lowest rank, so that a table which is created again gets the same names.
+	NameRank int `json:"name_rank,omitempty"`
+
 	RenamedFrom   string `json:"renamed_from,omitempty"`   // its name in the source, if a rule renames it
 	ExtractedFrom string `json:"extracted_from,omitempty"` // the column of the source from whose JSON a rule makes it
 	ExtractedPath string `json:"extracted_path,omitempty"`

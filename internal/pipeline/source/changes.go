@@ -98,6 +98,9 @@ func (w *ChangeWriter) Add(c *Change) {
 		}
 	case !t.fits(c.Layout):
 		w.tables.MarkStale(t.Name, t.Number)
+	case t.projection != nil && w.settings.Rules.NoteCopy(&t.Table, t.projection, c.After):
+		w.tables.touch(t)
+		w.streams.settle() // which pauses the table
 	case t.stream.isSilent:
 		w.documents.Note(c.forDocuments(t.Name))
 	default:

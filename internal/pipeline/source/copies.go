@@ -40,10 +40,10 @@ func (x *copyIndex) remove(t *rules.Table) {
 	}
 }
 
-// affectsCopies reports whether a table may have a list of columns, or has a hidden column that was lost or renamed.
+// affectsCopies reports whether a table may have a list of columns, or has a hidden column that was lost, renamed or replaced.
 func (x *copyIndex) affectsCopies(t *rules.Table) bool {
 	for i := range t.Columns {
-		if len(t.Columns[i].FormerNames) > 0 && x.rules.HidesByName(t, i) {
+		if c := &t.Columns[i]; len(c.MayReplace) > 0 || len(c.FormerNames) > 0 && x.rules.HidesByName(t, i) {
 			return true
 		}
 	}
@@ -57,7 +57,7 @@ func (x *copyIndex) keyOf(t *rules.Table) string {
 		parts = append(parts, t.Name)
 	}
 	for _, c := range t.Columns {
-		parts = append(parts, c.Name, c.FormerNames, c.WasUnlisted)
+		parts = append(parts, c.Name, c.FormerNames, c.WasUnlisted, c.MayReplace)
 	}
 	return rules.Digest(parts...)
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // A plan proposes entries of types and extract from the first rows of some tables. It looks at them after the rules, so
-// a proposal tells nothing about a hidden value.
+// a proposal tells nothing about a hidden value. It also looks for the paths of extract in those rows.
 
 const (
 	maxSampleRows  = 1000
@@ -28,7 +28,8 @@ const (
 
 var errSampleIsFull = errors.New("the sample has enough rows")
 
-// sampleValues sets the Values of the tables that have wide decimals or documents, as far as it can read them in time.
+// sampleValues sets the Values of the tables that have wide decimals or documents, and warns of the paths that their rows
+// lack, as far as it can read them in time.
 func (d *dryRun) sampleValues(ctx context.Context, plan *tablescan.SourcePlan) {
 	ctx, cancel := context.WithTimeout(ctx, maxSampleTime)
 	defer cancel()
@@ -40,8 +41,15 @@ func (d *dryRun) sampleValues(ctx context.Context, plan *tablescan.SourcePlan) {
 			continue
 		}
 
-		if s := newSampler(members[0], planned.Definition); len(s.columns) > 0 {
-			_ = d.readSample(ctx, s) // the rows up to an error are a sample too
+		s := newSampler(members[0], planned.Definition)
+		s.paths = d.engine.rules.NewPathCheck(&s.table.Table)
+		if !s.needsRows() {
+			continue
+		}
+
+		_ = d.readSample(ctx, s) // the rows up to an error are a sample too
+		plan.Warnings = append(plan.Warnings, s.paths.Warnings()...)
+		if len(s.columns) > 0 {
 			s.Fields = s.survey.Fields()
 			planned.Values = &s.ValueSample
 		}
@@ -96,6 +104,7 @@ type sampler struct {
 	columns []int // of the definition
 	types   []*table.Type
 	survey  jsonfields.Survey
+	paths   *rules.PathCheck
 
 	rowsRead, bytesRead int
 }
@@ -115,16 +124,19 @@ func newSampler(t *sourceTable, d *tablestream.Definition) *sampler {
 	return s
 }
 
+func (s *sampler) needsRows() bool { return len(s.columns) > 0 || !s.paths.IsDone() }
+
 func (s *sampler) add(l *tableread.Layout, row *rules.Row) error {
 	switch {
-	case s.rowsRead >= maxSampleRows || s.bytesRead >= maxSampleBytes:
+	case s.rowsRead >= maxSampleRows || s.bytesRead >= maxSampleBytes || !s.needsRows():
 		return errSampleIsFull
 	case !s.table.fits(l):
 		return tablescan.ErrChanged
 	}
 
 	s.rowsRead, s.bytesRead = s.rowsRead+1, s.bytesRead+len(row.Data)
-	if !s.table.projection.Matches(row) {
+	s.paths.Add(row)
+	if len(s.columns) == 0 || !s.table.projection.Matches(row) {
 		return nil
 	}
 	fields, err := s.table.projection.AppendColumns(nil, row, s.columns)

@@ -16,18 +16,16 @@ func ExplainSwap(d schema.Dialect, original, shadow *schema.Table) (_ *Alteratio
 
 	session := schema.Session{Database: original.ID.Database, SQLMode: m.SQLMode}
 	a := &Alteration{Statement: d.Parse(m.Alter, session), Before: original}
-	kept, changesValues := 0, a.rewritesAll(shadow)
+	changesValues := a.rewritesAll(shadow)
 	for _, now := range shadow.Columns {
 		origin := original.Column(a.originOf(now.Name))
 		if namesake := original.Column(now.Name); namesake >= 0 && namesake != origin { // a tool may copy by names
 			return nil, "a column has got the name of another one"
 		}
 		if origin >= 0 {
-			kept++
 			changesValues = changesValues || !holdsSameValues(original.Columns[origin], now)
 		}
 	}
-	a.mayHideRenames = kept < len(shadow.Columns)
 
 	switch {
 	case changesValues:

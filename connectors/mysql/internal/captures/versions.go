@@ -17,8 +17,6 @@ import (
 type Alteration struct {
 	Statement *schema.Statement
 	Before    *schema.Table
-
-	mayHideRenames bool // the rows were copied, so a new column may have the values of a dropped one
 }
 
 // NextVersion returns the version of the capture's table for a table stream. known is the last one, which has no columns if
@@ -34,7 +32,7 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 	if a == nil || a.Before == nil || fingerprint(a.Before) != knownPrint {
 		a, v.IsGuessed, v.IsRewritten = nil, true, fingerprint(table) != knownPrint
 	} else {
-		v.IsGuessed, v.IsRewritten = a.mayHideRenames, a.rewritesAll(table)
+		v.IsRewritten = a.rewritesAll(table)
 	}
 
 	var taken []string

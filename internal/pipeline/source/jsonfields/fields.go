@@ -57,14 +57,21 @@ func (f *Field) Overlaps(other *Field) bool {
 	return slices.Equal(f.steps[:shared], other.steps[:shared])
 }
 
+// IsIn reports whether a valid document has the field, even if it is null there.
+func (f *Field) IsIn(document []byte) bool { return f.find(document).Exists() }
+
+func (f *Field) find(document []byte) gjson.Result {
+	start := slices.IndexFunc(document, func(b byte) bool { return b > ' ' })
+	if start < 0 || document[start] != '{' && document[start] != '[' { // gjson would search within a string
+		return gjson.Result{}
+	}
+	return gjson.GetBytes(document, f.query)
+}
+
 // Append appends the field's encoded value in a valid document to dst, which must not be nil. It returns nil if the
 // field is missing or null, and also if the type does not hold its value, in which case fits is false.
 func (f *Field) Append(dst, document []byte) (_ []byte, fits bool) {
-	start := slices.IndexFunc(document, func(b byte) bool { return b > ' ' })
-	if start < 0 || document[start] != '{' && document[start] != '[' { // gjson would search within a string
-		return nil, true
-	}
-	found := gjson.GetBytes(document, f.query)
+	found := f.find(document)
 	if found.Type == gjson.Null {
 		return nil, true
 	}

@@ -117,6 +117,15 @@ func (e *extractor) fieldIn(row *Row) []byte {
 }
 
 func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
+	document, fits := e.documentIn(row)
+	if document == nil {
+		return nil, fits
+	}
+	return e.Append(e.value[:0], document)
+}
+
+// documentIn returns the JSON of a row, or nil. It reports false if the row has a value there that is no JSON.
+func (e *extractor) documentIn(row *Row) (_ []byte, fits bool) {
 	if e.source < 0 || slices.Contains(row.Unavailable, e.source) {
 		return nil, true
 	}
@@ -140,7 +149,7 @@ func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
 	if e.from.Kind != table.JSON && !json.Valid(text) {
 		return nil, false
 	}
-	return e.Append(e.value[:0], text)
+	return text, true
 }
 
 // canHoldJSON reports whether a value of a type may be an object or an array, or the text of one.
@@ -175,7 +184,7 @@ func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable 
 
 	hidingOf := func(name string) hiding {
 		if r.extracts(name) {
-			return s.hidingOf(t, &Column{Column: tablestream.Column{Name: name}})
+			return s.hidingOf(t, columnNamed(name))
 		} else if i := t.Find(name); i >= 0 {
 			return cmp.Or(s.hidingOf(t, &t.Columns[i]), s.hidingAt(t, i)) // a mask counts even if it is unlisted
 		}
@@ -256,4 +265,46 @@ func (s *Set) DescribeOtherTypes(name tablestream.Name, column string, count int
 			"Choose another type in extract; json holds all values", name, column, e.From, e.Path, e.Type),
 		Count: count,
 	}, isExtracted
+}
+
+// PathCheck looks for the paths of extract in some rows of a table. A missing field is null, so a misspelled path would
+// otherwise only show as an empty column.
+type PathCheck struct {
+	table   tablestream.Name
+	rule    *rule
+	missing []*extractor   // whose fields no row has had so far
+	counts  map[string]int // of the documents, by the names of the extracted columns
+}
+
+// NewPathCheck returns a check that has seen no rows.
+func (s *Set) NewPathCheck(t *Table) *PathCheck {
+	extractors := s.extend(&Result{}, &Projection{}, t).extractors
+	return &PathCheck{table: t.Name, rule: s.ruleFor(t.Name), missing: extractors, counts: map[string]int{}}
+}
+
+// IsDone reports whether all fields were found.
+func (c *PathCheck) IsDone() bool { return len(c.missing) == 0 }
+
+// Add looks at a row of the source.
+func (c *PathCheck) Add(row *Row) {
+	c.missing = slices.DeleteFunc(c.missing, func(e *extractor) bool {
+		document, _ := e.documentIn(row)
+		if document == nil {
+			return false
+		}
+		c.counts[e.name]++
+		return e.IsIn(document)
+	})
+}
+
+// Warnings returns a message for each field that none of the documents has.
+func (c *PathCheck) Warnings() (messages []string) {
+	for _, e := range c.missing {
+		if given, count := c.rule.Extract[e.name], c.counts[e.name]; count > 0 {
+			messages = append(messages, fmt.Sprintf("table %s: column %s may be null in all rows, since %s has no field %s in "+
+				"the first rows (%d checked). Check the spelling and the case of its path in extract",
+				c.table, e.name, given.From, given.Path, count))
+		}
+	}
+	return messages
 }

@@ -39,6 +39,30 @@ func (s *Set) isListed(t *Table, column int) bool {
 	return !slices.ContainsFunc(s.rulesOf(t), func(r *rule) bool { return !s.lists(r, t, column) })
 }
 
+// listsAll reports whether a name passes the lists of all rules for a table.
+func (s *Set) listsAll(t *Table, name string) bool {
+	return !slices.ContainsFunc(s.rulesOf(t), func(r *rule) bool { return !r.listsName(name) })
+}
+
+// entriesFor returns the names under which the lists of a table have a column.
+func (s *Set) entriesFor(t *Table, column int) []string {
+	if s.describeLists(t) == nil || !s.isListed(t, column) {
+		return nil
+	}
+	return slices.DeleteFunc(t.Columns[column].names(), func(name string) bool { return !s.listsAll(t, name) })
+}
+
+// firstUnlistedNameOf returns the oldest name of an unlisted column that the lists lack. It returns none for a listed column.
+func (s *Set) firstUnlistedNameOf(t *Table, column int) []string {
+	c := &t.Columns[column]
+	for _, name := range slices.Concat(c.FormerNames, []string{c.Name}) {
+		if !s.listsAll(t, name) && !s.isListed(t, column) {
+			return []string{name}
+		}
+	}
+	return nil
+}
+
 // hidingAt returns what the rules do to the column with an index.
 func (s *Set) hidingAt(t *Table, column int) hiding {
 	if !s.isListed(t, column) {
@@ -69,7 +93,7 @@ func (s *Set) Ignores(name tablestream.Name, column string) bool {
 }
 
 // noteNewlyListed sets WasUnlisted in the next columns of a table. If their IDs are guessed, a new column may be any
-// that has vanished, and two columns may have swapped their names.
+// that has vanished.
 func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
 	if s.describeLists(t) == nil {
 		return
@@ -83,8 +107,7 @@ func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
 
 		mayBeRenamed := isGuessed && !next.hasID(old.ID)
 		for i, c := range columns {
-			mayBeSwapped := isGuessed && i == at && len(columns) == len(t.Columns)
-			if c.ID == old.ID || mayBeSwapped || mayBeRenamed && !t.hasID(c.ID) {
+			if c.ID == old.ID || mayBeRenamed && !t.hasID(c.ID) {
 				columns[i].WasUnlisted = s.isListed(next, i)
 			}
 		}
@@ -97,14 +120,10 @@ func (s *Set) noteUnlistedOf(t, original *Table) {
 	isGone := func(name string) bool { return original.Find(name) < 0 }
 	mayHaveLost := slices.ContainsFunc(original.Lost, isGone) && t.hasColumnsOf(original)
 	for i, c := range original.Columns {
-		if t.Find(c.Name) >= 0 && (mayHaveLost || c.WasUnlisted || !s.isListed(original, i)) {
+		if t.Find(c.Name) >= 0 && (mayHaveLost || c.WasUnlisted || len(c.MayReplace) > 0 || !s.isListed(original, i)) {
 			t.UnlistedElsewhere = addTo(t.UnlistedElsewhere, c.Name)
 		}
 	}
-}
-
-func (t *Table) hasID(id string) bool {
-	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.ID == id })
 }
 
 // checkLists returns an error if a table may show values that a list has excluded.
@@ -116,7 +135,7 @@ func (s *Set) checkLists(t *Table) error {
 		}
 	}
 	for _, name := range t.Lost {
-		if t.Find(name) < 0 && slices.ContainsFunc(s.rulesOf(t), func(r *rule) bool { return !r.listsName(name) }) {
+		if t.Find(name) < 0 && !s.listsAll(t, name) {
 			return fmt.Errorf("table %s lacks the unlisted column %s, and may have its values under a listed name", t.Name, name)
 		}
 	}

@@ -47,6 +47,8 @@ type Projection struct {
 	mac     hash.Hash
 	text    []byte // reused
 
+	pairs []columnPair // see [Set.NoteCopy]
+
 	sendsOriginals bool
 
 	runs []int // see findRuns; the outputs are complete before the first row

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -94,4 +95,40 @@ func (r *rule) checkNewNames(t *Table) error {
 // IndexInRules returns the index of the replicated column to which rules refer with a name, or -1.
 func IndexInRules(columns []tablestream.Column, name string) int {
 	return slices.IndexFunc(columns, func(c tablestream.Column) bool { return c.NameInRules() == name })
+}
+
+// rankNames sets the NameRank of the next columns of a table. indexBefore returns the index that one of them had in the
+// table, or -1.
+func rankNames(columns []Column, t *Table, indexBefore func(Column) int) {
+	if len(t.Columns) == 0 {
+		return
+	}
+
+	var named []int // the columns that have just got their names
+	for i, c := range columns {
+		if at := indexBefore(c); at >= 0 && looksAlike(t.Columns[at].Name, c.Name) {
+			columns[i].NameRank = t.Columns[at].NameRank
+		} else {
+			columns[i].NameRank, named = 0, append(named, i)
+		}
+	}
+
+	for _, i := range named {
+		for j, older := range columns {
+			if looksAlike(older.Name, columns[i].Name) && !slices.Contains(named, j) {
+				columns[i].NameRank = max(columns[i].NameRank, older.NameRank+1)
+			}
+		}
+	}
+}
+
+// looksAlike reports whether two names have the same letters and digits, in any case.
+func looksAlike(a, b string) bool {
+	keep := func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return r
+		}
+		return -1
+	}
+	return a == b || strings.EqualFold(strings.Map(keep, a), strings.Map(keep, b))
 }

@@ -96,7 +96,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 
 	key, err := s.keyOf(t)
 	p.note(cmp.Or(err, r.checkNewNames(t), s.checkMasks(t)))
-	projection.key = make([]int, len(key))
+	projection.key, projection.pairs = make([]int, len(key)), s.pairsOf(t)
 	for i := range t.Columns {
 		hidden := s.hidingOf(t, &t.Columns[i])
 		if hidden != shown { // so that no target keeps the values that it had before
@@ -110,7 +110,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 		p.noteHash(projection, o)
 
 		// Such a new column needs a load, and a hidden value must not be sent.
-		if hidden != shown || t.Columns[i].WasUnlisted || slices.Contains(key, i) {
+		if hidden != shown || t.Columns[i].WasUnlisted || len(t.Columns[i].MayReplace) > 0 || slices.Contains(key, i) {
 			o.Fill = ""
 		}
 		if inKey := slices.Index(key, i); inKey >= 0 {

@@ -23,6 +23,10 @@ type Table struct {
 	Dropped []string `json:"dropped,omitempty"`
 	Lost    []string `json:"lost,omitempty"`
 
+	// These are explained in replacements.go. Vacated has the hidden names that columns have given up since the last approval.
+	Vacated    []string `json:"vacated,omitempty"`
+	LostListed []string `json:"lost_listed,omitempty"`
+
 	MayBeCopy bool `json:"may_be_copy,omitempty"` // it is newer than the connector, and none of its rows was sent yet
 
 	// UnlistedElsewhere names the columns that it may have copied from a table whose list excludes them.
@@ -34,7 +38,13 @@ type Column struct {
 	tablestream.Column
 	FormerNames []string `json:"former_names,omitempty"`
 	WasUnlisted bool     `json:"was_unlisted,omitempty"` // see lists.go
+
+	// These are explained in replacements.go.
+	IsAdded    bool     `json:"added,omitempty"`
+	MayReplace []string `json:"may_replace,omitempty"`
 }
+
+func columnNamed(name string) *Column { return &Column{Column: tablestream.Column{Name: name}} }
 
 func (c *Column) names() []string {
 	return append([]string{c.Name}, c.FormerNames...)
@@ -53,6 +63,12 @@ func (t *Table) Find(name string) int {
 	}
 	return -1
 }
+
+func (t *Table) indexOfID(id string) int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.ID == id })
+}
+
+func (t *Table) hasID(id string) bool { return t.indexOfID(id) >= 0 }
 
 func addTo[T comparable](set []T, added ...T) []T {
 	for _, element := range added {
@@ -104,14 +120,12 @@ func (s *Set) Withholds(t *Table, column int) bool {
 
 // hiddenNamesOf returns the names under which a column is hidden.
 func (s *Set) hiddenNamesOf(t *Table, c *Column) []string {
-	return slices.DeleteFunc(c.names(), func(name string) bool {
-		return s.hidingOf(t, &Column{Column: tablestream.Column{Name: name}}) == shown
-	})
+	return slices.DeleteFunc(c.names(), func(name string) bool { return s.hidingOf(t, columnNamed(name)) == shown })
 }
 
 // lostNamesOf returns what a table notes in Lost when a column vanishes that may have been renamed.
 func (s *Set) lostNamesOf(t *Table, column int) []string {
-	names := s.hiddenNamesOf(t, &t.Columns[column])
+	names := addTo(s.hiddenNamesOf(t, &t.Columns[column]), t.Columns[column].MayReplace...)
 	if !s.isListed(t, column) {
 		return addTo(names, t.Columns[column].Name)
 	}
@@ -127,7 +141,7 @@ func (s *Set) Rename(t *Table, to tablestream.Name) {
 }
 
 // Alter gives a table other columns. One with a known ID is the same column as before. isGuessed says that the IDs come from
-// the names, so that a column which seems to be dropped may have been renamed.
+// the names, so that a column which seems to be dropped may have been renamed. MayReplace is kept only in a new column.
 func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 	isReshaped := false
 	for i := range columns {
@@ -154,6 +168,8 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 	}
 
 	s.noteNewlyListed(t, columns, isGuessed)
+	s.noteReplacements(t, columns, isGuessed)
+	rankNames(columns, t, func(c Column) int { return t.indexOfID(c.ID) })
 	if t.Columns = columns; isReshaped {
 		t.Reshapes++
 	}
@@ -164,22 +180,29 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	t.FormerNames = addTo(t.FormerNames, predecessor.FormerNames...)
 	t.Dropped, t.Lost = addTo(t.Dropped, predecessor.Dropped...), addTo(t.Lost, predecessor.Lost...)
 	t.MayBeCopy = t.MayBeCopy && predecessor.MayBeCopy
+	t.Vacated, t.LostListed = addTo(t.Vacated, predecessor.Vacated...), addTo(t.LostListed, predecessor.LostListed...)
+
 	t.Columns = slices.Clone(t.Columns)
-	if len(t.Columns) == 0 { // Alter will compare them with its own
-		for at := range predecessor.Columns {
-			t.Lost = addTo(t.Lost, s.lostNamesOf(predecessor, at)...)
-		}
-		return
+	isWatched := len(predecessor.Columns) > 0 && s.hasHidingRule(t)
+	for i := range t.Columns {
+		t.Columns[i].IsAdded = isWatched
 	}
 
 	for at, old := range predecessor.Columns {
-		if i := t.Find(old.Name); i >= 0 {
-			t.Columns[i].FormerNames = addTo(t.Columns[i].FormerNames, old.FormerNames...)
-			t.Columns[i].WasUnlisted = old.WasUnlisted
-		} else {
+		i := t.Find(old.Name)
+		if i < 0 { // if the table's columns are not known yet, the name only counts if it is still missing then
 			t.Lost = addTo(t.Lost, s.lostNamesOf(predecessor, at)...)
+			t.LostListed = addTo(t.LostListed, s.entriesFor(predecessor, at)...)
+			continue
 		}
+
+		c := &t.Columns[i]
+		c.FormerNames, c.MayReplace = addTo(c.FormerNames, old.FormerNames...), addTo(c.MayReplace, old.MayReplace...)
+		c.WasUnlisted, c.IsAdded = old.WasUnlisted, old.IsAdded
 	}
+	rankNames(t.Columns, predecessor, func(c Column) int {
+		return slices.IndexFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name })
+	})
 }
 
 // NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
@@ -199,11 +222,12 @@ func (s *Set) NoteOriginal(t, original *Table) {
 
 	for i := range original.Columns {
 		old := &original.Columns[i]
-		if len(old.FormerNames) == 0 {
+		if len(old.FormerNames)+len(old.MayReplace) == 0 {
 			continue
 		}
 		if j := t.Find(old.Name); j >= 0 {
-			t.Columns[j].FormerNames = addTo(t.Columns[j].FormerNames, s.hiddenNamesOf(original, old)...)
+			c := &t.Columns[j]
+			c.FormerNames, c.MayReplace = addTo(c.FormerNames, s.hiddenNamesOf(original, old)...), addTo(c.MayReplace, old.MayReplace...)
 		}
 	}
 }
@@ -216,11 +240,12 @@ func (t *Table) hasColumnsOf(other *Table) bool {
 // Approve notes that a user has looked at a table, and wants it sent with the masks that it has.
 func (s *Set) Approve(t *Table) {
 	t.Dropped, t.Lost, t.MayBeCopy = addTo(t.Dropped, s.missingHidden(t)...), nil, false
-	t.UnlistedElsewhere = nil
+	t.UnlistedElsewhere, t.Vacated, t.LostListed = nil, nil, nil
 
 	t.Columns = slices.Clone(t.Columns)
 	for i := range t.Columns {
-		t.Columns[i].WasUnlisted = false
+		c := &t.Columns[i]
+		c.WasUnlisted, c.IsAdded, c.MayReplace = false, false, nil
 	}
 }
 
@@ -247,6 +272,9 @@ func (s *Set) checkMasks(t *Table) error {
 	if err := s.checkLists(t); err != nil {
 		return fmt.Errorf("%w. %s", err, advice)
 	}
+	if err := s.checkReplacements(t); err != nil {
+		return err
+	}
 	if !t.MayBeCopy || !s.ruleFor(t.Name).isCatchAll() {
 		return nil
 	}
@@ -254,7 +282,7 @@ func (s *Set) checkMasks(t *Table) error {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		hides := func(r *rule) bool {
-			return slices.ContainsFunc(c.names(), func(name string) bool { return containsFold(r.hiddenNames(), name) })
+			return slices.ContainsFunc(addTo(c.names(), c.MayReplace...), func(name string) bool { return containsFold(r.hiddenNames(), name) })
 		}
 		if j := slices.IndexFunc(s.rules, hides); j >= 0 && !s.Hides(t, i) {
 			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",

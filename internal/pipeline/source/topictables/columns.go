@@ -391,7 +391,7 @@ func (t *Table) warnf(code, column, format string, args ...any) {
 	}
 }
 
-// checkHidden returns an obstacle if a hidden column may have been renamed. Plain JSON often leaves members out, and so
+// checkHidden returns an obstacle if a hidden or listed column may have been renamed. Plain JSON often leaves members out, and so
 // may the old row of an event. There, a hidden column only counts as missing if the message also brings a new one.
 func (g *growth) checkHidden(row *connectapi.Schema) error {
 	t, e := g.Table, g.event
@@ -418,7 +418,37 @@ func (g *growth) checkHidden(row *connectapi.Schema) error {
 				"Add that name to the rule if so, and resume the table", field)
 		}
 	}
+	if t.HasEvents && !mayOmit {
+		if problem := g.checkNewFields(names); problem != nil {
+			return &Obstacle{problem, accept}
+		}
+	}
 	accept()
+	return nil
+}
+
+// checkNewFields returns an error if a new field of an event may be a listed column that the event lacks. It may also be a
+// hidden column that follows it, since a renamed column keeps its place, and a new one with its name is added at the end.
+func (g *growth) checkNewFields(names []string) error {
+	t, set := g.Table, g.settings.rules
+	for place, name := range names {
+		if len(t.columnsOf(t.Columns, name)) > 0 || len(t.columnsOf(g.columns, name)) == 0 {
+			continue
+		}
+
+		isShown := !set.HidesName(t.Name, name)
+		for i := range t.Columns {
+			field := fieldOf(&t.Columns[i])
+			switch at := slices.Index(names, field); {
+			case at < 0 && len(t.rule.Columns) > 0 && !isShown && !set.Withholds(&t.Table, i):
+				return fmt.Errorf("it lacks the listed column %s, and may have its values in %s. Correct the list in columns, "+
+					"or resume the table to go on without those values", field, name)
+			case at > place && isShown && !g.event.isInferred && set.HidesByName(&t.Table, i):
+				return fmt.Errorf("it may have the values of the hidden column %s in %s. Hide that column too, or if nothing has "+
+					"to be hidden, resume the table", field, name)
+			}
+		}
+	}
 	return nil
 }
 

@@ -296,6 +296,24 @@ func TestAHiddenColumnThatMayBeRenamedPausesItsTable(t *testing.T) {
 	w.expect("id:1 mail:a")
 }
 
+func TestANewFieldThatMayBeAHiddenOrListedColumnPausesItsTable(t *testing.T) {
+	const email, mail = `{"field":"email","type":"string"}`, `{"field":"mail","type":"string"}`
+	for _, c := range []struct{ rule, fields, row, want string }{
+		{`"columns":["id","email"]`, mail, `{"id":1,"mail":"b"}`, "lacks the listed column email"},
+		{`"exclude":["email"]`, mail + "," + email, `{"id":1,"mail":"a","email":"b"}`, "hidden column email in mail"},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			w := newWorld(t, 1, `[{"match":"*",`+c.rule+`}]`)
+
+			w.put(0, `{"id":1}`, withSchema(email, eventOf("mysql", "c", "null", `{"id":1,"email":"a"}`)),
+				withSchema(c.fields, eventOf("mysql", "u", "null", c.row)))
+			w.catchUp()
+
+			w.expectStatus(c.want)
+		})
+	}
+}
+
 func TestAFilterGetsUnchangedToastValues(t *testing.T) {
 	w := newWorld(t, 1, `[{"match":"*","where":"row.n > 1"}]`)
 
