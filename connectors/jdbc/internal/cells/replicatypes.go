@@ -16,6 +16,9 @@ const (
 	KeyBytes = "VARBINARY"
 )
 
+// orderedTypes has the types that stand in a key of PostgreSQL for those that it can't compare.
+var orderedTypes = map[string]string{"JSON[]": "JSONB[]", "XML": "TEXT", "XML[]": "TEXT[]", "POINT": "BYTEA"}
+
 // ReplicaType returns the type of a column in a replica. Unlike NewType it keeps the precision of decimals, and holds all values that
 // the database can.
 func ReplicaType(d sqldb.Dialect, t *table.Type, isKey bool) string {
@@ -45,6 +48,8 @@ func ReplicaType(d sqldb.Dialect, t *table.Type, isKey bool) string {
 	}
 
 	switch {
+	case isKey && isPostgreSQL && orderedTypes[native] != "":
+		return orderedTypes[native]
 	case isKey && native == "LONGTEXT":
 		return KeyText
 	case isKey && native == "LONGBLOB":

@@ -91,6 +91,8 @@ func (d designer) addType(i int, details *tablestream.ColumnDetails) {
 	case !d.isSameKind:
 		o.SQL = d.fromMySQL(c, details)
 		d.Types[i] = o.SQL
+	case c.IsKey && slices.Contains(unorderedTypes, strings.TrimSuffix(details.Type, "[]")):
+		d.omit(o.String(), "PostgreSQL can't have the type "+details.Type+" in a key")
 	case !CanWrite(c.Type, details.Type):
 		d.omit(o.String(), "its values can't be written as "+details.Type)
 	default:
@@ -102,6 +104,9 @@ func (d designer) addType(i int, details *tablestream.ColumnDetails) {
 		d.add(o)
 	}
 }
+
+// unorderedTypes are the types of PostgreSQL that no B-tree can hold. A rule may name such a column as a table's key.
+var unorderedTypes = []string{"json", "jsonpath", "xml", "point", "line", "lseg", "box", "path", "polygon", "circle"}
 
 // isConverted reports whether a column has a type that a user has chosen.
 func isConverted(c *replica.Column) bool { return c.Conversion.To != "" }
