@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAcceptance(t *testing.T) {
 	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)

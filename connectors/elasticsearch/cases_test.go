@@ -20,6 +20,8 @@ import (
 
 // TestVersionConflictsAreNeverSilent holds case C055: a key has a record at offset 9, and then one at a lower offset of
 // another partition or topic, or the same one again.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestVersionConflictsAreNeverSilent(t *testing.T) {
 	tier.In(t, tier.Full)
 	es, ix := realServer(t), index(t)
@@ -72,6 +74,8 @@ func (r *run) awaitIdle(t *testing.T) {
 }
 
 // TestTopicsWhoseNamesNoIndexMayHave holds case C057.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestTopicsWhoseNamesNoIndexMayHave(t *testing.T) {
 	es := realServer(t)
 	longest := strings.Repeat("L", 249)
@@ -153,6 +157,7 @@ func TestIgnoredDocumentsGoByTheirStatus(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTombstones(t *testing.T) {
 	es, ix := realServer(t), index(t)
 
@@ -177,6 +182,8 @@ func TestTombstones(t *testing.T) {
 
 // TestOlderRecordAfterADelete replays a record whose document was deleted. The server knows the version of the delete for
 // index.gc_deletes. After that the document is back, until the replay reaches the tombstone.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestOlderRecordAfterADelete(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"settings":{"index.gc_deletes":"1h"}}`, 200)

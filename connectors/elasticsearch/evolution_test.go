@@ -34,6 +34,7 @@ func countHits(t *testing.T, es *testenv.Elasticsearch, index, query string) int
 	return int(do(t, es, "POST", "/"+index+"/_count", `{"query":`+query+`}`, 200)["count"].(float64))
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChangedTypeFailsTheRecordAndItsRemedyWorks(t *testing.T) {
 	tier.In(t, tier.Full)
 	es := realServer(t)
@@ -116,6 +117,7 @@ func TestWhichMappingsHoldWhichTypes(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFieldsOfATemplateComeFirst(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/_index_template/"+ix,
@@ -170,6 +172,7 @@ func TestWhichChangesOfAColumnKeepItsField(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadFromASnapshotGivesAFieldItsNewType(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	datetime := connectapi.NewSchema(connectapi.TypeInt64).Name(debeziumTime + "Timestamp").MustBuild()
@@ -195,6 +198,7 @@ func TestReloadFromASnapshotGivesAFieldItsNewType(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTimestampsOfFourDigitsAreNoYears(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	timestamp := connectapi.NewTimestamp().MustBuild()
@@ -218,6 +222,7 @@ func TestTimestampsOfFourDigitsAreNoYears(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTaskThatHasStoodStillSendsNothing(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	sink := newRun(t, ix, es.URL, map[string]string{"linger.ms": "60000"})
@@ -231,6 +236,7 @@ func TestTaskThatHasStoodStillSendsNothing(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFractionsInAGuessedIntegerAreWarnedOfAlthoughSchemasAreIgnored(t *testing.T) {
 	for _, isMappedBefore := range []bool{true, false} {
 		sink := newRun(t, index(t), realServer(t).URL, map[string]string{"schema.ignore": "true"})

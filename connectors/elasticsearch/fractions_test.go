@@ -6,6 +6,8 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestFractionsWithoutASchemaAreNoticedInAFieldOfIntegers(t *testing.T) {
 	es := realServer(t)
 	for name, c := range map[string]struct {

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func ticket(t *testing.T) rec {
 	t.Helper()
 	values := map[string]any{"id": int32(1), "note": "2026-01-01", "price": 2.5}

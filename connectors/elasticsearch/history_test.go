@@ -13,6 +13,8 @@ import (
 
 // TestRecordsOfARecreatedTopicAreNewer proves that documents of a topic that was deleted and created again replace those of
 // the one before, although their offsets are lower, and that what comes again of either changes nothing.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestRecordsOfARecreatedTopicAreNewer(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -61,6 +63,8 @@ func TestRecordsOfARecreatedTopicAreNewer(t *testing.T) {
 
 // TestLostNotesOfHistoriesAreMended removes what the index notes: a task that meets a document of a later history fails, and
 // the next one writes.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestLostNotesOfHistoriesAreMended(t *testing.T) {
 	tier.In(t, tier.Full)
 	es := realServer(t)
@@ -87,6 +91,8 @@ func TestLostNotesOfHistoriesAreMended(t *testing.T) {
 }
 
 // TestIDsOfARecreatedTopic proves that documents whose ids are made of offsets are not replaced by those of another topic.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestIDsOfARecreatedTopic(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -102,6 +108,7 @@ func TestIDsOfARecreatedTopic(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRestoredTopicWithoutKeysGivesAWarning(t *testing.T) {
 	tier.In(t, tier.Full)
 	es, ix := realServer(t), index(t)

@@ -40,6 +40,7 @@ func (r *run) checkNoWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	start := func(history string, more map[string]string) *run {
@@ -86,6 +87,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	rebuilt.checkNoWarning(t)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOnlyKeyFieldsThatMakeTheIDCountAsAChange(t *testing.T) {
 	es := realServer(t)
 	all, chosen := newRun(t, index(t), es.URL, nil), newRun(t, index(t), es.URL, map[string]string{"key.fields": "id"})
@@ -154,6 +156,7 @@ func TestWhichChangesOfAKeysTypeAreShown(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAChangedTypeOfTheKeyIsShownAfterARestart(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	var r *run

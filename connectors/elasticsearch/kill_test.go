@@ -35,6 +35,8 @@ func change(i int) (id string, v map[string]any) {
 
 // TestKilledPluginLosesNothing: SIGKILL again and again in the middle of a load; each time the next process begins where
 // the last one said that all is durable. In the end the index equals what the records add up to.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestKilledPluginLosesNothing(t *testing.T) {
 	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)
@@ -190,6 +192,8 @@ func TestNothingIsLeftBehind(t *testing.T) {
 }
 
 // The plugin's worker ends the task at a failed record, as it does with errors.tolerance=none.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestRecordsBeforeAFailingOneAreCommitted(t *testing.T) {
 	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)

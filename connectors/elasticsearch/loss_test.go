@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // resume starts a task of a connector that has the name of its topic, at a committed offset.
 func resume(t *testing.T, topic string, committed int64, more map[string]string) *run {
 	t.Helper()

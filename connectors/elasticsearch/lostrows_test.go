@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestKeyFieldsThatAreTheWholeKeyGetNoWarning(t *testing.T) {
 	r := newRun(t, index(t), realServer(t).URL, map[string]string{"key.fields": "line,id"})
 

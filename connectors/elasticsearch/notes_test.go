@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestNotesAreRestoredAfterAnOlderMetaWasPutBack(t *testing.T) {
 	tier.In(t, tier.Full)
 	es, index := testenv.SharedElasticsearch(t), strings.ToLower(t.Name())

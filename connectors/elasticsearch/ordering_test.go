@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // arrival is a record of the document k. With isNewTask, another task gets it than the record before.
 type arrival struct {
 	partition      int32

@@ -22,6 +22,8 @@ import (
 )
 
 // TestIDsOnARealServer: what goes in as a key is the id, byte for byte; what cannot be fails alone.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestIDsOnARealServer(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -54,6 +56,8 @@ func fieldTypes(t *testing.T, es *testenv.Elasticsearch, ix string) map[string]a
 }
 
 // TestMappingsOnARealServer: made from the first schema, added to for later ones, and every type's JSON fits its mapping.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestMappingsOnARealServer(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -95,6 +99,7 @@ func TestMappingsOnARealServer(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestMappingsOfOthersAreRespected(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -115,6 +120,7 @@ func TestMappingsOfOthersAreRespected(t *testing.T) {
 	contains(t, failed[0].Error(), "strict_dynamic_mapping_exception", "[b]")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSchemaIgnoreLeavesMappingsToTheServer(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -128,6 +134,8 @@ func TestSchemaIgnoreLeavesMappingsToTheServer(t *testing.T) {
 }
 
 // TestBlocksAreWaitedFor: an index that takes no writes, for a while.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestBlocksAreWaitedFor(t *testing.T) {
 	es := realServer(t)
 	for _, block := range []string{"write", "read_only_allow_delete"} {
@@ -163,6 +171,8 @@ func TestBlocksAreWaitedFor(t *testing.T) {
 }
 
 // TestClosedIndexIsWaitedFor: it is not the documents' fault.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestClosedIndexIsWaitedFor(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -180,6 +190,8 @@ func TestClosedIndexIsWaitedFor(t *testing.T) {
 }
 
 // TestIndexThatMayNotBeMade: the task fails and says why; no document is said to be at fault, or dropped.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestIndexThatMayNotBeMade(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)
@@ -197,6 +209,8 @@ func TestIndexThatMayNotBeMade(t *testing.T) {
 }
 
 // TestCircuitBreakerIsWaitedFor: requests are refused with 429 while memory is short.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestCircuitBreakerIsWaitedFor(t *testing.T) {
 	if strings.HasPrefix(os.Getenv("ES_VERSION"), "9.") {
 		t.Skip("Elasticsearch 9 does not refuse bulk requests for this breaker")
@@ -480,6 +494,8 @@ func TestValidation(t *testing.T) {
 }
 
 // TestLargeDecimalsKeepTheirDigits: the document holds them, whatever the index does.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestLargeDecimalsKeepTheirDigits(t *testing.T) {
 	es := realServer(t)
 	ix := index(t)

@@ -22,6 +22,7 @@ func mustFinishReload(t *testing.T, settings map[string]string) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadReplacesAnIndexInOneStep(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{
@@ -54,6 +55,7 @@ func TestReloadReplacesAnIndexInOneStep(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadKeepsAnIndexThatAUserHasPutBehindTheAlias(t *testing.T) {
 	es, alias := realServer(t), index(t)
 	do(t, es, "PUT", "/"+alias+"-v1", `{"aliases":{"`+alias+`":{"is_write_index":true}}}`, 200)
@@ -68,6 +70,7 @@ func TestReloadKeepsAnIndexThatAUserHasPutBehindTheAlias(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadRefusesToLoseTheDocumentsOfAnotherTopic(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	other := newRun(t, "other", es.URL, map[string]string{"index.name.format": ix})
@@ -80,6 +83,7 @@ func TestReloadRefusesToLoseTheDocumentsOfAnotherTopic(t *testing.T) {
 	contains(t, fmt.Sprint(err), "also has documents of topic other")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestForcedReloadForgetsTheTopicsThatItLeavesOut(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	other := newRun(t, "other", es.URL, map[string]string{"index.name.format": ix})
@@ -96,6 +100,7 @@ func TestForcedReloadForgetsTheTopicsThatItLeavesOut(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadFromTheTopicDoesNotUndoOneFromASnapshot(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	fromSnapshot := reloadConfig(es.URL, ix, "snapshot")
@@ -128,6 +133,7 @@ func TestReloadDropsRecordsOnlyIfAskedTo(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadPutsAnEmptyIndexInPlaceOnlyByForce(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"settings":{"refresh_interval":-1}}`, 200)
@@ -153,6 +159,7 @@ func TestReloadPutsAnEmptyIndexInPlaceOnlyByForce(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadOfAnEmptyTableDoesNotLeaveTheOldDocuments(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix+"/_doc/old", `{}`, 201)
@@ -167,6 +174,7 @@ func TestReloadOfAnEmptyTableDoesNotLeaveTheOldDocuments(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadDoesNotPutAnIndexInPlaceThatWasDeletedMeanwhile(t *testing.T) {
 	for name, lastCheck := range map[string]time.Time{"noticed": {}, "unnoticed": time.Now().Add(time.Hour)} {
 		t.Run(name, func(t *testing.T) {
@@ -189,6 +197,7 @@ func TestReloadDoesNotPutAnIndexInPlaceThatWasDeletedMeanwhile(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadOfAMissingIndexFollowsItsTemplate(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	template := `{"index_patterns":["` + ix + `"],"template":{"mappings":{"properties":{"sku":{"type":"keyword"}}}}}`
@@ -205,6 +214,7 @@ func TestReloadOfAMissingIndexFollowsItsTemplate(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadDoesNotDropMostDocuments(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	for id := range 4 {
@@ -216,6 +226,7 @@ func TestReloadDoesNotDropMostDocuments(t *testing.T) {
 	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, settings), nil)), "only 1 of the 4 documents")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	for id := range 2 {
@@ -234,6 +245,8 @@ func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
 }
 
 // The sink itself has not seen the new topic, and upserts have no versions.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	first, second := rec{key: text("a"), value: jsonValue(`{}`)}, rec{key: text("b"), value: jsonValue(`{}`)}
@@ -260,6 +273,7 @@ func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadEndsTheDefaultsThatEarlierVersionsHaveMapped(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{

@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/indices"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // writeRow writes the document "a", with a field whose type Elasticsearch would not guess.
 func (r *run) writeRow(t *testing.T, n int8) {
 	t.Helper()

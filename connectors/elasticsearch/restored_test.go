@@ -7,6 +7,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestRestoredIndexIsNoticed(t *testing.T) {
 	tier.In(t, tier.Full)
 	es := realServer(t)

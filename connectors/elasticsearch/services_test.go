@@ -33,6 +33,7 @@ func asServerless(t *testing.T, address string) string {
 	return server.URL
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadOnServerlessCountsAndSwaps(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	for id := range 4 {

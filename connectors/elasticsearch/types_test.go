@@ -159,6 +159,7 @@ func typeCases() map[string]typeCase {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValuesOfAllTypesArriveOrGetACondition(t *testing.T) {
 	es, ix, cases := realServer(t), index(t), typeCases()
 	var mapped []string
@@ -195,6 +196,7 @@ func TestValuesOfAllTypesArriveOrGetACondition(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysWithValuesThatAreReplacedKeepTheirIDs(t *testing.T) {
 	key := connectapi.NewStruct("key").Field("at", named(connectapi.TypeInt64, "time.MicroTimestamp")).
 		Field("f", connectapi.Float64Schema).MustBuild()
@@ -206,6 +208,7 @@ func TestKeysWithValuesThatAreReplacedKeepTheirIDs(t *testing.T) {
 	wantDocuments(t, r, `{"9223372036825200|+Inf":{"at":"9999-12-31T23:59:59.999999Z","f":null}}`)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAJSONColumnIsSearchableByItsMembers(t *testing.T) {
 	const value = `{"colour":"red","size":{"w":3},"n":12345678901234567890,"f":1.0}`
 	es, schema := realServer(t), named(connectapi.TypeString, "data.Json")
@@ -224,6 +227,8 @@ func TestAJSONColumnIsSearchableByItsMembers(t *testing.T) {
 }
 
 // TestAPointIsFoundByDistance holds case C092.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestAPointIsFoundByDistance(t *testing.T) {
 	tier.In(t, tier.Full)
 	schema := connectapi.NewStruct("io.debezium.data.geometry.Point").
@@ -246,6 +251,7 @@ func TestAPointIsFoundByDistance(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFieldsWhoseNamesAreRefusedGetOthers(t *testing.T) {
 	es, one := realServer(t), int32(1)
 	var reserved []any
@@ -290,6 +296,7 @@ func TestDottedNamesThatTheIndexTakesAreKept(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAWideTableRaisesTheLimitOfFields(t *testing.T) {
 	tier.In(t, tier.Full)
 	var pairs []any
@@ -303,6 +310,7 @@ func TestAWideTableRaisesTheLimitOfFields(t *testing.T) {
 	contains(t, r.sourceOf(t, "a"), `"q519":"a"`)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestALimitOfFieldsThatStaysIsNamed(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"settings":{"`+cluster.FieldLimitSetting+`":1}}`, 200)
@@ -325,6 +333,7 @@ func TestALimitOfFieldsThatStaysIsNamed(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLongKeysGetAHashAsTheirID(t *testing.T) {
 	long := strings.Repeat("x", 511) + "é"
 	r := newRun(t, index(t), realServer(t).URL, map[string]string{"behavior.on.null.values": "DELETE"})

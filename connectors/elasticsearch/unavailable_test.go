@@ -19,6 +19,7 @@ import (
 
 const placeholder = "__debezium_unavailable_value"
 
+//tier:long It runs a hand-written connector with real servers.
 func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
 	for schema, value := range map[*connectapi.Schema]any{connectapi.StringSchema: placeholder, connectapi.BytesSchema: []byte(placeholder)} {
 		sink := newRun(t, index(t), realServer(t).URL, nil)
@@ -30,6 +31,7 @@ func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestUpsertKeepsValuesThatTheSourceHasLeftOut(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	sink := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
@@ -78,6 +80,7 @@ func wantDocuments(t *testing.T, sink *run, want string) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLeftOutValuesAreKeptInBatchesAndReplays(t *testing.T) {
 	changes := []rec{
 		lacking("a", `{"body":"gone","n":1,"size":null}`, `["size"]`),
@@ -113,6 +116,7 @@ func TestLeftOutValuesAreKeptInBatchesAndReplays(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDocumentWhoseKeyChangesGetsNoValuesOfAnotherOne(t *testing.T) {
 	sink := newRun(t, index(t), realServer(t).URL, map[string]string{"behavior.on.null.values": "DELETE", "linger.ms": "60000"})
 	sink.write(t, lacking("a", `{"body":"first"}`, ""), lacking("b", `{"body":"second"}`, ""))
@@ -124,6 +128,7 @@ func TestDocumentWhoseKeyChangesGetsNoValuesOfAnotherOne(t *testing.T) {
 	sink.awaitWarning(t, "no earlier ones to keep")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestStoredValuesMayBeLargerThanAnAnswerAndARequest(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"settings":{"number_of_shards":3},"mappings":{"dynamic":false}}`, http.StatusOK)

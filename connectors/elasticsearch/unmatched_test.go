@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/validation"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFieldTypesCountWithoutASchemaAndByTheOriginalTopic(t *testing.T) {
 	es := realServer(t)
 	withSchema := rowWith(t, "a", "qty", connectapi.Int32Schema, int32(2))
@@ -38,6 +39,7 @@ func TestFieldTypesCountWithoutASchemaAndByTheOriginalTopic(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChosenTypeThatTheIndexRefusesFailsNoRecordWithoutASchema(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{"a":{"type":"long"}}}}`, 200)
@@ -52,6 +54,7 @@ func TestChosenTypeThatTheIndexRefusesFailsNoRecordWithoutASchema(t *testing.T) 
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChosenTypeOfAnExistingFieldWaitsForAReload(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{"n":{"type":"long"}}}}`, 200)
@@ -70,6 +73,7 @@ func TestChosenTypeOfAnExistingFieldWaitsForAReload(t *testing.T) {
 	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "n:map[type:double]")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTopicListsTakeTheOriginalAndTheRoutedName(t *testing.T) {
 	es := realServer(t)
 	for _, usesOriginal := range []bool{true, false} {
@@ -142,6 +146,7 @@ func TestIndexMapWithTheNameBeforeATransformIsShown(t *testing.T) {
 	r.expectCondition(t, conditions.SettingUnused, connectapi.Subject{Topic: "emp", Setting: config.IndexMapKey})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysThatNeedAnotherOneGetAWarning(t *testing.T) {
 	settings := map[string]string{
 		"connection.url":              realServer(t).URL,

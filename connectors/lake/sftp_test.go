@@ -20,6 +20,8 @@ func TestPageOfSFTPSinkListsTheKeys(t *testing.T) {
 }
 
 // The suite kills the plugin between commits. Even in a format that does not say what it holds, no record may come twice.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestSFTPSinkPassesAcceptance(t *testing.T) {
 	tier.In(t, tier.Full)
 	server := testenv.StartSSHD(t)

@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // All versions of this table look the same in the log, so a wrong definition puts values under wrong columns.
 const (
 	createTable = "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT)"

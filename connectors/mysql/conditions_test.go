@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestEachValueThatBecomesAnotherHasACondition(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		f.session.Exec("SET sql_mode = ''", "CREATE TABLE t (id INT PRIMARY KEY, required DATE NOT NULL, optional DATE, "+

@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 const (
 	allTables   = `{"data-collections":["$db\\..*"]}`
 	tableIsDone = "incremental snapshot of a table is done"

@@ -6,6 +6,8 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // runWithOverride starts a connector whose first snapshot sends one of the two rows of table t.
 func runWithOverride(t *testing.T) *fixture {
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))

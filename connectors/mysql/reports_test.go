@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 const reportsDir = "testdata/reports"
 
 // TestReports runs the situations that have broken readers of a binary log. testdata/reports/README.md describes the files.

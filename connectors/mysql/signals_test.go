@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestSnapshotThatHangsCanBeStopped(t *testing.T) {
 	for _, kind := range []string{"blocking", "incremental"} {
 		t.Run(kind, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // createTablesWithOddKeys creates tables whose keys are not ordered as their bytes or their texts are.
 func createTablesWithOddKeys(session *mysqltest.Session) {
 	session.Exec("SET sql_mode = 'ALLOW_INVALID_DATES'")

@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 	for name, c := range map[string]struct{ statement, reloads, want string }{
 		"truncate":                   {"TRUNCATE t", "true", "$db.t: a table was truncated"},

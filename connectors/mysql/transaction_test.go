@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // A transaction of this many rows of 100 KB is too large to be kept in memory.
 const largeTransactionRows = 100
 

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOperatorsOfOtherUsersAreNotCalled(t *testing.T) {
 	c := connectorFor(t, settings{"snapshot.chunk.size": "1", "incremental.snapshot.chunk.size": "1"},
 		"CREATE FUNCTION trap(varchar, varchar) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RAISE 'it was called'; END $$",
@@ -27,6 +28,7 @@ func TestOperatorsOfOtherUsersAreNotCalled(t *testing.T) {
 	c.WantEvents("r t id='a'...", "r t id='b'...", "d t id='a'...", "c t id='c' body='xxx...", "r t id='b'...", "r t id='c'...")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTablesAreReadInChunksWhateverTheirKey(t *testing.T) {
 	for name, test := range map[string]struct{ columns, key string }{
 		"composite type":    {"k pair", "(i, i)::pair"},
@@ -85,6 +87,7 @@ func TestAnswerOfTheServerIsBounded(t *testing.T) {
 	wantError(t, c.Await(func() bool { return false }), "has responded with more than 256 MiB")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestHugeLogicalMessageDoesNotStopTheTask(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 	if c.Database.Server.Version < 14 {
@@ -97,6 +100,7 @@ func TestHugeLogicalMessageDoesNotStopTheTask(t *testing.T) {
 	awaitActivity(t, c, "left out logical.message.max.bytes")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableOfAnotherUserDoesNotBlockChangesToARunningConnector(t *testing.T) {
 	c := connectorFor(t, nil)
 	user := "user_" + c.Database.Name

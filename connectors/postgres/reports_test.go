@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 const (
 	reportsDir    = "testdata/reports"
 	reportServers = 3

@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // A database stands in for each cloud service. It has the settings and the errors by which that service differs.
 
 func TestInitialOnlyNeedsNoWALFunctionOnAurora(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // startWriter changes random rows of the table t, which has the columns id and n, until the result is called.
 func startWriter(t *testing.T, db *pgtest.Database, rows int) (stop func()) {
 	session, done := db.Session(), make(chan struct{})

@@ -47,6 +47,7 @@ func TestSnapshotIsFollowedByChanges(t *testing.T) {
 		"d t id=1 name=null")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChangesKeepTheirColumnsAfterSchemaChangesWhileDown(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE b (id int PRIMARY KEY, x int, y int)")
 	c.Stop()
@@ -58,6 +59,7 @@ func TestChangesKeepTheirColumnsAfterSchemaChangesWhileDown(t *testing.T) {
 	c.WantEvents("c b id=2 x=3 y=4", "c b id=5 z=6 y='seven'")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableWithoutKeyCanStillBeUpdated(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE log (n int)", "INSERT INTO log VALUES (1)")
 
@@ -66,6 +68,7 @@ func TestTableWithoutKeyCanStillBeUpdated(t *testing.T) {
 	c.WantEvents("r log n=1", "c log n=2")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNewTablesArePublishedAndRead(t *testing.T) {
 	c := runningConnector(t, nil)
 
@@ -123,6 +126,7 @@ func moveTo(c *pgtest.Connector, server *testenv.Postgres) {
 	c.Database.Server, c.Config["database.port"] = server, strconv.Itoa(server.Port)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRestartAtEachOffsetRepeatsAndLosesNothing(t *testing.T) {
 	tier.In(t, tier.Full)
 	c := runningConnector(t, settings{"lsn.flush.mode": "manual", "provide.transaction.metadata": "true"},
@@ -163,6 +167,7 @@ func describeRecords(c *pgtest.Connector) (lines []string) {
 	return lines
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestToastModes(t *testing.T) {
 	large := strings.Repeat("x", 3000)
 	for mode, want := range map[string]string{"placeholder": "'__debezium_unavailable_value'", "omit": "null", "fetch": "'" + large + "'"} {
@@ -185,6 +190,7 @@ func TestToastModes(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLargeValueFollowsItsRowToANewKey(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, body text)", "ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
 		"INSERT INTO t VALUES (1, repeat('x', 3000))")
@@ -213,6 +219,7 @@ func TestRenameDoesNotUncoverAMaskedColumn(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSlotIsNamedAsInDebeziumUnderItsClassName(t *testing.T) {
 	for class, want := range map[string]string{"io.debezium.connector.postgresql.PostgresConnector": "debezium", "postgres": "my_shop"} {
 		t.Run(want, func(t *testing.T) {
@@ -225,6 +232,7 @@ func TestSlotIsNamedAsInDebeziumUnderItsClassName(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableThatWasFilledBeforeItWasStreamedIsRead(t *testing.T) {
 	const filled = "CREATE %s (id int PRIMARY KEY); INSERT INTO %s VALUES (1); "
 	for name, test := range map[string]struct{ publication, statements string }{
@@ -260,6 +268,7 @@ func TestTableThatWasFilledBeforeItWasStreamedIsRead(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 	for statements, words := range map[string]string{
 		"ALTER TABLE t RENAME TO old; ALTER TABLE u RENAME TO t":                                "public.t renamed earlier rows",
@@ -285,6 +294,7 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableThatIsIncludedRightAfterItsCreationIsRead(t *testing.T) {
 	c := runningConnector(t, settings{"table.include.list": "public.none"}, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
 	c.Stop()
@@ -301,6 +311,7 @@ func TestTableThatIsIncludedRightAfterItsCreationIsRead(t *testing.T) {
 	c.WantEvents("r t id=1")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableThatIsStreamedAfterAGapHasAWarning(t *testing.T) {
 	const words = "lasting public.t sent before deleted meanwhile"
 
@@ -321,6 +332,7 @@ func TestTableThatIsStreamedAfterAGapHasAWarning(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTablesThatAreCreatedWhileTheSlotWaitsAreReadOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil)
@@ -338,6 +350,7 @@ func TestTablesThatAreCreatedWhileTheSlotWaitsAreReadOnce(t *testing.T) {
 	c.WantEvents("r log n=1", "c log n=2")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeyKeepsItsOrderAfterALaterMigration(t *testing.T) {
 	for _, migration := range []string{"ALTER id TYPE bigint", "REPLICA IDENTITY FULL"} {
 		t.Run(migration, func(t *testing.T) {
@@ -353,6 +366,7 @@ func TestKeyKeepsItsOrderAfterALaterMigration(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysThatAModeRoundsHaveAWarning(t *testing.T) {
 	c := runningConnector(t, settings{"decimal.handling.mode": "double", "time.precision.mode": "connect"},
 		"CREATE TABLE n (id numeric(20) PRIMARY KEY); CREATE TABLE at (id timestamp PRIMARY KEY)",
@@ -364,6 +378,7 @@ func TestKeysThatAModeRoundsHaveAWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeyThatIsSentInAnotherFormHasAWarning(t *testing.T) {
 	for _, test := range []struct {
 		columns, migration, value string
@@ -393,6 +408,7 @@ func TestKeyThatIsSentInAnotherFormHasAWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestMigrationThatChangesOlderRowsHasAWarning(t *testing.T) {
 	for migration, changesRows := range map[string]bool{
 		"ADD at timestamptz DEFAULT now()":             true,
@@ -418,6 +434,7 @@ func TestMigrationThatChangesOlderRowsHasAWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableIsReadIfALongMigrationPublishesIt(t *testing.T) {
 	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, "CREATE TABLE first (n int)")
@@ -447,6 +464,7 @@ func TestColumnThatStillHasNullsIsNoKey(t *testing.T) {
 	must(t, cdctest.CompareEvents(c.Events("key"), []string{"r t [null] k=null"}))
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableWithoutKeyThatIsCreatedWhileAViewOpensComesOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
@@ -468,6 +486,7 @@ func TestTableWithoutKeyThatIsCreatedWhileAViewOpensComesOnce(t *testing.T) {
 	c.WantEvents("r log n=1")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLargeValueIsNotFetchedFromATableThatHasTakenTheName(t *testing.T) {
 	c := runningConnector(t, settings{"slot.check.interval.ms": "60000"},
 		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL; CREATE TABLE u (LIKE t INCLUDING ALL)",
@@ -479,6 +498,7 @@ func TestLargeValueIsNotFetchedFromATableThatHasTakenTheName(t *testing.T) {
 	c.WantEvents("r t id=1...", "r u id=3...", "d old id=1...", "c old id=3 body='ttt...")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestPartitionsThatAreNotFullySentUnderTheirRootHaveAWarning(t *testing.T) {
 	const root = "CREATE TABLE root (id int PRIMARY KEY, u int NOT NULL) PARTITION BY LIST (id); "
 	for words, statements := range map[string]string{
@@ -493,6 +513,7 @@ func TestPartitionsThatAreNotFullySentUnderTheirRootHaveAWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestWarningStaysAfterAPublicationHasLackedDeletes(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 
@@ -503,6 +524,7 @@ func TestWarningStaysAfterAPublicationHasLackedDeletes(t *testing.T) {
 	awaitActivity(t, c, "lasting left out for a while")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOldTableThatJoinsWithoutASnapshotHasAWarning(t *testing.T) {
 	c := runningConnector(t, settings{"snapshot.mode": "no_data", "table.include.list": "public.u"}, keyedTable)
 
@@ -511,6 +533,7 @@ func TestOldTableThatJoinsWithoutASnapshotHasAWarning(t *testing.T) {
 	awaitActivity(t, c, "only the changes from now on public.u")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRowsAreReadWhenASchemaLiftsTheirFilter(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable, "INSERT INTO t VALUES (20); CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id < 10)")
 
@@ -521,6 +544,8 @@ func TestRowsAreReadWhenASchemaLiftsTheirFilter(t *testing.T) {
 }
 
 // With REPLICA IDENTITY FULL, the stream does not say which columns are the key.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestKeyIsNeverGuessedFromAnotherColumn(t *testing.T) {
 	for name, test := range map[string]struct{ migration, key string }{
 		"renamed":              {"RENAME id TO key", "[id=1]"},
@@ -595,6 +620,7 @@ func TestAStalledTaskKeepsATableWithAGeneratedColumnInItsPublication(t *testing.
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLaterPartitionIsStreamedWhileItIsDetached(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE root (id int PRIMARY KEY) PARTITION BY LIST (id)")
 	c.Database.Exec("CREATE TABLE t PARTITION OF root DEFAULT")
@@ -605,6 +631,7 @@ func TestLaterPartitionIsStreamedWhileItIsDetached(t *testing.T) {
 	c.WantEvents("c t id=1")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSchemasThatAreSwappedByRenaming(t *testing.T) {
 	c := runningConnector(t, settings{"schema.include.list": "live", "publication.autocreate.mode": "all_tables"},
 		"CREATE SCHEMA live CREATE TABLE t (id int PRIMARY KEY); CREATE SCHEMA stage CREATE TABLE t (id int PRIMARY KEY)")
@@ -622,6 +649,7 @@ func TestSchemasThatAreSwappedByRenaming(t *testing.T) {
 	awaitActivity(t, c, "old.t renamed no delete events")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLargeValueIsFetchedForARowThatEntersARowFilter(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
 		"INSERT INTO t VALUES (1, repeat('x', 3000)); CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id > 10)")
@@ -631,6 +659,7 @@ func TestLargeValueIsFetchedForARowThatEntersARowFilter(t *testing.T) {
 	c.WantEvents("c t id=11 body='xxx...")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLargeValueIsNotFetchedFromAnotherColumn(t *testing.T) {
 	c := runningConnector(t, settings{"snapshot.mode": "no_data", "column.exclude.list": "public.t.secret"},
 		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
@@ -642,6 +671,7 @@ func TestLargeValueIsNotFetchedFromAnotherColumn(t *testing.T) {
 	awaitActivity(t, c, "could not be fetched")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTopicNamingStrategies(t *testing.T) {
 	for strategy, want := range map[string]string{"Schema": "test.public.a_b", "SchemaUnicode": "test.public.a_u0024b", "Default": "test.a_b"} {
 		t.Run(strategy, func(t *testing.T) {
@@ -655,6 +685,7 @@ func TestTopicNamingStrategies(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAnotherKeyHasAWarning(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL UNIQUE)")
 
@@ -663,6 +694,7 @@ func TestAnotherKeyHasAWarning(t *testing.T) {
 	awaitActivity(t, c, `key has changed from [id] to [n]`)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {
 	options := testenv.PostgresOptions{Settings: []string{"synchronous_standby_names=away", "synchronous_commit=local"}}
 	c := connectorOnOwnServer(t, options, settings{"snapshot.mode": "no_data", "toast.mode": "fetch"},
@@ -685,6 +717,7 @@ func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {
 	c.WantEvents("u t id=1 body='newnew...", "u t id=1 body='newnew...")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
 	c := runningConnector(t, settings{"publication.autocreate.mode": "all_tables"})
 
@@ -696,6 +729,7 @@ func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
 	c.WantEvents("c t id=1", "c copy id=1", "c part id=1 body=null")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableIsPublishedOnlyAfterTheOffsetKnowsThatItWasNot(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
 	c.WithholdAcks(true)
@@ -711,6 +745,7 @@ func TestTableIsPublishedOnlyAfterTheOffsetKnowsThatItWasNot(t *testing.T) {
 	c.WantEvents("r t id=1")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAnotherPublicationIsUsedFromAViewOn(t *testing.T) {
 	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
 	c.Stop()

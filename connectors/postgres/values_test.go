@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func columnOfT(name string) connectapi.Subject {
 	return connectapi.Subject{Table: "public.t", Column: name}
 }

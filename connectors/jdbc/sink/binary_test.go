@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // binaryCase has values, as they are encoded, for columns that take at least some of them in the binary format.
 type binaryCase struct {
 	schema  *connectapi.Schema

@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestColumnOfBitsGetsTheBitsOfStringsAndNumbers(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		five, ten, twoHundred, all := "5", "A", "C8", strings.Repeat("F", 16)

@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // What Debezium sends for PostgreSQL's infinities.
 const (
 	positiveInfinity, negativeInfinity int64 = 9223372036825200000, -9223372036832400000

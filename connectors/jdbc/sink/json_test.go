@@ -7,6 +7,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDocumentsWithoutASchemaAreWrittenAsTheyAre(t *testing.T) {
 	documents := []string{ // as jsonb prints them
 		`[]`, `{}`, `[{"a": 1}, {"b": 2}]`, `[1, 2.50]`, `[1, "a", true, null, [[]]]`, `{"": 1, "a": {}, "b": null}`,
@@ -35,6 +36,7 @@ func TestRowThatOnlyResemblesAnEnvelopeKeepsItsDocuments(t *testing.T) {
 	db.Expect("SELECT op, source FROM t", `c,{"b":[],"a":1.0}`)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNumbersAndArraysWithoutASchemaFitTheirColumns(t *testing.T) {
 	const large = "18446744073709551615"
 	deep := func(levels int) string { return strings.Repeat("[", levels) + "1" + strings.Repeat("]", levels) }
@@ -72,6 +74,7 @@ func TestArrayWithoutASchemaMayBeLeftOut(t *testing.T) {
 	db.Expect("SELECT v FROM t", "[1]")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNullReplacesAValueWhoseColumnWasAddedAfterTheFirstNull(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		withNull, withValue := jsonRecord(`{"id":1}`, `{"n":1,"a":null}`), jsonRecord(`{"id":1}`, `{"n":1,"a":"x"}`)

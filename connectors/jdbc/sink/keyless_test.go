@@ -13,6 +13,7 @@ func keylessEvent(id int) record {
 	return r
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableThatLosesItsKeyStopsNoOther(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(keepsCopy + "delivery.guarantee=exactly_once errors.tolerance=none")

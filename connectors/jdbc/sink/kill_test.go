@@ -21,6 +21,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 var buildPlugin = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(testenv.TempDir("psjdbc"), "plugin")
 	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "../plugin")

@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func withHash(long string, kept int) string {
 	sum := sha256.Sum256([]byte(long))
 	return fmt.Sprintf("%s_%x", long[:kept], sum[:4])

@@ -24,6 +24,7 @@ var (
 	midnight  = time.Date(2024, 1, 2, 0, 0, 0, 0, time.UTC)
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 	const fails, warns, fits = "fails", "warns", "fits"
 	const long = "1234567890123456.78"
@@ -160,6 +161,7 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestColumnThatIsWidenedGetsWholeValuesAtOnce(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		alter, withTime := "ALTER TABLE t%d MODIFY v %s", "DATETIME"
@@ -192,6 +194,7 @@ func TestColumnThatIsWidenedGetsWholeValuesAtOnce(t *testing.T) {
 	}, servers...)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestColumnThatIsAlteredWhileABatchWaitsGetsValuesForItsNewType(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TIMESTAMP)")
@@ -213,6 +216,7 @@ func TestColumnThatIsAlteredWhileABatchWaitsGetsValuesForItsNewType(t *testing.T
 	db.Expect("SELECT v::text FROM t", "2024-01-02 01:00:00+00")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestColumnThatIsNarrowedCutsNothing(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		withTime, alter := "DATETIME", "ALTER TABLE t MODIFY v DATE"
@@ -261,6 +265,7 @@ func TestOldDatesFollowTheirCalendar(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTimeOfDayGoesBackToTheZoneOfTheDatabase(t *testing.T) {
 	const hour, newYork = int32(3_600_000), "db.timezone=America/New_York "
 	clock := connectapi.NewTime().MustBuild()
@@ -296,6 +301,7 @@ func TestTimeOfDayGoesBackToTheZoneOfTheDatabase(t *testing.T) {
 	}, sqldb.PostgreSQL)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTriggerMayReplaceANull(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TIMESTAMP NOT NULL)",

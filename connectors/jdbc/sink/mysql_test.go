@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 var mySQLs = []sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}
 
 // keyed returns a record whose key has the fields a and b. Without a value it is a tombstone.

@@ -19,6 +19,7 @@ const exactlyOnce = "auto.create=true delivery.guarantee=exactly_once "
 
 var servers = []sqldb.Dialect{sqldb.PostgreSQL, sqldb.MySQL, sqldb.MariaDB}
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRecordsAreKnownByTheirOffsetAndHistory(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.start(exactlyOnce).write(row(1, "a"), row(2, "b"))
@@ -61,6 +62,7 @@ func TestNewRecordsBelowTheStoredOffsetGetAWarning(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTaskWithASuccessorIsFenced(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		zombie := db.start(exactlyOnce)
@@ -74,6 +76,7 @@ func TestTaskWithASuccessorIsFenced(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDatabaseThatLosesTransactionsEndsTheTask(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(exactlyOnce)
@@ -87,6 +90,7 @@ func TestDatabaseThatLosesTransactionsEndsTheTask(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTaskThatStartsWritesWhatTheDatabaseHasLost(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		topic := numbered(0, 5)
@@ -119,6 +123,7 @@ func TestBackupFromBeforeTheTopicWasCreatedAgainIsNoticed(t *testing.T) {
 	expectText(t, restarted.activity, "lacks its records below offset 1")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTablesThatHaveVanishedAreNoticed(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		const warning = "table t did not exist and was created"
@@ -270,6 +275,7 @@ func (p *proxy) serve(client net.Conn, address string) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDatabaseThatIsAwayIsWaitedFor(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		p := newProxy(t, db)
@@ -288,6 +294,7 @@ func TestDatabaseThatIsAwayIsWaitedFor(t *testing.T) {
 	}, servers...)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestCommitWhoseAnswerIsLost(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		for keys, want := range map[string]string{
@@ -307,6 +314,7 @@ func TestCommitWhoseAnswerIsLost(t *testing.T) {
 	}, servers...)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLockedRowIsWaitedFor(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(keepsCopy + "max.retries=0")

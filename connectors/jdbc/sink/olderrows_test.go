@@ -71,6 +71,7 @@ func TestOrdinaryChangesOfColumnsGiveNoWarning(t *testing.T) {
 var withConsent = structOf("id", integer, "v", optionalText,
 	"consent", connectapi.NewSchema(connectapi.TypeBoolean).Optional().Default(true).MustBuild())
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDefaultForOlderRowsIsReported(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.start(keepsCopy).write(row(1, "a"))
@@ -83,6 +84,7 @@ func TestDefaultForOlderRowsIsReported(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDefaultIsNotReportedForAnEmptyTable(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT)")

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func inTopic(topic string, r record) record {
 	r.topic = topic
 	return r

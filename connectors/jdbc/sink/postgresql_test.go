@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // manyRows returns enough records for upsertMany.
 func manyRows(first int, v string) (records []record) {
 	for i := range batches.MinCopiedUpserts {

@@ -25,6 +25,7 @@ const (
 	placeholder = "__debezium_unavailable_value"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestEachCombinationOfModesWorksOrIsRefused(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		first, second := row(1, "a"), row(1, "b")
@@ -71,6 +72,8 @@ func TestEachCombinationOfModesWorksOrIsRefused(t *testing.T) {
 }
 
 // The model applies one record after the other. The table has a second unique key, which the records compete for.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestBatchesEndLikeSingleRecords(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Chaos)
 	onEach(t, func(t *testing.T, db *database) {
@@ -128,6 +131,7 @@ func TestBatchesEndLikeSingleRecords(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOnlyTheBadRowsOfABatchFail(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v VARCHAR(5) NOT NULL UNIQUE, CHECK (length(v) <= 5))")
@@ -144,6 +148,7 @@ func TestOnlyTheBadRowsOfABatchFail(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNothingIsCommittedIfAFailedRecordEndsTheTask(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT NOT NULL)")
@@ -158,6 +163,7 @@ func TestNothingIsCommittedIfAFailedRecordEndsTheTask(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRecordsBeforeOneThatEndsTheTaskAreCommitted(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		for name, bad := range map[string]record{
@@ -177,6 +183,7 @@ func TestRecordsBeforeOneThatEndsTheTaskAreCommitted(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDeferredConstraintFailsItsRecord(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v BIGINT REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
@@ -187,6 +194,7 @@ func TestDeferredConstraintFailsItsRecord(t *testing.T) {
 	}, sqldb.PostgreSQL)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestEngineWithoutTransactionsGetsNoRowTwice(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT, v VARCHAR(1)) ENGINE=MyISAM", "CREATE VIEW seen AS SELECT * FROM t")
@@ -211,6 +219,7 @@ func TestConstraintThatEndsTheTransactionIsNamed(t *testing.T) {
 	db.Expect(allRows, "")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestBadInput(t *testing.T) {
 	with := func(schema *connectapi.Schema, value any) record {
 		return rowOf(structOf("id", integer, "v", schema), 2, value)
@@ -282,6 +291,7 @@ func TestBadInput(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRowThatBreaksADeferredConstraintDoesNotKeepItsKeyFromAnother(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v BIGINT REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
@@ -291,6 +301,7 @@ func TestRowThatBreaksADeferredConstraintDoesNotKeepItsKeyFromAnother(t *testing
 	db.Expect(allRows, "1,NULL")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRowLargerThanAPacketFails(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(keepsCopy)
@@ -303,6 +314,7 @@ func TestRowLargerThanAPacketFails(t *testing.T) {
 	}, sqldb.MariaDB)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableIsCreatedAndExtendedWithinABatch(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		const odd = `it's "a" \ ü`
@@ -318,6 +330,7 @@ func TestTableIsCreatedAndExtendedWithinABatch(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTasksCreateAndAlterATableTogether(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		wide := structOf("id", integer, "v", optionalText, "n", integer)
@@ -340,6 +353,7 @@ func TestTasksCreateAndAlterATableTogether(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableThatSomebodyAltersIsReadAgain(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v INT)")
@@ -356,6 +370,7 @@ func TestTableThatSomebodyAltersIsReadAgain(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTableThatDoesNotFitTheConfigurationEndsTheTask(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(keepsCopy + "auto.create=false")
@@ -369,6 +384,7 @@ func TestTableThatDoesNotFitTheConfigurationEndsTheTask(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLeftOutValuesAreKept(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		texts := connectapi.NewArray(connectapi.StringSchema).Optional().MustBuild()
@@ -398,6 +414,7 @@ func lacking(names string, r record) record {
 	return r
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFieldsThatTheHeaderListsAreKept(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		schema := structOf("id", integer, "v", optionalText, "size", integer, "n", integer)
@@ -421,6 +438,7 @@ func TestFieldsThatTheHeaderListsAreKept(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRowWhoseKeyChangesGetsNoValuesOfAnotherRow(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(keepsCopy)
@@ -433,6 +451,7 @@ func TestRowWhoseKeyChangesGetsNoValuesOfAnotherRow(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRoundedDecimalGetsALastingWarning(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY, v DECIMAL(10,2))")
@@ -447,6 +466,7 @@ func TestRoundedDecimalGetsALastingWarning(t *testing.T) {
 	}, sqldb.PostgreSQL, sqldb.MySQL)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysThatAreNearlyEqualStayApart(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		decimal := connectapi.NewDecimal(1).Parameter("connect.decimal.precision", "30").MustBuild()
@@ -472,6 +492,7 @@ func TestKeysThatAreNearlyEqualStayApart(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	longest := strings.Repeat("ü", 31) + "a"
@@ -486,6 +507,7 @@ func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
 	expectText(t, db.findings(exactlyOnce+"offsets.table.name=b"+longest), "error at offsets.table.name")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFieldWithAnotherCaseGetsItsOwnColumnIfTheRowHasBoth(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.start(keepsCopy).write(row(1, "a"))
@@ -495,6 +517,7 @@ func TestFieldWithAnotherCaseGetsItsOwnColumnIfTheRowHasBoth(t *testing.T) {
 	db.Expect(`SELECT v, "V" FROM t`, "b,c")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRecordsWithoutSchemas(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		const source = `"source":{"connector":"mysql","db":"shop","ts_ms":1}`
@@ -513,6 +536,7 @@ func TestRecordsWithoutSchemas(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestColumnsThatTheDatabaseFills(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		identity := map[sqldb.Dialect]string{sqldb.PostgreSQL: "GENERATED ALWAYS AS IDENTITY", sqldb.SQLite: ""}
@@ -530,6 +554,7 @@ func TestColumnsThatTheDatabaseFills(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysOfTheJavaConnectors(t *testing.T) {
 	const debezium, confluent = "connector.class=" + debeziumClass + " ", "connector.class=" + confluentClass + " "
 	withDefault := connectapi.NewSchema(connectapi.TypeString).Optional().Default("default").MustBuild()
@@ -580,6 +605,7 @@ func TestKeysOfTheJavaConnectors(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDotsOfATopicNameASchemaUnderConfluentsClass(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	r := row(1, "a")
@@ -600,6 +626,7 @@ func TestWhatIsSwitchedOffIsCountedInTheStatus(t *testing.T) {
 	expectText(t, r.activity, "left out 2 tombstones", "left out 1 truncate")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestErrorsCanHideValues(t *testing.T) {
 	db := newDatabase(t, sqldb.MariaDB)
 	db.MustExec("CREATE TABLE t (id BIGINT, v VARCHAR(9) UNIQUE)")
@@ -638,6 +665,7 @@ func TestTruncationThatCrossesAnotherPartitionGetsALastingWarning(t *testing.T) 
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestViewsAndRulesGetTheirInserts(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.MustExec("CREATE TABLE t (id BIGINT, v TEXT)", "CREATE VIEW shown AS TABLE t", "CREATE TABLE ruled (LIKE t)",

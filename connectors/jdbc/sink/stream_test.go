@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // The table has no key, so it would take any record twice.
 func TestStreamedInsertsAreWrittenOnce(t *testing.T) {
 	t.Parallel()

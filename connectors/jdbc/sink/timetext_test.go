@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // refused is the expected result for a value that the sink must not write.
 const refused = ""
 

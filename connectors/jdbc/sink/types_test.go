@@ -166,6 +166,7 @@ func (db *database) column(tableName, name string) (declaration string, texts []
 	return c.Declaration, texts
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTypes(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		cases := append(typeCases(), moreTypeCases()...)
@@ -183,6 +184,7 @@ func TestTypes(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 	debezium := func(t connectapi.Type, name string) *connectapi.Builder {
 		return connectapi.NewSchema(t).Name("io.debezium.time." + name)

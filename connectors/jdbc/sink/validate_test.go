@@ -32,6 +32,7 @@ func (db *database) findings(pairs string) (text string) {
 	return text
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.MustExec("CREATE TABLE t (id BIGINT PRIMARY KEY)")

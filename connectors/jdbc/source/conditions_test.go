@@ -7,6 +7,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestCharactersThatTopicsCannotHaveBecomeUnderscores(t *testing.T) {
 	onEach(t, servers, func(t *testing.T, db *database) {
 		create := func(name string) {
@@ -26,6 +27,7 @@ func TestCharactersThatTopicsCannotHaveBecomeUnderscores(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestZeroDateThatCannotBeNullIsReported(t *testing.T) {
 	db := newDatabase(t, sqldb.MariaDB)
 	db.exec("CREATE TABLE t (id INT PRIMARY KEY, d DATE NOT NULL)", "INSERT IGNORE INTO t VALUES (1, '0000-00-00')")

@@ -32,6 +32,7 @@ func (db *database) findings(settings ...string) string {
 	return strings.Join(lines, "\n")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -86,6 +87,7 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateNamesLateCommitsOnlyIfTheyLoseRows(t *testing.T) {
 	onEach(t, servers, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -122,6 +124,7 @@ func TestValidateWarnsOfIDsThatSQLiteUsesAgain(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateWarnsOfASequenceWithACache(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.exec(`CREATE TABLE "A" ("Id" int GENERATED ALWAYS AS IDENTITY (CACHE 20), changed timestamp NOT NULL)`,
@@ -138,6 +141,7 @@ func TestValidateWarnsOfASequenceWithACache(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateWarnsOfRowLevelSecurity(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -154,6 +158,7 @@ func TestValidateWarnsOfRowLevelSecurity(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateWarnsOfTablesWhoseWritersAreUnknown(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -172,6 +177,7 @@ func TestValidateWarnsOfTablesWhoseWritersAreUnknown(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateWarnsOfKeysThatLoseDigits(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL, sqldb.MariaDB}, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE events (fine timestamp(6) NULL, coarse timestamp(3) NULL, clock time(6))")

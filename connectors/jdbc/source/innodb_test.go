@@ -64,6 +64,7 @@ func TestWritersAreFoundInTheStatusOfInnoDB(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestATransactionThatOnlyReadsIsNoWriter(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {

@@ -74,6 +74,7 @@ func receive(t testing.TB, s *host.Source, rows int, use func(*host.SourceBatch)
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAKillAmongRowsWithOneTimestampLosesNone(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -151,6 +152,7 @@ func (p *proxy) serve(client net.Conn, address string) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestBrokenConnectionsAreWaitedForAndRepeatNoRow(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(servers), func(t *testing.T, db *database) {

@@ -21,6 +21,7 @@ var incrementalModes = []string{"mode=incrementing", "mode=timestamp", "mode=tim
 // noWait makes tests independent of the transactions of other tests, which MySQL does not tell apart.
 const noWait = "timestamp.xmin.wait=false"
 
+//tier:long It runs a hand-written connector with real servers.
 func TestEachModeReadsEachRowOnceAndResumes(t *testing.T) {
 	onEach(t, allEngines, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -43,6 +44,7 @@ func TestEachModeReadsEachRowOnceAndResumes(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestBulkReadsAllRowsInEachLoad(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -66,6 +68,7 @@ func TestBulkReadsAllRowsInEachLoad(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAQueryMayBeAnySelect(t *testing.T) {
 	onEach(t, allEngines, func(t *testing.T, db *database) {
 		if _, err := db.Exec("WITH e AS (SELECT 1) SELECT * FROM e"); err != nil {
@@ -89,6 +92,7 @@ func TestAQueryMayBeAnySelect(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestALimitLosesNoRowsWithTheSameID(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -111,6 +115,7 @@ func TestALimitLosesNoRowsWithTheSameID(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTheFirstTimestampThatIsNotNullCounts(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -176,6 +181,7 @@ func TestATableThatComesLaterKeepsItsFirstRows(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestADateWithoutADayDoesNotMoveThePositionBack(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.MariaDB}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -191,6 +197,7 @@ func TestADateWithoutADayDoesNotMoveThePositionBack(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOffsetsOfJavaWorkersAreContinued(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	const offset = `{"incrementing":2,"timestamp":1593590400123,"timestamp_nanos":123000000}`
@@ -240,6 +247,7 @@ func TestInitialPositions(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestZeroDatesAreReadOnce(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -255,6 +263,7 @@ func TestZeroDatesAreReadOnce(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestARowThatIsCommittedLateIsRead(t *testing.T) {
 	onEach(t, servers, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -286,6 +295,7 @@ func TestARowThatIsCommittedLateIsRead(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTheStatusNamesALongTransaction(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -305,6 +315,7 @@ func TestTheStatusNamesALongTransaction(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
@@ -319,6 +330,7 @@ func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAChangeOfTheZoneSkipsNoRows(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -335,6 +347,7 @@ func TestAChangeOfTheZoneSkipsNoRows(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTextIsReadAsUTF8WhateverTheSessionHas(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (v text) CHARSET utf8mb4", "INSERT INTO t VALUES ('日本 😀')")
@@ -346,6 +359,7 @@ func TestTextIsReadAsUTF8WhateverTheSessionHas(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLimitsOfTheSessionCutNoResult(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
@@ -358,6 +372,7 @@ func TestLimitsOfTheSessionCutNoResult(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAnIDThatNeverComesIsPassed(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -401,6 +416,7 @@ func TestAStoredOffsetNeverLiesBehindItsPosition(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestChangedColumnsAreFollowed(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -420,6 +436,7 @@ func TestChangedColumnsAreFollowed(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAChangedDeclarationIsFollowedAtOnce(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	type change struct{ from, to, value, want string }
@@ -454,6 +471,7 @@ func TestAChangedDeclarationIsFollowedAtOnce(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 	onEach(t, allEngines, func(t *testing.T, db *database) {
 		const insert = "INSERT INTO events (note) VALUES ('a')"
@@ -481,6 +499,7 @@ func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRowsBeforeTheOldestAreNoticed(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -494,6 +513,7 @@ func TestRowsBeforeTheOldestAreNoticed(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestATableThatWasTruncatedAndFilledIsNoticed(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1), (2), (3), (4)")
@@ -512,6 +532,7 @@ func TestATableThatWasTruncatedAndFilledIsNoticed(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestATableThatWasCreatedAnewIsNoticedOnce(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -554,6 +575,7 @@ func TestAFileThatReplacesTheDatabaseIsRead(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOneBrokenTableDoesNotStopTheOthers(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
@@ -595,12 +617,14 @@ func TestAColumnWithoutATypeChangesNoValue(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAQueryThatTakesTooLongIsEnded(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.start(nil, "query=SELECT pg_sleep(600)", "query.timeout.ms=300").awaitStatus("query.timeout.ms")
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAPollThatNobodyReadsReleasesItsLocks(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL, sqldb.SQLite}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -622,6 +646,7 @@ func TestAPollThatNobodyReadsReleasesItsLocks(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAnyStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
@@ -670,6 +695,7 @@ func TestAnyStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTransactionsThatPostgreSQLDoesNotTrackHoldTheHorizon(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.createEvents()
@@ -710,6 +736,7 @@ func TestTransactionsThatPostgreSQLDoesNotTrackHoldTheHorizon(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestFloatsKeepAllTheirDigits(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {

@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 const sessionStateQuery = `SELECT concat_ws(' ', current_setting('bytea_output'), current_setting('extra_float_digits'),
 	current_setting('intervalstyle'), current_setting('transaction_isolation'))`
 

@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // describeField returns the schema of a field, and its values in all records.
 func describeField(records []*connectapi.Record, field connectapi.Field) string {
 	line := field.Schema.Type().String()

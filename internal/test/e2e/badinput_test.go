@@ -102,6 +102,8 @@ func startMariaDB(t *testing.T, args ...string) *testenv.MariaDB {
 }
 
 // TestDatabaseGoesAway kills the database under a connector: the task says so, and goes on when it is back.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestDatabaseGoesAway(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -133,6 +135,8 @@ func TestDatabaseGoesAway(t *testing.T) {
 
 // TestBadPlugins puts files into plugin.path that are no plugins: the others are found all the same, and the answer to a
 // class that a file's name speaks of says what is wrong with it.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestBadPlugins(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -194,6 +198,8 @@ func TestBadPlugins(t *testing.T) {
 }
 
 // TestPluginAdded drops a plugin into the folder of a running server.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestPluginAdded(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -214,6 +220,8 @@ func TestPluginAdded(t *testing.T) {
 }
 
 // TestStartRefused starts servers that cannot work: each ends with a text that names the reason.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestStartRefused(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -277,6 +285,8 @@ func TestStartRefused(t *testing.T) {
 
 // TestPluginKilled kills a plugin's process: its task says why within two seconds and runs again by itself; another
 // connector's records flow on without a gap or a repeat.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestPluginKilled(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -355,6 +365,8 @@ func TestPluginKilled(t *testing.T) {
 
 // TestKeysWithoutEffect gives a connector keys that it does not have: one that should protect data refuses it, another is a
 // warning in the answer of validate, in the log and in the status.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysWithoutEffect(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -387,6 +399,7 @@ func TestKeysWithoutEffect(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestANameThatTheGroupCouldNotCarryIsRefused(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -19,6 +19,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestBrokerAway kills the broker under three workers whose source writes in transactions: calls are answered in bounded time and
 // say what may have been done, nobody spins, a worker stops, and when the broker is back all goes on and no line is lost or twice.
 func TestBrokerAway(t *testing.T) {

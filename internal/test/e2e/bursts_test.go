@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestBursts sends bursts of contradicting calls for the same connectors through random workers; whatever was decided while one
 // call overtook the work of another, the last word holds.
 func TestBursts(t *testing.T) {

@@ -27,6 +27,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // configurationCase is a connector's configuration, and what should come of it.
 type configurationCase struct {
 	Source       string         // where it was published

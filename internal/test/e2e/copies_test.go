@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // These tests copy databases with a source and a sink that are configured by hand, and not by a pipeline.
 
 // postgresDatabase is a new database on the shared server.

@@ -64,6 +64,7 @@ func TestDeadLettersOfASinkAreWrittenOnceAndReplayedOnce(t *testing.T) {
 	dlq(t, s, "list out", "t:0:1 VALUE_CONVERTER true")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -95,6 +96,7 @@ func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -116,6 +118,7 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 	sh.expect(0, "doctor", "connector out warn task 0: skipped")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -143,6 +146,7 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 	dlq(t, s, "replay --dry-run headers-true 0:0", "not in its topic any more")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDeadLettersOfSeveralTopicsAreNotReplayedToOne(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -159,6 +163,7 @@ func TestDeadLettersOfSeveralTopicsAreNotReplayedToOne(t *testing.T) {
 	dlq(t, s, "replay --all --dry-run --force --topic t out", "0:1 would be replayed")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReplayBringsADeleteEventAndThenItsTombstone(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -187,6 +192,7 @@ func TestReplayBringsADeleteEventAndThenItsTombstone(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -210,6 +216,7 @@ func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
 	dlq(t, s, "replay in --all --yes", "0:0 replayed p.replays.t - 0:1 superseded")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSinksMayNotFeedEachOtherWithDeadLetters(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -227,6 +234,7 @@ func TestSinksMayNotFeedEachOtherWithDeadLetters(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestADeadLetterThatIsTooLargeFailsAtItsRecord(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestDeadLetters has one record of three that is not valid JSON: skipped into the dead letter queue, all three
 // without a schema, and failing the task.
 func TestDeadLetters(t *testing.T) {

@@ -18,6 +18,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // leads tells whether a worker led its last round.
 func leads(s *testenv.Penstock) bool {
 	l := s.Log()

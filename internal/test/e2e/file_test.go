@@ -108,6 +108,8 @@ func anyPrefix(all []string, p string) bool {
 
 // TestFileLineEnds is a file with CRLF, an empty line, characters at buffers' edges and a last line that is finished after
 // a crash.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestFileLineEnds(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -162,6 +164,8 @@ func TestFileLineEnds(t *testing.T) {
 }
 
 // TestFileRecreated keeps Kafka Connect's rule: offsets belong to the name and outlive the connector.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestFileRecreated(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -192,6 +196,7 @@ func TestFileRecreated(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestNumbersInAConfigurationMayHaveBlanksAroundThem(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

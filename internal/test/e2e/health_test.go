@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func awaitOverview(t *testing.T, s *testenv.Penstock, what string, ok func(api.Overview) bool) (overview api.Overview) {
 	t.Helper()
 	testenv.Eventually(t, time.Minute, what, func() bool {

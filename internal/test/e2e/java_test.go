@@ -131,6 +131,7 @@ func scriptedServer(t *testing.T, settings ...string) *testenv.Penstock {
 	return s
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaSourceLearnsWhereItsRecordsWentAndResumes(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -163,6 +164,7 @@ func TestJavaSourceLearnsWhereItsRecordsWentAndResumes(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaSourceGetsNoCommitForRecordsThatAStopLeavesBehind(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -186,6 +188,7 @@ func TestJavaSourceGetsNoCommitForRecordsThatAStopLeavesBehind(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaSourceEndsItsOwnTransactions(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -203,6 +206,7 @@ func TestJavaSourceEndsItsOwnTransactions(t *testing.T) {
 	calls.awaitLine(t, fmt.Sprintf("commitRecord k2 numbers-0@%d", records[1].Offset))
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaSinkUsesItsContext(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -232,6 +236,7 @@ func TestJavaSinkUsesItsContext(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaSinkThatRewindsToRemovedRecordsGoesOn(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -246,6 +251,7 @@ func TestJavaSinkThatRewindsToRemovedRecordsGoesOn(t *testing.T) {
 	newShell(t, s.REST, s.Broker).await("connector status notes", "the records below offset 1 were removed")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaFailuresThatComeLateOrWithPausesAreNotLost(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -289,6 +295,7 @@ func TestAllTypesGoFromJavaToJava(t *testing.T) {
 		"all@2 1700000000002 k2 null number=7 text=é")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
 	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
@@ -322,6 +329,7 @@ func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaTaskThatNeverStopsIsKilled(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -345,6 +353,7 @@ func TestJavaTaskThatNeverStopsIsKilled(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaPluginsThatCannotRunSayWhy(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -383,6 +392,7 @@ func TestJavaPluginsThatCannotRunSayWhy(t *testing.T) {
 	expect(t, s, "GET /connectors/both/status", 200, "runs in place of")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestWithoutJavaOtherConnectorsRun(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

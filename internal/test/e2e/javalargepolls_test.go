@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // readBulk runs a task of the Java connector Bulk without a worker, and reads all its records. It returns after how many
 // rows each position came, and checks that the task would resume just there.
 func readBulk(t *testing.T, opts host.SourceOptions, count int, more config) (positions []int) {

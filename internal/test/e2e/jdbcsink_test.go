@@ -74,6 +74,7 @@ func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
 	await("SELECT string_agg(name, ' ' ORDER BY id) FROM customers", "Ada Grace Edsger Barbara Twin Alan")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSinkThatAsksForRemovedRecordsGoesOnWithAWarning(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // onKafka are the settings by which a new group's first round waits for nobody, as on the bundled broker.
 const onKafka = "group.initial.rebalance.delay.ms=0"
 

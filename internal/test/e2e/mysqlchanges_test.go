@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // awaitOnlyTask waits until a condition holds for the status of a connector with one task.
 func awaitOnlyTask(t *testing.T, s *testenv.Penstock, name, what string, holds func(api.StateInfo, api.TaskState) bool) {
 	t.Helper()

@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestMySQLSourceOfEmptyDatabaseRestarts also deletes the history, since older versions wrote none without tables.
 func TestMySQLSourceOfEmptyDatabaseRestarts(t *testing.T) {
 	tier.In(t, tier.Full)

@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestMySQLWritesDuringSnapshot changes rows while they are read, with several delays: replayed by key the topic is the
 // table; no key goes back to a snapshot's row once it was changed; no inserted row is both read and streamed.
 func TestMySQLWritesDuringSnapshot(t *testing.T) {

@@ -18,6 +18,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // sections splits a case's SQL at its markers.
 func sections(t *testing.T, name string) map[string]string {
 	t.Helper()

@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // expect makes a call, given as "METHOD path body", and checks the status and some parts of the answer.
 func expect(t testing.TB, s *testenv.Penstock, request string, code int, parts ...string) {
 	t.Helper()

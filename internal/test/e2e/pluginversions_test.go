@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestConnectorChoosesAmongVersionsOfItsPlugin(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

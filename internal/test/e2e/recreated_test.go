@@ -19,6 +19,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // recreateTopic deletes a topic and creates it again, as an operator does who wants it empty.
 func recreateTopic(t testing.TB, s *testenv.Penstock, topic string) {
 	t.Helper()

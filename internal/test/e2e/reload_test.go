@@ -75,6 +75,7 @@ func TestReloadRebuildsAnIndexFromItsTopic(t *testing.T) {
 	expect(t, s, "POST "+path+" {}", 400, "begins at offset 1", "from_snapshot")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadSkipsBadRecordsOnlyIfAskedTo(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

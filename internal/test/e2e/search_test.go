@@ -17,6 +17,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestSearchUnreachable points a sink at no Elasticsearch, and then loses one.
 func TestSearchUnreachable(t *testing.T) {
 	tier.In(t, tier.Full)

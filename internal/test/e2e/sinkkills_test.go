@@ -67,6 +67,8 @@ func snapshotsOf(t *testing.T, table icebergTable) []icebergSnapshot {
 }
 
 // A table leaves out what lies below its offsets, so it must not pass a record that is not in the dead letter queue yet.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -94,6 +96,8 @@ func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
 }
 
 // It holds case C063. Then the table is dropped and filled again, as the remedies of the sink say.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -148,6 +152,8 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 }
 
 // Each partition has the older change of one key and the newer one of another, so neither order of reading them is right.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestIcebergKeepsTheNewerChangeOfAnotherPartition(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

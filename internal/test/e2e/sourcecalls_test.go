@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // These tests check the calls on which a source with a replication slot depends, and their order.
 
 // slotSource is a connector that sends only positions, and writes down the calls that it gets.

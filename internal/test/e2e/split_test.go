@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestBrokerKilled kills the broker under a worker of its own: the tasks wait for it, none fails, and lines go on.
 func TestBrokerKilled(t *testing.T) {
 	tier.In(t, tier.Full)

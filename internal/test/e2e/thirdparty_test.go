@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // thirdPartyServer returns a server that has the plugin in testdata/thirdparty, and the one for files.
 func thirdPartyServer(t *testing.T) *testenv.Penstock {
 	t.Helper()

@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // TestOnlyRecordsAtFaultAreSkipped proves that errors.tolerance=all skips the one record that a topic does not
 // take, and none of its neighbours: a broker refuses whole batches. Kafka's default of 1 MB for a batch once made a
 // busy source lose everything in silence.

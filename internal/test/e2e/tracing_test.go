@@ -24,6 +24,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // collector receives spans by OTLP.
 type collector struct {
 	collectorpb.UnimplementedTraceServiceServer

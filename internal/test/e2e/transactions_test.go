@@ -222,6 +222,7 @@ func TestAnExactlyOnceSourceFollowsItsConfiguration(t *testing.T) {
 	lines.count(t, 30*time.Second, 2)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSinksLeaveOutAbortedRecordsWithExactlyOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -67,6 +67,7 @@ func TestTransactionTimeoutFollowsTheIntervalUnlessItIsSet(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestWorkerKeepsToALowTransactionLimitOfTheBroker(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -79,6 +80,7 @@ func TestWorkerKeepsToALowTransactionLimitOfTheBroker(t *testing.T) {
 	awaitAnswer(t, s, "/connectors/above/status", "timeout of 90000 ms: raise its transaction.max.timeout.ms, or set "+timeoutOverrideKey)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTransactionThatTheConnectorNeverEndsFailsItsTask(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

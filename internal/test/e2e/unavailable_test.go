@@ -17,6 +17,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // createFlatSink creates a sink that gets the rows of change events.
 func createFlatSink(t *testing.T, s *testenv.Penstock, name, topic string, extra config) {
 	t.Helper()

@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // gauge returns the value of a metric's series that has all these labels; -1 if there is none.
 func gauge(t testing.TB, s *testenv.Penstock, name string, labels ...string) float64 {
 	t.Helper()

@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 func TestAWarningOfLostRecordsOutlastsARestartUntilItIsAcknowledged(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -157,6 +157,8 @@ func TestEveryWorkerAnswers(t *testing.T) {
 }
 
 // TestCallsWhileWorkersComeAndGo keeps calling while the group changes: no call may fail because of that.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestCallsWhileWorkersComeAndGo(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -290,6 +292,8 @@ func moved(t testing.TB, s *testenv.Penstock, name string, tasks int, on ...*tes
 
 // TestRollingRestart restarts three workers with 30 tasks one after the other. A task moves away with its worker and back to
 // it, no other task as much as pauses.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestRollingRestart(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -361,6 +365,8 @@ func TestWorkerKilled(t *testing.T) {
 }
 
 // TestCrashWithDelay keeps the work of a worker that crashed for it.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestCrashWithDelay(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -23,6 +23,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // What the suite runs.
 const (
 	checkedSources    = 10

@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 //tier:slowrace These tests go through long lists of cases.
 //tier:full These tests go through many cases on real servers.
 

@@ -22,6 +22,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReplicatorPassesTheAcceptanceSuite(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -46,6 +47,7 @@ func TestReplicatorPassesTheAcceptanceSuite(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestGroupResumesExactlyAfterAFailoverWithTheExample(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -168,6 +170,7 @@ func expectGroupsOnlyMoveForwardWhenIdle(t *testing.T, east, west *cluster) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestActiveClustersGetEachRecordOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run the event bus on a real server.
+
 func TestACLsLimitBusesAndTheirRules(t *testing.T) {
 	tier.In(t, tier.Full)
 	const password, rule = "a-long-password-1", "/buses/shop/rules/r"

@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run the event bus on a real server.
+
 func TestExampleTurnsAChangedRowIntoASignedCall(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	db := testenv.SharedMariaDB(t)

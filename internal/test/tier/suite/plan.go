@@ -26,9 +26,11 @@ type pass struct {
 // The suites of CI run more jobs than a small machine has cores, since many tests wait for servers. The long suites run one
 // at a time, since some of their tests need an idle machine.
 var suites = map[string]suite{
-	"test": {jobsAtOnce: 4, passes: []pass{passOf(tier.Quick)}},
+	"test": {jobsAtOnce: 4, passes: []pass{
+		{name: "quick", tier: tier.Quick, includes: func(t test) bool { return t.isIn(tier.Quick) && !t.isLong }},
+	}},
 	"test-full": {jobsAtOnce: 3, passes: []pass{
-		{name: "full", tier: tier.Full, includes: func(t test) bool { return t.isIn(tier.Full) && t.race != raceInFull }},
+		{name: "full", tier: tier.Full, includes: func(t test) bool { return t.isIn(tier.Full) && t.race != raceInFull && !t.isLong }},
 		racePass(raceInFull),
 	}},
 	"chaos": {jobsAtOnce: 1, isLong: true, passes: []pass{
@@ -36,7 +38,10 @@ var suites = map[string]suite{
 		{name: "seeds", tier: tier.Seeds, includes: func(t test) bool { return t.isIn(tier.Seeds) }, count: 20},
 		racePass(raceInChaos),
 	}},
-	"oracle":       {jobsAtOnce: 1, isLong: true, passes: []pass{passOf(tier.Oracle)}},
+	"oracle": {jobsAtOnce: 1, isLong: true, passes: []pass{
+		passOf(tier.Oracle),
+		{name: "long", tier: tier.Full, includes: func(t test) bool { return t.isLong && t.isQuickOrFull() }},
+	}},
 	"clients":      {jobsAtOnce: 1, isLong: true, passes: []pass{passOf(tier.Clients)}},
 	"console-test": {jobsAtOnce: 1, passes: []pass{passOf(tier.Browser)}},
 }
@@ -46,11 +51,13 @@ func passOf(wanted tier.Tier) pass {
 }
 
 func racePass(mode raceMode) pass {
-	includes := func(t test) bool { return t.race == mode && (t.isIn(tier.Quick) || t.isIn(tier.Full)) }
+	includes := func(t test) bool { return t.race == mode && t.isQuickOrFull() }
 	return pass{name: "race", tier: tier.Full, includes: includes, hasRace: true}
 }
 
 func (t test) isIn(wanted tier.Tier) bool { return slices.Contains(t.tiers, wanted) }
+
+func (t test) isQuickOrFull() bool { return t.isIn(tier.Quick) || t.isIn(tier.Full) }
 
 // A job is one call of go test.
 type job struct {

@@ -27,9 +27,10 @@ var raceDirectives = map[string]raceMode{"//tier:slowrace": raceInChaos, "//tier
 
 // A test is a function that go test runs: a test, an example or a fuzz test.
 type test struct {
-	name  string
-	tiers []tier.Tier
-	race  raceMode
+	name   string
+	tiers  []tier.Tier
+	race   raceMode
+	isLong bool // make oracle runs it in the place of make test or make test-full
 }
 
 // A testPackage is a folder with tests.
@@ -81,7 +82,7 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 		return err
 	}
 
-	isDocOfTest, declarations := map[*ast.CommentGroup]bool{}, 0
+	isDocOfTest, declarations, first := map[*ast.CommentGroup]bool{}, 0, len(p.tests)
 	for _, declaration := range file.Decls {
 		function, ok := declaration.(*ast.FuncDecl)
 		if !ok || !isTest(function) {
@@ -96,7 +97,7 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 		} else {
 			declarations++
 		}
-		p.tests = append(p.tests, test{function.Name.Name, tiers, declaredRaceMode(function.Doc)})
+		p.tests = append(p.tests, test{function.Name.Name, tiers, declaredRaceMode(function.Doc), declaresLong(function.Doc)})
 		isDocOfTest[function.Doc] = true
 	}
 
@@ -110,9 +111,16 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 			p.isFull = p.isFull || slices.ContainsFunc(comments.List, isDirective("//tier:full"))
 			p.isSplit = p.isSplit || slices.ContainsFunc(comments.List, isDirective("//tier:split"))
 			p.hasRaceInCI = p.hasRaceInCI || slices.ContainsFunc(comments.List, isDirective("//tier:race"))
+			for i := first; i < len(p.tests) && declaresLong(comments); i++ {
+				p.tests[i].isLong = true
+			}
 		}
 	}
 	return nil
+}
+
+func declaresLong(comments *ast.CommentGroup) bool {
+	return comments != nil && slices.ContainsFunc(comments.List, isDirective("//tier:long"))
 }
 
 func isDirective(name string) func(*ast.Comment) bool {
@@ -121,7 +129,7 @@ func isDirective(name string) func(*ast.Comment) bool {
 
 // applyDirectives returns a test with what the package declares for all its tests.
 func (p *testPackage) applyDirectives(t test) test {
-	if t.race = max(t.race, p.race); !p.hasRaceInCI {
+	if t.race = max(t.race, p.race); !p.hasRaceInCI || t.isLong {
 		t.race = max(t.race, raceInChaos)
 	}
 	if i := slices.Index(t.tiers, tier.Quick); i >= 0 && p.isFull {

@@ -23,6 +23,14 @@ func TestModel(t *testing.T) { tier.In(t, tier.Quick, tier.Seeds) }
 func TestPeer(t *testing.T) { tier.In(t, tier.Oracle) }
 //tier:slowrace It computes.
 func TestLong(t *testing.T) {}
+//tier:long It needs a server.
+func TestMoved(t *testing.T) {}
+`)},
+	"slow/moved_test.go": {Data: []byte(`package slow
+//tier:long These tests need a server.
+
+func TestMoved(t *testing.T) { tier.In(t, tier.Full) }
+func TestOther(t *testing.T) { tier.In(t, tier.Clients) }
 `)},
 	"e2e/e2e_test.go": {Data: []byte(`package e2e
 //tier:norace It starts processes.
@@ -61,8 +69,8 @@ func TestSuitesHaveTheTestsThatDeclareThem(t *testing.T) {
 	for suite, want := range map[string]string{
 		"test":      "quick a TestPlain ExampleA TestModel TestLong; quick e2e TestMainJob",
 		"test-full": "full slow TestPlain TestPeer; full e2e TestServers; race a TestPlain ExampleA TestKills TestModel",
-		"chaos":     "chaos a TestKills; seeds a TestModel; race a TestLong; race slow TestPlain",
-		"oracle":    "oracle a TestPeer; oracle slow TestPeer",
+		"chaos":     "chaos a TestKills; seeds a TestModel; race a TestLong TestMoved; race slow TestMoved TestPlain",
+		"oracle":    "oracle a TestPeer; oracle slow TestPeer; long a TestMoved; long slow TestMoved",
 	} {
 		if got := describe(planOf(t, suite)); got != want {
 			t.Errorf("%s runs %q, want %q", suite, got, want)
@@ -105,7 +113,7 @@ func TestARunContinuesWithWhatHasNotPassed(t *testing.T) {
 	}
 
 	left := runWith(event("pass", "TestKills/one")+event("fail", "TestKills"), strings.Repeat(event("pass", "TestModel"), 19),
-		event("pass", "TestLong"), event("pass", "TestPlain"))
+		event("pass", "TestLong")+event("pass", "TestMoved"), event("pass", "TestMoved")+event("pass", "TestPlain"))
 	if want := "chaos a TestKills; seeds a TestModel"; left != want {
 		t.Errorf("after a failure and 19 of 20 seeds, %q is left, want %q", left, want)
 	}
