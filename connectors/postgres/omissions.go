@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -15,13 +16,25 @@ func (t *task) findOmittedTables(conn *server.Conn, c *publications.Coverage) ([
 	const reason = "the WAL has no changes of views, materialized views and foreign tables. A cutover with schema: database copies them"
 	others, err := conn.ViewsAndForeignTables()
 
-	omissions := relational.OmitWorkTables(c.WorkTables())
+	omissions, isPartition := relational.OmitWorkTables(c.WorkTables()), map[cdc.TableID]bool{}
+	for _, table := range c.Wanted() {
+		for _, partition := range table.AllForeignPartitions() {
+			omissions, isPartition[partition.ID] = append(omissions, omitForeignPartition(table, partition)), true
+		}
+	}
 	for _, id := range others {
-		if t.settings.IsCaptured(id) {
+		if t.settings.IsCaptured(id) && !isPartition[id] {
 			omissions = append(omissions, cdc.Omission{Table: id, Reason: reason})
 		}
 	}
 	return omissions, err
+}
+
+// omitForeignPartition warns of a partition whatever the rules select, since its rows are those of a replicated table.
+func omitForeignPartition(table, partition *server.Table) cdc.Omission {
+	reason := fmt.Sprintf("the WAL has no changes of foreign tables. The targets of %s get a foreign partition's rows when it is "+
+		"attached, and in each resync. Later changes of those rows do not arrive", table.ID)
+	return cdc.Omission{Table: partition.ID, Reason: reason}
 }
 
 // omittedColumns returns the columns of a table that are not replicated.

@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"slices"
+
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
@@ -12,15 +14,24 @@ func (t *task) rewritePartitions(table *lookedTable, change cdc.PartitionChange,
 	id, oid := table.Table.ID, table.Table.OID
 	change.IsOptional = !change.HasGap
 	t.replicas.RewritePartitions(id, oid, change)
-	if table.Leaves == nil || !t.loadsRanges() {
+	needsNewStream := table.Leaves != nil || len(table.Table.AllDetaching()) > 0
+	if !needsNewStream || !t.loadsRanges() {
 		return
 	}
 
-	// A snapshot begins a new stream, which decides again which table each leaf belongs to.
+	// A snapshot begins a new stream, which decides again which table each leaf belongs to. So does the server, which would
+	// otherwise go on sending the changes of a detaching partition as those of its table. The snapshot also waits for the
+	// transactions that have written to that partition, since their rows must reach the targets before the resync removes them.
 	t.openWhenPublished[oid] = unionOf(t.openWhenPublished[oid], open)
 	if !t.replicas.AwaitSnapshot(id, oid) {
 		t.replicas.Doubt(id, oid)
 	}
+}
+
+// hasDetachingPartitions reports whether the last survey has found a DETACH CONCURRENTLY of a replicated table that has not ended.
+func (t *task) hasDetachingPartitions() bool {
+	isDetaching := func(table *server.Table) bool { return len(table.AllDetaching()) > 0 }
+	return t.replicas != nil && t.coverage != nil && slices.ContainsFunc(t.coverage.Wanted(), isDetaching)
 }
 
 // truncateLeaf has the rows of a partition resynced that is published by itself.

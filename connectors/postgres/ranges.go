@@ -190,7 +190,7 @@ func (s *stream) findEarlierWriter() (string, error) {
 	isEarlier := map[uint32]bool{}
 	for _, job := range s.replicas.Jobs() {
 		if table := s.coverage.Table(job.TableNumber); table != nil {
-			tables = append(tables, table)
+			tables = append(append(tables, table), table.AllDetaching()...)
 			for _, xid := range s.earlierWritersOf(table.OID) {
 				isEarlier[xid] = true
 			}

@@ -22,6 +22,9 @@ func (s *stream) planReplay(slot *server.Slot) pgoutput.LSN {
 	if o.QuietFrom == 0 || s.settings.OnMismatch == "trust_slot" {
 		o.ForgetLast()
 	}
+	if s.hasDetachingPartitions() { // an old change of one would make the server take it for a partition again
+		o.ForgetLast()
+	}
 
 	if o.Last.Commit >= slot.Confirmed {
 		s.replay.expected = o.Last

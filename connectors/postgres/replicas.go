@@ -116,7 +116,6 @@ func (t *task) lookAtSurvey(conn *server.Conn, c *publications.Coverage, isDue f
 	}
 	for _, table := range l.changed {
 		table.Bounds = bounds
-		table.MayHaveStrayed = func(leaf uint32) bool { return t.describedLeaves[leaf] && c.Table(leaf) != nil }
 		if table.Definition = definitions[table.Table.OID]; err == nil && table.Definition != nil {
 			err = t.captureLooked(conn, table)
 		}
@@ -141,7 +140,7 @@ func (s *stream) lookAgain(oid uint32) {
 func (t *task) catalogsOf(conn *server.Conn, c *publications.Coverage) (tables []*lookedTable, err error) {
 	var oids []uint32
 	for _, table := range c.Wanted() {
-		for _, member := range table.WithPartitions() {
+		for _, member := range append(table.WithPartitions(), table.AllForeignPartitions()...) {
 			oids = append(oids, member.OID)
 		}
 	}
@@ -169,7 +168,7 @@ func (t *task) catalogsOf(conn *server.Conn, c *publications.Coverage) (tables [
 		looked := &lookedTable{problem: c.DescribeUnreplicable(table, publication)}
 		looked.Table, looked.Publication, looked.Labels, looked.Storage = table, publication, labels, storage[table.OID]
 		looked.Partitions = map[uint32]*server.Storage{}
-		for _, partition := range table.WithPartitions()[1:] {
+		for _, partition := range append(table.WithPartitions()[1:], table.AllForeignPartitions()...) {
 			if storage[partition.OID] != nil {
 				looked.Partitions[partition.OID] = storage[partition.OID]
 			}
@@ -297,9 +296,6 @@ func (t *task) applyLook(l *look) {
 			t.rewritePartitions(table, *change, l.open)
 		}
 	}
-	if len(l.overtaken) == 0 {
-		clear(t.describedLeaves)
-	}
 	t.showOmissions(l)
 }
 
@@ -380,6 +376,7 @@ func (s *stream) notePartition(r *pgoutput.Relation) {
 	if wasSent := s.sender.tx.Commit < s.offset.Position; root == 0 || wasSent {
 		return
 	}
+	s.tables[root].partition = r.OID
 
 	known, _ := s.replicas.Known(cdc.TableID{}, root)
 	note := versions.NoteOf(known)
@@ -440,6 +437,9 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	}
 
 	v, isSettled := catalog.Settle(table.Relation, known)
+	if table.partition != 0 {
+		v.Note = catalog.NoteWrite(v, table.partition, s.sender.tx.XID, isVisible)
+	}
 	isUnchanged := v.ID == known.ID && slices.Equal(v.Key, known.Key) &&
 		slices.EqualFunc(v.Columns, known.Columns, func(a, b cdc.ColumnVersion) bool { return a.ID == b.ID && a.Name == b.Name })
 	if !isSettled || !isVisible && !isUnchanged {

@@ -327,7 +327,6 @@ func (s *stream) surveyIfChanged() (err error) {
 		return err
 	}
 	if now.edition != 0 && now.edition == s.settled.edition && now.at.Sub(s.settled.at) < maxSurveyRest {
-		clear(s.describedLeaves) // as a look would, since none of them was detached
 		s.monitor.NoteSurvey()
 		s.postponeSurvey(time.Since(now.at))
 		return nil

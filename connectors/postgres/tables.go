@@ -23,6 +23,7 @@ type streamedTable struct {
 	shapes.Shape
 	described   *pgoutput.Relation // as the stream has it, which for a pipeline may differ from the shape's; see arrangement.go
 	arrangement *arrangement       // nil if the rows need none
+	partition   uint32             // of a pipeline's table: the one for whose change it was described, or 0
 
 	id                   cdc.TableID
 	isCaptured, isSignal bool
@@ -57,7 +58,7 @@ func (s *stream) describeTable(described *pgoutput.Relation) {
 	}
 
 	if table.isLeaf() {
-		s.describedLeaves[described.OID] = true
+		table.partition = described.OID
 	}
 	if s.settings.SkipsAsWorkTable(id) {
 		s.status.WarnOfWorkTable(id)

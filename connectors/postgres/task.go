@@ -70,7 +70,6 @@ type task struct {
 	seamless            map[uint32]publications.Seamless // by the OIDs of the leaves
 	openWhenPublished   map[uint32][]uint32              // by the OIDs of the tables; see earlierWritersOf
 	truncations         map[uint32]versions.Truncation   // by the OIDs of the tables
-	describedLeaves     map[uint32]bool                  // that the stream has described since the last look
 	logName             logName
 	hasPublishingFailed bool
 
@@ -128,7 +127,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}
 	t.seamless, t.openWhenPublished = map[uint32]publications.Seamless{}, map[uint32][]uint32{}
-	t.truncations, t.describedLeaves = map[uint32]versions.Truncation{}, map[uint32]bool{}
+	t.truncations = map[uint32]versions.Truncation{}
 	t.out.UseMessages(t.source.schema, s.BinaryMode.Schema())
 	t.factory = captures.NewFactory(s, t.source.schema, t.status)
 	t.monitor = slots.NewMonitor(s, t.status, &t.acks)

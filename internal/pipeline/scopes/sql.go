@@ -3,6 +3,7 @@ package scopes
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,17 @@ func (f *Filter) Condition(dialect, expression string) string {
 		choices = append(choices, expression+" IS NULL")
 	}
 	return "(" + cmp.Or(strings.Join(choices, " OR "), "FALSE") + ")"
+}
+
+// lastTimestamp is the highest value of a TIMESTAMP in any version of MySQL or MariaDB.
+const lastTimestamp = math.MaxUint32*1_000_000 + 999_999
+
+// WithinTimestamp returns the filter for a column whose type is MySQL's TIMESTAMP. It lacks the spans that begin after all values
+// of that type. The optimizer takes a comparison with such a time to be always true, and would then scan the whole table.
+func (f *Filter) WithinTimestamp() *Filter {
+	narrow := *f
+	narrow.Spans = slices.DeleteFunc(slices.Clone(f.Spans), func(s tablestream.Span) bool { return s[0] > lastTimestamp })
+	return &narrow
 }
 
 func (f *Filter) literal(dialect string, n int64) string {

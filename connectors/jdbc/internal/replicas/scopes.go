@@ -34,6 +34,8 @@ func (r *Target) inScope(t *replica.Table, scope *replica.Scope, prefix string) 
 		switch {
 		case d == sqldb.PostgreSQL:
 			dialect = tablestream.PostgreSQL
+		case d.IsMySQL() && strings.HasPrefix(strings.ToUpper(t.Columns[scope.Column].Native), "TIMESTAMP"):
+			scope = scope.WithinTimestamp()
 		case d == sqldb.SQLite && scope.Type.Kind.HasDate():
 			value = "replace(" + value + ", 'T', ' ')"
 		case d == sqldb.SQLite && scope.Type.Kind == table.Decimal:

@@ -133,8 +133,8 @@ func (s *Statement) ReplacedValues(old *Table) (all tablestream.Values, areKnown
 	if !s.ChangesPartitionsOf(old.ID) {
 		return all, false
 	}
-	if c.reorganizes && c.hasRanges { // the new ranges must cover the old ones
-		return all, true
+	if c.reorganizes && c.hasRanges {
+		return c.valuesBeyondNewRanges(old)
 	}
 	after := before.after(c)
 	if c.replacesAll || after == nil {
@@ -157,4 +157,34 @@ func (s *Statement) ReplacedValues(old *Table) (all tablestream.Values, areKnown
 		}
 	}
 	return all, true
+}
+
+// valuesBeyondNewRanges returns the values whose rows a REORGANIZE PARTITION of ranges may have discarded. A server refuses new
+// ranges that end before the old ones. But MariaDB compares the two bounds as signed numbers, so a bound from 2^63 on gets past
+// that check. Only a BIGINT UNSIGNED can have such a bound.
+func (c *partitionClause) valuesBeyondNewRanges(old *Table) (lost tablestream.Values, areKnown bool) {
+	last, before := c.added[len(c.added)-1], old.Partitioning
+	canExceed := func(column Column) bool {
+		return column.Type == "bigint" && column.IsUnsigned && (before == nil || isSameName(column.Name, before.Column))
+	}
+	if isMaxValue := len(last.Numbers) == 0; isMaxValue || !slices.ContainsFunc(old.Columns, canExceed) {
+		return lost, true
+	}
+
+	for _, name := range c.named {
+		if before == nil || before.indexOf(name) < 0 {
+			return lost, false
+		}
+		v, _ := before.valuesOf(name)
+		lost = lost.Union(v)
+	}
+	if last.IsUnknown {
+		return lost, true
+	}
+
+	kept := tablestream.Span{math.MinInt64, last.Numbers[0] - 1}
+	if before.IsComposite {
+		kept[1]++
+	}
+	return lost.Without(tablestream.Values{Spans: []tablestream.Span{kept}, HasNull: true}), true
 }

@@ -14,7 +14,10 @@ func TestStatementsNameTheValuesOfTheirPartitions(t *testing.T) {
 			"PARTITION c VALUES LESS THAN (10 + 10), PARTITION d VALUES LESS THAN (30))"
 		lists = "LIST (n) SUBPARTITION BY HASH (n) (PARTITION a VALUES IN (1, NULL, 3) (SUBPARTITION s), PARTITION b DEFAULT)"
 		days  = "RANGE (to_days(`d`)) (PARTITION a VALUES LESS THAN (719528), PARTITION b VALUES LESS THAN (TO_DAYS('1970-01-02')))"
-		pairs = "RANGE COLUMNS (n, d) (PARTITION a VALUES LESS THAN (1, MAXVALUE), PARTITION b VALUES LESS THAN (5, '2020-01-01'))"
+		large = "RANGE (u) (PARTITION a VALUES LESS THAN (10), PARTITION b VALUES LESS THAN (20), " +
+			"PARTITION z VALUES LESS THAN (18000000000000000000))"
+		halves = "RANGE (u DIV 2) (PARTITION a VALUES LESS THAN (5))"
+		pairs  = "RANGE COLUMNS (n, d) (PARTITION a VALUES LESS THAN (1, MAXVALUE), PARTITION b VALUES LESS THAN (5, '2020-01-01'))"
 	)
 	for _, c := range [][3]string{
 		{ranges, "DROP PARTITION a", "{[[-9223372036854775808 -6]] true}"},
@@ -24,6 +27,12 @@ func TestStatementsNameTheValuesOfTheirPartitions(t *testing.T) {
 		{ranges, "EXCHANGE PARTITION d WITH TABLE u WITHOUT VALIDATION", "unknown"},
 		{ranges, "CONVERT TABLE u TO PARTITION e VALUES LESS THAN (40)", "{[[30 39]] false}"},
 		{ranges, "REORGANIZE PARTITION a, b INTO (PARTITION e VALUES LESS THAN (10))", "{[] false}"},
+		{ranges, "REORGANIZE PARTITION c INTO (PARTITION e VALUES LESS THAN (15 + 5))", "{[] false}"},
+		{large, "REORGANIZE PARTITION z INTO (PARTITION c VALUES LESS THAN (25))", "{[[25 9223372036854775807]] false}"},
+		{large, "REORGANIZE PARTITION b, z INTO (PARTITION c VALUES LESS THAN (5 * 5))", "{[[10 9223372036854775807]] false}"},
+		{large, "REORGANIZE PARTITION a, b INTO (PARTITION c VALUES LESS THAN (20))", "{[] false}"},
+		{large, "REORGANIZE PARTITION z INTO (PARTITION c VALUES LESS THAN (25), PARTITION z VALUES LESS THAN MAXVALUE)", "{[] false}"},
+		{halves, "REORGANIZE PARTITION a INTO (PARTITION c VALUES LESS THAN (25))", "unknown"},
 		{ranges, "TRUNCATE PARTITION ALL", "unknown"},
 		{ranges, "DISCARD PARTITION a TABLESPACE", "unknown"},
 		{lists, "REORGANIZE PARTITION a INTO (PARTITION e VALUES IN (3, 4))", "{[[1 1]] true}"},
@@ -34,7 +43,7 @@ func TestStatementsNameTheValuesOfTheirPartitions(t *testing.T) {
 		{"RANGE (n DIV 2) (PARTITION a VALUES LESS THAN (5))", "TRUNCATE PARTITION a", "unknown"},
 	} {
 		var d Dialect
-		table, err := d.ParseTable(TableID{"db", "t"}, "CREATE TABLE t (n INT, d DATE) CHARSET utf8mb4 PARTITION BY "+c[0])
+		table, err := d.ParseTable(TableID{"db", "t"}, "CREATE TABLE t (n INT, d DATE, u BIGINT UNSIGNED) CHARSET utf8mb4 PARTITION BY "+c[0])
 		if err != nil {
 			t.Fatal(err)
 		}

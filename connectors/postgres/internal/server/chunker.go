@@ -35,8 +35,8 @@ const pageBytes = 8192
 const filesQuery = `
 WITH RECURSIVE tree(oid) AS (
 	SELECT %d::oid
-	UNION SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
-	WHERE c.relispartition OR %t AND c.relkind = 'r'
+	UNION SELECT inhrelid FROM tree JOIN pg_inherits h ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
+	WHERE c.relispartition AND NOT ` + isDetaching + ` OR %t AND c.relkind = 'r'
 ) SELECT string_agg(oid || ':' || relfilenode, ' ' ORDER BY oid) FROM tree JOIN pg_class USING (oid)`
 
 // NewChunker returns the chunker for the rows that meet all conditions. Empty ones are ignored. The session must be in

@@ -195,7 +195,8 @@ SELECT t.oid, (
 	WITH RECURSIVE members (oid, parent, depth) AS (
 		SELECT t.oid, 0::oid, 0
 		UNION ALL
-		SELECT inhrelid, inhparent, depth + 1 FROM members JOIN pg_inherits ON inhparent = members.oid WHERE t.relkind = 'p'
+		SELECT inhrelid, inhparent, depth + 1 FROM members JOIN pg_inherits h ON inhparent = members.oid
+		WHERE t.relkind = 'p' AND NOT ` + isDetaching + `
 	), tree AS (
 		SELECT oid, parent, row_number() OVER (ORDER BY depth, relname, oid) AS place,
 			CASE WHEN depth > 0 THEN ` + nameOf("relnamespace", "relname") + ` END AS partition

@@ -47,6 +47,14 @@ type Table struct {
 	Parent     *Table // if it is a partition
 	Partitions []*Table
 
+	// ForeignPartitions are partitions whose rows a query of the table returns, but of which the WAL has no changes. They are
+	// neither among Partitions nor in the survey.
+	ForeignPartitions []*Table
+
+	// Detaching are former partitions whose DETACH CONCURRENTLY waits, or was cancelled. New queries of the table no longer
+	// return their rows, so they count as tables of their own.
+	Detaching []*Table
+
 	hasOwnIdentity        bool
 	isUnsentColumnVirtual bool
 }
@@ -57,6 +65,22 @@ func (t *Table) Lineage() iter.Seq[*Table] {
 		for ; t != nil && yield(t); t = t.Parent {
 		}
 	}
+}
+
+// AllForeignPartitions returns the [Table.ForeignPartitions] of the table and of its partitions.
+func (t *Table) AllForeignPartitions() (all []*Table) {
+	for _, member := range t.WithPartitions() {
+		all = append(all, member.ForeignPartitions...)
+	}
+	return all
+}
+
+// AllDetaching returns the [Table.Detaching] of the table and of its partitions.
+func (t *Table) AllDetaching() (all []*Table) {
+	for _, member := range t.WithPartitions() {
+		all = append(all, member.Detaching...)
+	}
+	return all
 }
 
 // HasIdentity reports whether the server allows updates and deletes of the table while a publication has them.
@@ -197,6 +221,10 @@ const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.
 	WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) AND (NOT a.attnotnull OR EXISTS (
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum))))`
 
+// isDetaching is the condition for a row h of pg_inherits whose DETACH CONCURRENTLY has not ended. It also works before
+// PostgreSQL 14, which has added the column.
+const isDetaching = `((to_jsonb(h) ->> 'inhdetachpending') IS NOT DISTINCT FROM 'true')`
+
 // Objects below the OID 16384 come with the server. The argument says whether to look for [Table.UnsentColumn].
 //
 // The indexes are looked up for each table. Until the catalog is analyzed, the planner expects a single table, and would repeat
@@ -205,7 +233,7 @@ const tablesQuery = `
 SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.relreplident, x.identity_index,
 	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'),
 	CASE WHEN c.relkind = 'r' THEN greatest(c.reltuples, 0)::int8 END, greatest(c.relpages, 0)::int8 * 8192,
-	g.attname, g.attgenerated = 'v', NOT %[1]t AND x.has_generated_key, h.inhparent
+	g.attname, g.attgenerated = 'v', NOT %[1]t AND x.has_generated_key, h.inhparent, ` + isDetaching + `, c.relkind = 'f'
 FROM pg_class c
 JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
@@ -226,7 +254,8 @@ LEFT JOIN LATERAL (
 			AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END))
 	ORDER BY attgenerated DESC LIMIT 1
 ) g ON true
-WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND c.oid >= 16384 AND n.nspname <> 'information_schema'
+WHERE (c.relkind IN ('r', 'p') OR c.relkind = 'f' AND c.relispartition)
+	AND c.relpersistence <> 't' AND c.oid >= 16384 AND n.nspname <> 'information_schema'
 ORDER BY n.nspname, c.relname`
 
 // Columns that only later versions have are taken from the row as JSON.
@@ -272,8 +301,8 @@ func (c *Conn) surveyTables(s *Survey) error {
 	}
 
 	c.cache.tableCount = len(rows)
-	parents := make([]uint32, len(rows))
-	for i, row := range rows {
+	var partitions []attachment
+	for _, row := range rows {
 		f := fields(row)
 		t := &Table{
 			OID:           f.oid(),
@@ -293,16 +322,19 @@ func (c *Conn) surveyTables(s *Survey) error {
 			HasGeneratedKey:       f.flag(),
 		}
 		t.hasOwnIdentity = t.Identity == 'f' || t.Identity == 'd' && t.HasPrimaryKey || t.Identity == 'i' && t.IdentityIndex != ""
-		s.Tables, s.byOID[t.OID], s.byID[t.ID], parents[i] = append(s.Tables, t), t, t, f.oid()
+
+		a := attachment{partition: t, parent: f.oid(), isDetaching: f.flag(), isForeign: f.flag()}
+		if a.parent != 0 {
+			partitions = append(partitions, a)
+		}
+		if !a.isForeign {
+			s.Tables, s.byOID[t.OID], s.byID[t.ID] = append(s.Tables, t), t, t
+		}
 	}
 
-	for i, t := range s.Tables {
-		parent := s.byOID[parents[i]]
-		if slices.Contains(slices.Collect(parent.Lineage()), t) {
-			return fmt.Errorf("the server says that table %s is a partition of itself", t.ID)
-		}
-		if t.Parent = parent; parent != nil {
-			parent.Partitions = append(parent.Partitions, t)
+	for _, a := range partitions {
+		if err := s.attach(a); err != nil {
+			return err
 		}
 	}
 	for _, t := range s.Tables {
@@ -311,6 +343,28 @@ func (c *Conn) surveyTables(s *Survey) error {
 				ancestor.Rows, ancestor.Bytes = ancestor.Rows+t.Rows, ancestor.Bytes+t.Bytes
 			}
 		}
+	}
+	return nil
+}
+
+// attachment is a row of pg_inherits for a partition.
+type attachment struct {
+	partition              *Table
+	parent                 uint32
+	isDetaching, isForeign bool
+}
+
+func (s *Survey) attach(a attachment) error {
+	switch t, parent := a.partition, s.byOID[a.parent]; {
+	case parent == nil:
+	case slices.Contains(slices.Collect(parent.Lineage()), t):
+		return fmt.Errorf("the server says that table %s is a partition of itself", t.ID)
+	case a.isDetaching:
+		parent.Detaching = append(parent.Detaching, t)
+	case a.isForeign:
+		t.Parent, parent.ForeignPartitions = parent, append(parent.ForeignPartitions, t)
+	default:
+		t.Parent, parent.Partitions = parent, append(parent.Partitions, t)
 	}
 	return nil
 }

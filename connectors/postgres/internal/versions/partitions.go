@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -71,7 +72,7 @@ func (c *Catalog) ownValues(partition *server.Table) (_ tablestream.Values, isKn
 	}
 
 	var taken []tablestream.Span
-	for _, sibling := range partition.Parent.Partitions {
+	for _, sibling := range partitionsOf(partition.Parent) {
 		if v, isKnown := valuesOf(c.Bounds[sibling.OID]); isKnown {
 			taken = append(taken, v.Spans...)
 		}
@@ -79,9 +80,13 @@ func (c *Catalog) ownValues(partition *server.Table) (_ tablestream.Values, isKn
 	return tablestream.ValuesIn(taken...).Complement(), true
 }
 
+func partitionsOf(t *server.Table) []*server.Table {
+	return slices.Concat(t.Partitions, t.ForeignPartitions)
+}
+
 // addBounds adds the bounds of all partitions below a table. With several levels, the highest one that has bounds decides on the column.
 func (c *Catalog) addBounds(all map[uint32]*tablestream.Scope, parent *server.Table) {
-	for _, partition := range parent.Partitions {
+	for _, partition := range partitionsOf(parent) {
 		bounds := all[parent.OID]
 		values, isKnown := c.ownValues(partition)
 		switch column := c.idOf(c.Bounds[partition.OID].Column); {
@@ -120,20 +125,21 @@ func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChang
 	var bounds *tablestream.Scope
 	var change cdc.PartitionChange
 	for oid := range before.Partitions {
-		if c.Partitions[oid] != nil {
-			continue
-		}
-		bounds, change.Reason = bounds.Union(before.BoundsOf(oid)), "a partition was dropped or detached"
-		if c.MayHaveStrayed(oid) {
-			bounds = &tablestream.Scope{}
+		if c.Partitions[oid] == nil {
+			bounds, change.Reason = bounds.Union(before.BoundsOf(oid)), "a partition was dropped or detached"
 		}
 	}
 
-	hasOthers, isAnyRewritten := false, false
+	isForeign := map[uint32]bool{}
+	for _, partition := range c.Table.AllForeignPartitions() {
+		isForeign[partition.OID] = true
+	}
+
+	hasOthers, isAnyRewritten, mayHaveStrayed := false, false, before.StrayWriter != 0
 	for oid, partition := range c.Partitions {
-		mark := before.Partitions[oid]
-		isCreated := partition.IsNative && cmp.Or(partition.File, oid) == oid || c.Seamless[oid].WasEmpty
-		switch {
+		mark, isListed := before.Partitions[oid]
+		isNative := partition.IsNative && !isForeign[oid] && cmp.Or(partition.File, oid) == oid
+		switch isCreated := isNative || c.Seamless[oid].WasEmpty; {
 		case c.wasUnpublished(oid, before):
 			change.Reason, change.HasGap = "a partition or a chunk has got rows before it was published", true
 		case mark == markOf(partition), mark == "" && isCreated:
@@ -145,11 +151,16 @@ func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChang
 
 		if bounds = bounds.Union(now.BoundsOf(oid)); mark != "" {
 			bounds, isAnyRewritten = bounds.Union(before.BoundsOf(oid)), true
+		} else if isListed && !partition.IsNative { // it was written before any look, perhaps within other bounds
+			mayHaveStrayed = true
 		}
 	}
 
 	if bounds == nil {
 		return nil
+	}
+	if mayHaveStrayed {
+		bounds = bounds.Union(c.strayRows(before, bounds.Column))
 	}
 	if hasOthers || !isAnyRewritten { // else an ALTER TABLE may have rewritten all rows
 		change.Bounds = *bounds

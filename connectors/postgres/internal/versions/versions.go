@@ -28,6 +28,9 @@ type Note struct {
 
 	Bounds map[uint32]*tablestream.Scope `json:"bounds,omitempty"` // of the partitions, as far as they are known
 
+	// StrayWriter is the last transaction since a look that may have written to a partition outside its Bounds, or 0.
+	StrayWriter uint32 `json:"stray_writer,omitempty"`
+
 	ComputesGenerated bool `json:"computes_generated,omitempty"` // see [server.Definition]
 
 	// Labels is a hash of the labels of the table's enums, of which the one with the OID LastLabel is the newest.
@@ -63,10 +66,6 @@ type Catalog struct {
 	// If the table is published by its leaves, Leaves has the OID of each one's place in the publication. Otherwise it is nil.
 	Leaves   map[uint32]uint32
 	Seamless map[uint32]publications.Seamless
-
-	// MayHaveStrayed reports whether a former leaf may have been written after it was detached. The stream may then have sent
-	// rows outside its bounds as those of the table.
-	MayHaveStrayed func(leaf uint32) bool
 
 	Truncation Truncation // the last that the stream has sent; zero if none is known
 }
@@ -285,6 +284,11 @@ func (c *Catalog) note(before Note) Note {
 		n.Partitions[oid] = markOf(partition)
 	}
 	c.addBounds(n.Bounds, c.Table)
+	for _, former := range c.Table.AllDetaching() { // a transaction that the detach waits for may still write to it
+		if bounds := before.Bounds[former.OID]; bounds != nil {
+			n.Bounds[former.OID] = bounds
+		}
+	}
 	for oid := range c.labelsUpTo(^uint32(0)) {
 		n.LastLabel = max(n.LastLabel, oid)
 	}

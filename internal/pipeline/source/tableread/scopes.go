@@ -3,6 +3,7 @@ package tableread
 import (
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -41,5 +42,9 @@ func (m *Member) HasBounds() bool { return m.scope != nil && m.scope.Column >= 0
 
 // Bounds returns the condition for the table's rows in the scope. quote quotes the name of a column.
 func (m *Member) Bounds(dialect string, quote func(string) string) string {
-	return m.scope.Condition(dialect, quote(m.Columns[m.Projection.SourceOf(m.scope.Column)].Name))
+	scope := m.scope
+	if dialect == tablestream.MySQL && scope.Type.Kind == table.Instant { // its only type with a time zone
+		scope = scope.WithinTimestamp()
+	}
+	return scope.Condition(dialect, quote(m.Columns[m.Projection.SourceOf(m.scope.Column)].Name))
 }
