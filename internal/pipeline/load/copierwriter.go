@@ -17,9 +17,6 @@ const (
 	// maxCommitTime bounds how much of a load is read again after a kill.
 	maxCommitTime = time.Minute
 
-	// readyPatience is how long a copier waits for a sink to prepare a table, before it turns to other tables.
-	readyPatience = time.Second
-
 	// A target that does not respond to a message for writeTimeout counts as away. Opening a table takes less than writing rows.
 	writeTimeout, openTimeout = 5 * time.Minute, 30 * time.Second
 
@@ -146,9 +143,10 @@ func (w *copierWriter) openTargets(j *job) *Failure {
 			offer := commonOffer(j.Targets, results)
 			offer.PrefersKeyOrder = slices.ContainsFunc(results, func(r writeResult) bool { return r.Offer.PrefersKeyOrder })
 			w.opened.Store(&openedOffer{offer, j.Load, j.Targets})
+			w.lateSinks.noteReady(j.Targets)
 		}
 
-		isEarly := failure != nil && failure.Kind == TargetBehind && !j.WasBehind && time.Since(w.openedAt) < readyPatience
+		isEarly := failure != nil && failure.Kind == TargetBehind && !j.WasBehind && w.lateSinks.mayAwait(failure.Target, w.openedAt)
 		if !isEarly || !wait.Sleep(j.ctx, pauses.Next()) {
 			return failure
 		}

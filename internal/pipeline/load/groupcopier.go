@@ -13,12 +13,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-const (
-	groupCopierIndex = -1
-
-	// groupPatience is how long a group waits for a sink that prepares none of its remaining tables.
-	groupPatience = 5 * time.Second
-)
+const groupCopierIndex = -1
 
 // groupCopier loads one group of tiny tables after another (groups.go).
 type groupCopier struct {
@@ -157,9 +152,10 @@ func (g *groupCopier) writeAll(ctx context.Context, jobs []*groupedJob) {
 			jobs, advancedAt = left, time.Now()
 		}
 
-		isOverdue := time.Since(advancedAt) > groupPatience
+		isOverdue := func(target string) bool { return !g.lateSinks.mayAwait(target, advancedAt) }
 		jobs = slices.DeleteFunc(jobs, func(j *groupedJob) bool {
-			if j.WasBehind = len(j.undecided) > 0; j.WasBehind && !isOverdue && j.ctx.Err() == nil {
+			j.WasBehind = len(j.undecided) > 0
+			if j.WasBehind && !slices.ContainsFunc(j.undecided, isOverdue) && j.ctx.Err() == nil {
 				return false
 			}
 			g.jobs <- j.job
@@ -230,6 +226,7 @@ func (g *groupCopier) writeInto(ctx context.Context, target string, jobs []*grou
 		case results[i].IsBehind:
 			continue
 		case results[i].Receipt != nil:
+			g.lateSinks.noteReady([]string{target})
 			j.receipts[target], j.Targets, j.hasWritten = *results[i].Receipt, slices.DeleteFunc(j.Targets, isTarget), true
 		}
 		j.undecided = slices.DeleteFunc(j.undecided, isTarget)

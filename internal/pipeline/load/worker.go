@@ -37,6 +37,8 @@ type Worker struct {
 	CountRows func(rows int64) // is told of the rows of each commit; it may be nil
 	Fill      Fill             // is needed for tables with vectors
 
+	lateSinks lateSinks
+
 	mu        sync.Mutex
 	jobs      map[int64]*job // by lease
 	renewedAt time.Time

@@ -64,8 +64,8 @@ type tableState struct {
 
 	hasFailed bool
 
-	need      string // the last scope that it has asked for, as its status has that
-	needSince time.Time
+	need      string    // the last scope that it has asked for, as its status has that
+	needSince time.Time // when it was first seen in its present need of a load
 }
 
 // HasFailed reports whether the loads of a table do not converge.
@@ -131,7 +131,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 		if table.Barrier < s.requested && !isHalted(table) {
 			p.unanswered++
 		}
-		p.awaitsOthers = s.hasUndecidedTarget(f, table)
+		p.awaitsOthers = func(barrier int64) bool { return s.hasUndecidedTarget(f, table, barrier) }
 		for _, target := range f.Targets {
 			key := Key{target.Name, topic}
 			if !f.Keeps(target, table) {
@@ -188,9 +188,8 @@ type plan struct {
 	loads      map[string][]string // targets, by topic
 	reasons    map[string]string   // by topic
 
-	// These are for scopes.go.
-	scoped       []tablestream.Signal
-	awaitsOthers bool // of the present table
+	scoped       []tablestream.Signal     // see scopes.go
+	awaitsOthers func(barrier int64) bool // see sharedloads.go; for the present table
 }
 
 // decide returns the next state of a table. sink is the zero value if the target has not reported it.
@@ -216,17 +215,17 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		return tableState{loadDelay: t.loadDelay, nextLoad: t.nextLoad, neededAt: t.neededAt}
 
 	case isReported:
-		t.neededAt = p.now
+		t.neededAt, t.needSince = p.now, cmp.Or(t.needSince, p.now)
 	}
 
-	scope := t.followNeed(sink, p.now)
+	scope := t.followNeed(sink)
 	switch {
 	case isBeingLoaded:
 	case t.awaited == 0:
 		p.awaiting = append(p.awaiting, key)
 	case sink.Barrier < t.awaited:
 		p.unanswered++
-	case scope != nil && p.awaitsOthers && p.now.Sub(t.needSince) < maxSharingWait:
+	case p.now.Sub(t.needSince) < maxSharingWait && p.awaitsOthers(t.awaited):
 	case p.now.Before(t.nextLoad), t.loads >= MaxLoads && isRefusingLoads(sink):
 		t.hasFailed = t.loads >= MaxLoads
 	default:

@@ -29,6 +29,9 @@ var (
 // invalidError is that of a request which the server will never accept as it is.
 type invalidError struct{ error }
 
+// noShardError is that of a request for a shard that has not started.
+type noShardError struct{ error }
+
 // call sends a request once, and decodes the response into result unless that is nil.
 func (t *Target) call(ctx context.Context, doing string, request esapi.Request, result any) error {
 	ctx, cancel := inflight.WithGrace(ctx)
@@ -67,6 +70,8 @@ func (t *Target) refused(doing string, status int, cause cluster.Cause) error {
 	switch verdict := cluster.JudgeStatus(status, cause.Type); {
 	case verdict == cluster.WaitLong:
 		return &replica.BlockedError{Err: fmt.Errorf("%w. Open the index, remove its block, or free disk space", err)}
+	case cause.Type == "no_shard_available_action_exception", cause.Type == "illegal_index_shard_state_exception":
+		return connectapi.Retry(noShardError{err}, 0)
 	case verdict == cluster.Wait:
 		return connectapi.Retry(err, 0)
 	case strings.Contains(cause.Reason, "shards open"):

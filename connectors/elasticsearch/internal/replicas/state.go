@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"time"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // StateIndex has the state of each table, in a document whose id is its name.
@@ -40,8 +42,7 @@ type slot struct {
 
 func (t *Target) readSlot(ctx context.Context, table string) (*slot, error) {
 	s := &slot{table: table}
-	request := esapi.GetRequest{Index: StateIndex, DocumentID: url.PathEscape(table)}
-	switch err := t.call(ctx, "reading the state of "+table, request, s); {
+	switch err := t.getState(ctx, s); {
 	case errors.Is(err, errNoIndex):
 		s.lacksIndex = true
 	case errors.Is(err, errNotFound):
@@ -52,6 +53,23 @@ func (t *Target) readSlot(ctx context.Context, table string) (*slot, error) {
 			table, StateIndex, s.Record.Version, recordVersion)
 	}
 	return s, nil
+}
+
+// getState reads the record of a slot. While one table creates the StateIndex, the server responds to the others with 503 until
+// the index has its shard. That is no outage, and must not make a load go on without this target, so it is waited for.
+func (t *Target) getState(ctx context.Context, s *slot) error {
+	const patience = 5 * time.Second
+	request := esapi.GetRequest{Index: StateIndex, DocumentID: url.PathEscape(s.table)}
+	pauses, began := wait.Backoff{First: 20 * time.Millisecond, Max: 250 * time.Millisecond}, time.Now()
+	for {
+		err := t.call(ctx, "reading the state of "+s.table, request, s)
+		if _, isStarting := errors.AsType[noShardError](err); !isStarting || time.Since(began) > patience {
+			return err
+		}
+		if !wait.Sleep(ctx, pauses.Next()) {
+			return err
+		}
+	}
 }
 
 // inspect returns the indices of a table, and its slot. That has no state if somebody has put an index in the place of ours.
