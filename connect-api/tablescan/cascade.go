@@ -20,6 +20,9 @@ type Cascade struct {
 	// Loading lists, by topic, the targets that are loading a table. It is only set with MayMoveRows. The source offers a
 	// verification of those tables when the loads have ended, so the repair need not wait for them.
 	Loading map[string]string `json:"loading,omitempty"`
+
+	// Unchecked is that of the last [Outcome], if nothing was added to the cascade since. No other target needs a comparison then.
+	Unchecked []string `json:"unchecked,omitempty"`
 }
 
 // Link is a foreign key that changes rows.
@@ -49,6 +52,9 @@ type Shortcut struct {
 type Outcome struct {
 	Failure string   `json:"failure,omitempty"` // why it has to be tried again
 	Missed  []string `json:"missed,omitempty"`  // the topics of the tables for which no target has current rows
+
+	// Unchecked is set with a Failure that concerns only these targets of Loaded. All other targets were repaired.
+	Unchecked []string `json:"unchecked,omitempty"`
 
 	// Reloads has, by topic, the targets that only a load can repair, since no other target shows what they lack.
 	Reloads map[string][]string `json:"reloads,omitempty"`

@@ -60,7 +60,7 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 			repair = e.Cascades.RepairOf(e.Cascades, c)
 		}
 		repair.Loaded, repair.MayMoveRows, repair.IsOvertaken = slices.Clone(c.Loaded), c.MayMoveRows(), c.IsOvertaken
-		repair.Loading = e.Cascades.Take(e.Cascades, c, s)
+		repair.Loading, repair.Unchecked = e.Cascades.Take(e.Cascades, c, s), c.Unchecked()
 		return repair, nil
 	})
 }

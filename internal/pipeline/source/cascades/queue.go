@@ -50,7 +50,11 @@ type Cascade struct {
 	wasOvertaken bool // when it was taken
 	failure      string
 	failedAt     time.Time
+	unchecked    []string // see [tablescan.Outcome]
 }
+
+// Unchecked returns the only targets that the cascade's next repair has to compare, or nil if that is not known.
+func (c *Cascade) Unchecked() []string { return c.unchecked }
 
 // IsWhole reports whether any row of the cascade's table may have changed.
 func (c *Cascade) IsWhole() bool { return len(c.Columns) == 0 }
@@ -149,7 +153,7 @@ func (q *Queue) open(like Cascade) *Cascade {
 	if like.origin.serial < c.origin.serial {
 		c.origin, q.watched = like.origin, nil
 	}
-	c.notedAt, c.IsOvertaken = time.Now(), c.IsOvertaken || like.IsOvertaken
+	c.notedAt, c.IsOvertaken, c.unchecked = time.Now(), c.IsOvertaken || like.IsOvertaken, nil
 
 	if q.DocumentsMissedBy != nil {
 		if c.documents == nil {
@@ -298,7 +302,7 @@ func (q *Queue) indexOfDeferred(id TableID) int {
 }
 
 func (c *Cascade) addLoaded(targets []string) {
-	c.Loaded = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Loaded, targets))))
+	c.Loaded, c.unchecked = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Loaded, targets)))), nil
 }
 
 // Store puts the queue into a text for an offset, unless that has it already.

@@ -234,3 +234,18 @@ func TestOnlyACascadeOfTheSameRowsOvertakesAnUpdate(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyUncheckedTargetsAreComparedUntilACascadeGrows(t *testing.T) {
+	q, tables, taker := newQueue(), loadingTopics{}, &session{}
+	q.deleteOrders(1)
+	c := q.queue[0]
+
+	q.Take(tables, c, taker)
+	_, err := q.End(tables, taker, tablescan.Outcome{Failure: "it is down", Unchecked: []string{"lake"}}, 0)
+	afterFailure := c.Unchecked()
+	q.deleteOrders(1)
+
+	if err != nil || !slices.Equal(afterFailure, []string{"lake"}) || c.Unchecked() != nil {
+		t.Errorf("the unchecked targets are %v, and after another change of a parent %v (%v)", afterFailure, c.Unchecked(), err)
+	}
+}

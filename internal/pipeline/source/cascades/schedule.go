@@ -82,7 +82,9 @@ func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int
 	q.restUntil[c.Table] = time.Now().Add(min(rest, 10*time.Minute))
 
 	if c.taker, c.failure = nil, o.Failure; o.Failure != "" {
-		c.failedAt = time.Now()
+		if c.failedAt = time.Now(); len(o.Unchecked) > 0 && len(c.Loaded) == c.loadedAtTake {
+			c.unchecked = o.Unchecked
+		}
 		return true, nil
 	}
 	if len(c.Loaded) > c.loadedAtTake { // the session may have waited for a load, and then relied on its target

@@ -32,10 +32,16 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 	if c.MayMoveRows {
 		r.distrusted, r.loading = slices.Clone(c.Loaded), c.Loading
 	}
-	err := r.follow(ctx, 0, c.Values, 0)
-	if err = cmp.Or(err, r.lateFailure); err != nil {
+	if r.areOthersRepaired = len(c.Unchecked) > 0; r.areOthersRepaired {
+		r.distrusted = c.Unchecked
+	}
+
+	switch err := r.follow(ctx, 0, c.Values, 0); {
+	case err != nil:
 		r.outcome.Failure = err.Error()
-	} else {
+	case r.lateFailure != nil:
+		r.outcome.Failure, r.outcome.Unchecked = r.lateFailure.Error(), slices.Compact(slices.Sorted(slices.Values(r.unchecked)))
+	default:
 		r.outcome.Reloads = r.findReloads(c)
 	}
 
@@ -90,6 +96,11 @@ type cascadeRepair struct {
 
 	distrusted  []string // the loaded targets that may have rows which no other target has had
 	lateFailure error    // of such a target; the others are repaired before it is reported
+	unchecked   []string // the targets with such a failure
+
+	// areOthersRepaired is true if an earlier attempt has only failed with the distrusted targets. Otherwise the healthy targets
+	// would be compared again with each attempt, for as long as one of those is down.
+	areOthersRepaired bool
 
 	followed map[linkValue]bool
 	repaired map[string]bool // by topic: whether the whole table is
@@ -187,7 +198,7 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrust
 	}
 	names = append(names, loaded...)
 
-	var hasSucceeded, hasWitness bool
+	hasSucceeded, hasWitness := false, r.areOthersRepaired && distrusted != nil
 	for _, name := range names {
 		if hasWitness && (!slices.Contains(distrusted, name) || tablestream.NamesTarget(r.loading[topic], name)) {
 			continue
@@ -205,8 +216,11 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrust
 			hasWitness, failure = true, nil
 		case errors.Is(err, errTooManyRows), ctx.Err() != nil:
 			return err
-		case failure == nil && !errors.Is(err, tablescan.ErrUnsupported) && !errors.Is(err, host.ErrCannotScan):
-			failure = fmt.Errorf("with target %s: %w", name, err)
+		case errors.Is(err, tablescan.ErrUnsupported), errors.Is(err, host.ErrCannotScan):
+		default:
+			if failure = cmp.Or(failure, fmt.Errorf("with target %s: %w", name, err)); hasWitness {
+				r.unchecked = append(r.unchecked, name)
+			}
 		}
 	}
 

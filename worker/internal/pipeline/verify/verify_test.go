@@ -30,6 +30,7 @@ type fake struct {
 	barrier        int64
 	repaired       int
 	loads          int
+	outcome        tablescan.Outcome // of the last cascade
 
 	atBarrier        func() // may be nil
 	afterTargetRead  func() // may be nil
@@ -118,6 +119,8 @@ func (s *session) handle(_ context.Context, r *tablescan.Request, out *tablescan
 			s.repaired++
 		}
 		maps.DeleteFunc(s.source, func(_, value string) bool { return value == "" })
+	case tablescan.OpEndCascade:
+		s.outcome = r.Outcome
 	case tablescan.OpLoad:
 		s.target, s.loads = maps.Clone(s.source), s.loads+1
 	}
