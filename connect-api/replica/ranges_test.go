@@ -101,7 +101,7 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()
 	if c := p.nextCommit; c != nil {
 		topic, h.Commit, c.Position = tablestream.TopicOf("p", d.Name), c.Number, h.Position
-		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position})
+		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position, LosesChanges: h.LosesChanges()})
 	}
 	p.topics[topic] = append(p.topics[topic], (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil))
 }

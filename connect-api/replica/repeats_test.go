@@ -5,7 +5,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // Otherwise there would be no boundary before the next statement, at which MySQL commits whatever is written.
@@ -56,5 +58,56 @@ func testRepeatedDescription(t *testing.T, restarts int) {
 		if rows := m.readAll(t); len(rows) != i+1 {
 			t.Errorf("after %d restarts and %d transactions, the target has the rows %v", restarts, i+1, rows)
 		}
+	}
+}
+
+// A restarted source may invalidate a table before it repeats a transaction, and then sends only the other tables' part of that.
+func TestATableThatARestartedSourceInvalidatesLeavesBeforeTheOthersGoOn(t *testing.T) {
+	for _, storedTransactions := range []int{0, 1} {
+		synctest.Test(t, func(t *testing.T) { testInvalidBeforeRepeats(t, storedTransactions) })
+	}
+}
+
+func testInvalidBeforeRepeats(t *testing.T, storedTransactions int) {
+	const transactions = 2
+	m := newMemory(true)
+	m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
+	p := newPipeline(t, newGroupingMemory(m))
+	p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+	p.sendEmptyLoad("invalid")
+	p.sendEmptyLoad("other")
+	p.sendCommit()
+	p.run()
+
+	start, stored := p.position, p.nextCommit.Previous
+	for i := range transactions { // the source is killed before it has stored an offset
+		p.insert("invalid", int64(i))
+		p.insert("other", int64(i))
+		if i < storedTransactions {
+			p.sendCommit()
+			p.run()
+		}
+	}
+
+	p.position, p.nextCommit = start, &tablestream.Commit{Number: 100, Previous: stored, MayRepeat: true}
+	p.send("invalid", tablestream.Header{Kind: tablestream.Invalid, Position: tablestream.Position{2: 1}}, nil)
+	p.sendCommit()
+	for i := range transactions {
+		p.position++
+		p.insert("other", int64(i))
+		p.nextCommit.MayRepeat = true
+		p.sendCommit()
+	}
+	p.run()
+
+	invalid, _ := m.committed(replica.Name{Table: "invalid"})
+	other, _ := m.committed(replica.Name{Table: "other"})
+	state, err := tablestate.Decode(invalid.state.Data)
+	must(t, err)
+	if len(other.table.rows) != transactions {
+		t.Errorf("the other table has %d rows", len(other.table.rows))
+	}
+	if len(invalid.table.rows) != transactions && state.IsCurrent() && !state.IsJoining {
+		t.Errorf("with %d stored transactions, a table that has %d rows counts as consistent", storedTransactions, len(invalid.table.rows))
 	}
 }

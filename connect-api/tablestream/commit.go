@@ -49,7 +49,13 @@ type Commit struct {
 type CommittedTable struct {
 	Name     Name     `json:"name"`
 	Position Position `json:"position"` // of the last one, see [Record.LastPosition]
+
+	// LosesChanges says that one of those records is an Invalid after which the table lacks changes until its next load.
+	LosesChanges bool `json:"loses_changes,omitempty"`
 }
+
+// LosesChanges reports whether a record says that its table lacks changes until all its rows are loaded again.
+func (h *Header) LosesChanges() bool { return h.Kind == Invalid && !h.IsRewrite && h.Scope == nil }
 
 // Append appends the encoded commit.
 func (c *Commit) Append(dst []byte) []byte {

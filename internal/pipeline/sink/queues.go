@@ -51,6 +51,7 @@ type queue struct {
 	neededBefore    tablestream.Position // what needed was before the commit listedIn
 	passed          tablestream.Position // the highest of a record that it was passed, which it has to reach again after a rewind
 	listedIn        int64                // the number of the last commit that has listed the table
+	invalidIn       int64                // the number of a commit whose Invalid the table has yet to take, or 0; see isObsolete
 	isPending       bool                 // it is in transactions.pending
 	firstTaken      *connectapi.Origin   // the first record that the table has taken since the last commit, or nil
 
@@ -105,7 +106,7 @@ func later(positions ...tablestream.Position) tablestream.Position {
 
 func compareQueues(a, b *queue) int { return cmp.Compare(a.partition.Topic, b.partition.Topic) }
 
-func (q *queue) isBehind() bool { return q.reached.Compare(q.needed) < 0 }
+func (q *queue) isBehind() bool { return q.reached.Compare(q.needed) < 0 || q.invalidIn != 0 }
 
 // isAwaited reports whether the commits so far are incomplete without further records of the table.
 func (q *queue) isAwaited() bool {
@@ -133,7 +134,25 @@ func (qs *queueSet) isDue(q *queue) bool {
 // Such a record has to wait, even if the table is behind. Otherwise the sink would reach no boundary until the source had
 // caught up with the record, and a target without atomic DDL would commit a part of a transaction at each statement on the
 // way.
-func (qs *queueSet) isPremature(q *queue) bool {
+func (qs *queueSet) isPremature(q *queue) bool { return qs.isAhead(q) && !qs.isObsolete(q) }
+
+// isObsolete reports whether a table's next record would be premature, but the present task has invalidated the table and may
+// never repeat it. If the record waited, so would the Invalid behind it, and the other tables would commit their parts of a
+// transaction while this one still counted as consistent with them. The table skips such a record, since it gets a load anyway.
+func (qs *queueSet) isObsolete(q *queue) bool {
+	return qs.isAhead(q) && q.records[0].Commit < q.invalidIn
+}
+
+// emptied returns a record that only moves the offset of its table.
+func (r queuedRecord) emptied() queuedRecord {
+	header := tablestream.Header{Kind: tablestream.Describe, Millis: r.Millis, Commit: r.Commit, HidingID: r.HidingID}
+	header.SendsOriginals = r.SendsOriginals
+	r.Record, r.last = &tablestream.Record{Header: header, Definition: r.Definition}, tablestream.Position{}
+	return r
+}
+
+// isAhead reports whether a table's next record is from an earlier task, and begins after all that the present one has repeated.
+func (qs *queueSet) isAhead(q *queue) bool {
 	if len(q.records) == 0 || !qs.log.mayRepeat || q.isApart || q.stage != noResync {
 		return false
 	}

@@ -192,6 +192,9 @@ func (x *transactions) begin(c queuedCommit) {
 
 		q.needed, q.neededBefore = later(q.needed, listed.Position), q.needed
 		q.listedIn, q.isUnlisted = c.Number, false
+		if listed.LosesChanges {
+			q.invalidIn = c.Number
+		}
 		x.queues.notePending(q)
 	}
 }
@@ -204,7 +207,7 @@ func (x *transactions) voidCurrent() {
 
 	for _, listed := range x.current.Tables {
 		if q := x.queues.ofListed(listed.Name); q != nil && q.isBehind() {
-			q.needed = q.neededBefore
+			q.needed, q.invalidIn = q.neededBefore, 0
 		}
 	}
 	x.current = nil
@@ -271,6 +274,9 @@ var errDeferred = errors.New("the record waits for the end of a transaction")
 
 // pass passes the first record of a queue to its table, and reports whether the table is ready for the next one.
 func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err error) {
+	if x.queues.isObsolete(q) {
+		q.records[0] = q.records[0].emptied()
+	}
 	r := q.records[0]
 	if t := x.dispatcher.topics[r.origin.Topic]; t != nil && t.isBusy() {
 		return false, nil
@@ -292,6 +298,9 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 		x.queues.dequeue(q, 0, 1)
 		if r.Commit != 0 {
 			q.reached = later(q.reached, r.last)
+		}
+		if r.Commit > q.invalidIn || r.LosesChanges() && r.Commit == q.invalidIn {
+			q.invalidIn = 0
 		}
 		x.reviewMembership(q, r)
 		hasPassed = true
@@ -320,6 +329,13 @@ func (x *transactions) admit(t *topic, r *tablestream.Record) error {
 		return x.admitToLoad(q, t.replica)
 	} else if q.stage == resyncStaged {
 		return nil
+	}
+
+	// A table takes an Invalid for a repeat if it has later changes from an earlier task. But it may get no further ones.
+	missesInvalid := r.LosesChanges() && r.Commit != 0 && t.last >= s.Offset && r.Position.Compare(s.Position) <= 0
+	if missesInvalid && s.IsCurrent() && !q.isApart {
+		x.enlist(q) // so that the next commit stores that it has left
+		q.isApart, q.isNewMember = true, false
 	}
 
 	// From the end of a round of ranges on, the old table gets no more changes.

@@ -51,7 +51,7 @@ func isSameTransaction(a, b tablestream.Position) bool { return a[0] == b[0] && 
 
 // list adds a record to the next commit, and returns that commit's number. It returns 0 for joined documents: they are read
 // at other times than their tables change, so they belong to no transaction.
-func (c *commitWriter) list(s *tableStream, last tablestream.Position) int64 {
+func (c *commitWriter) list(s *tableStream, last tablestream.Position, losesChanges bool) int64 {
 	if c == nil || s.document != nil {
 		return 0
 	}
@@ -61,7 +61,8 @@ func (c *commitWriter) list(s *tableStream, last tablestream.Position) int64 {
 		index, c.indexes[s] = len(c.next.Tables), len(c.next.Tables)
 		c.next.Tables = append(c.next.Tables, tablestream.CommittedTable{Name: s.name})
 	}
-	c.next.Tables[index].Position = last
+	listed := &c.next.Tables[index]
+	listed.Position, listed.LosesChanges = last, listed.LosesChanges || losesChanges
 	if last.Compare(c.next.Position) > 0 {
 		c.next.Position = last
 	}

@@ -155,7 +155,7 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 		header.Millis = w.commitMillis()
 	}
 
-	header.Commit, header.HidingID = w.commits.list(s, last), w.hidingID
+	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
 	header.SendsOriginals = w.settings.SendsOriginals
 	if header.Kind == tablestream.Invalid && w.hasNoLog() {
 		header.IsRewrite = true
