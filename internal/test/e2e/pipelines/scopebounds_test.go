@@ -172,8 +172,13 @@ func TestRowsThatAReorganizationDiscardsLeaveTheTargets(t *testing.T) {
 
 func TestDroppingTheOldestPartitionOfATimestampScansNoOtherOne(t *testing.T) {
 	tier.In(t, tier.Full)
+	for _, kind := range []string{mySQL, mariaDB} {
+		t.Run(kind, func(t *testing.T) { dropOldestPartition(t, newDatabase(t, kind)) })
+	}
+}
+
+func dropOldestPartition(t *testing.T, db *database) {
 	const rows = 40_000
-	db := newDatabase(t, mySQL)
 	p, c := newPipeline(db, sqlite), scopeCase{name: "t", setUp: "CREATE TABLE t (id INT, at TIMESTAMP NOT NULL, PRIMARY KEY (id, at)) " +
 		"PARTITION BY RANGE (UNIX_TIMESTAMP(at)) (" + months("PARTITION p$m VALUES LESS THAN (UNIX_TIMESTAMP('2024-0$n-01'))", ",") + ");" +
 		"INSERT INTO t SELECT 1000 * series.seq + units.seq, concat('2024-0', 1 + units.seq % 8, '-15') " +
