@@ -64,8 +64,8 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 		l.apply(a)
 	}
 	l.commits, l.lastHash = l.commits+1, sha256.Sum256(text.Bytes())
-	if isReset { // readers may have replayed other commits than the sink, and agree with it again from its checkpoint on
-		l.chain.isBroken, l.needsCheckpoint = false, true
+	if isReset {
+		l.chain.isBroken = false
 	}
 	_ = l.checkpointIfDue(ctx) // the next commit tries again, and Clean returns the error
 	return nil

@@ -64,6 +64,10 @@ func newSnapshot() snapshot {
 func (s *snapshot) apply(a *action) {
 	s.version = nil
 	switch {
+	case a.CommitInfo[resetMember] == true:
+		// Readers may have replayed other commits than the sink, and agree with it again from its checkpoint on. A sink that was
+		// killed before that checkpoint reads this commit again, since no checkpoint has it.
+		s.needsCheckpoint = true
 	case a.Protocol != nil:
 		s.protocol = a.Protocol
 	case a.Metadata != nil:

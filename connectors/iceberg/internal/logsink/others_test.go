@@ -80,6 +80,30 @@ func TestAnOverwrittenDeltaCommitCausesOneLoad(t *testing.T) {
 	}
 }
 
+func TestADeltaResetGetsItsCheckpointAfterAKill(t *testing.T) {
+	l := newLake(t, deltaVectors)
+	r := l.openReplica()
+	must(t, errors.Join(r.write(1), r.write(2, 1), r.write(3, 2)))
+	must(t, os.WriteFile(l.commitPath("shop/orders", 2), []byte(`{"commitInfo":{"operation":"OPTIMIZE"}}`), 0o600))
+	revision := r.inspect().Revision
+	if err := r.write(revision + 1); !errors.Is(err, replica.ErrNeedsLoad) {
+		t.Fatalf("a write after the loss returns %v", err)
+	}
+	must(t, r.write(revision+1))
+
+	// A kill right after the reset leaves the log without these files.
+	folder := filepath.Dir(l.commitPath("shop/orders", 0))
+	must(t, os.Remove(filepath.Join(folder, "00000000000000000003.checkpoint.parquet")))
+	must(t, os.Remove(filepath.Join(folder, "_last_checkpoint")))
+	must(t, l.openReplica().write(revision+2, 4))
+	must(t, l.openReplica().write(revision+3, 5))
+
+	checkpoints, err := filepath.Glob(filepath.Join(folder, "*.checkpoint.parquet"))
+	if err != nil || len(checkpoints) != 1 || filepath.Base(checkpoints[0]) != "00000000000000000004.checkpoint.parquet" {
+		t.Errorf("the checkpoints are %v, %v; want only that of the first commit after the kill", checkpoints, err)
+	}
+}
+
 func TestWithDomainsACommitLeavesTheMetadataAlone(t *testing.T) {
 	l := newLake(t, plainDelta)
 	r := l.openReplica()
