@@ -565,6 +565,9 @@ func (v *Validation) addUnresolved(err error) {
 		var unresolved *providers.UnresolvedError
 		if errors.As(err, &unresolved) {
 			v.addError(unresolved.Key, unresolved.Error())
+
+			value := &v.item(unresolved.Key).Value // the error says more than that warning
+			value.Warnings = slices.DeleteFunc(value.Warnings, func(w string) bool { return w == v.names.Of(unresolved.Key)+unresolvedWarning })
 		}
 	}
 }

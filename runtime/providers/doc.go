@@ -17,6 +17,6 @@
 //	I1  An error names the configuration key, the reference and what is missing, but no value.
 //	I2  A provider reads nothing outside of its allowed paths or names, not even through links.
 //	I3  A reference to a configured provider that finds nothing is an error. Text that looks like a reference to
-//	    another provider stays as it is.
+//	    another provider stays as it is. In the URLs and secrets of a pipeline it is an error too, see missing.go.
 //	I4  A sealed secret opens only for the connector and the key for which it was sealed.
 package providers

@@ -233,6 +233,9 @@ func (p *Providers) resolve(cfg map[string]string, get func(key string, r Refere
 			if r.Provider == sealedProvider {
 				shown = connectapi.Hidden
 			} else if !p.has(r.Provider) {
+				if names := settingname.In(cfg); needsProvider(names, key, cfg[key], r) {
+					unresolved = append(unresolved, &UnresolvedError{Key: key, Reference: text, Err: p.adviseOn(r), name: names.Phrase(key)})
+				}
 				return text
 			}
 

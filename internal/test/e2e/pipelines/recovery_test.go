@@ -140,7 +140,8 @@ func TestAMaskSecretThatIsEasyToGuessIsRefused(t *testing.T) {
 	p.variables = []string{"MASK_SECRET=hunter2"}
 
 	p.useFile(db, file+"mask_secret: ${missing:MASK_SECRET}")
-	p.expectFailure("mask_secret refers to a provider that this worker does not have")
+	p.expectFailure("mask_secret: the reference ${missing:MASK_SECRET} can't be resolved",
+		"it refers to a provider that this worker does not have")
 
 	p.useFile(db, file+"mask_secret: ${env:MASK_SECRET}")
 	p.expectFailure("mask_secret must have at least 16 bytes")
