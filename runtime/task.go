@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/outage"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -372,7 +373,8 @@ func (r *Runner) reportTaskFailure(t *task, err error) {
 // reportWaitForServer shows a task that could not be opened, because its server is away, like one that has lost its server
 // later: it runs, and waits.
 func (r *Runner) reportWaitForServer(t *task, err error) {
-	t.waits = waiting.Reason{For: policy.CutAtWord(err.Error(), maxActivityBytes), Since: time.Now(), IsForServer: true}
+	reason := outage.Describe(err, time.Until(r.taskRetries[t.id].next))
+	t.waits = waiting.Reason{For: policy.CutAtWord(reason, maxActivityBytes), Since: time.Now(), IsForServer: true}
 	if since := r.statuses.reported[t.id].WaitingSince; since != 0 {
 		t.waits.Since = time.UnixMilli(since)
 	} else {

@@ -7,10 +7,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/outage"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
+	firstRetryDelay      = 100 * time.Millisecond
 	defaultMaxRetryDelay = time.Minute
 
 	// recoveredAfter is how long a Read must run after a failure until it counts as waiting for data. An attempt to
@@ -23,12 +27,18 @@ type retrier struct {
 	stream  *taskStream
 	timeout time.Duration
 	retries wait.Retries
+	backoff wait.Backoff // the status names each pause before it begins
 }
 
 func (s *taskStream) newRetrier() retrier {
 	timeout := time.Duration(s.options.GetRetryTimeoutMs()) * time.Millisecond
 	maxDelay := cmp.Or(time.Duration(s.options.GetRetryMaxDelayMs())*time.Millisecond, defaultMaxRetryDelay)
-	return retrier{stream: s, timeout: timeout, retries: wait.NewRetries(timeout, maxDelay)}
+	return retrier{
+		stream:  s,
+		timeout: timeout,
+		retries: wait.NewRetries(timeout, maxDelay),
+		backoff: wait.Backoff{First: firstRetryDelay, Max: maxDelay},
+	}
 }
 
 // pauseAfter returns nil when it is time for the next attempt, or else the error with which the task ends.
@@ -41,10 +51,14 @@ func (r *retrier) pauseAfter(ctx context.Context, err error) error {
 	if !r.retries.HasFailed() {
 		r.stream.log.Warn("trying again after an error", "error", err.Error())
 	}
-	r.stream.reports.reportRetry("another attempt to succeed: " + err.Error())
+	pause := min(e.RetryAfter, r.backoff.Max)
+	if pause <= 0 {
+		pause = r.backoff.Next()
+	}
+	r.stream.reports.reportRetry(outage.Describe(err, pause))
 
 	// Another worker may have got the task during the pause (I8).
-	if r.retries.Pause(ctx, e.RetryAfter) && r.stream.worker.waitUntilHeard(ctx) {
+	if r.retries.Pause(ctx, pause) && r.stream.worker.waitUntilHeard(ctx) {
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -57,6 +71,7 @@ func (r *retrier) pauseAfter(ctx context.Context, err error) error {
 func (r *retrier) reset() {
 	if r.retries.HasFailed() {
 		r.retries.Reset()
+		r.backoff.Reset()
 		r.stream.reports.reportRetry("")
 	}
 }
@@ -90,4 +105,13 @@ func (t *sinkTask) callWithRetries(call func() error) error {
 			return err
 		}
 	}
+}
+
+// encodeFailure returns the message for the error with which a task ends. The worker gets only its text, and shows that during
+// an outage.
+func encodeFailure(err error) *connectpb.Failure {
+	if connectapi.KindOf(err) == connectapi.Transient || connectapi.IsUnreachable(err) {
+		err = outage.WithoutURL(err)
+	}
+	return wire.EncodeError(err)
 }

@@ -5,7 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/url"
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,6 +80,30 @@ func TestSourceIsRetriedUntilItIsStopped(t *testing.T) {
 
 		if task.readError != nil || !strings.Contains(waitingFor(), "busy") {
 			t.Errorf("the task waited for %q, and ended with %v", waitingFor(), task.readError)
+		}
+	})
+}
+
+func TestAnOutageNamesTheServerTheCauseAndTheNextAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stream := &taskStream{}
+		waitingFor := allowRetries(t.Context(), stream, -1)
+		stream.options.RetryMaxDelayMs = 60_000
+		refused := &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+		request := &url.Error{Op: "Get", URL: "http://lake:8181/v1/namespaces/a%1Fb/tables/orders", Err: refused}
+		err := connectapi.Retry(fmt.Errorf("loading table orders: %w", request), 0)
+
+		retrier := stream.newRetrier()
+		for range 9 { // the last pause has 25.6 seconds
+			retrier.pauseAfter(t.Context(), err)
+		}
+
+		const cause = "loading table orders: the server lake:8181 is not available: connection refused"
+		if got := waitingFor(); got != "the next attempt (within 30s): "+cause {
+			t.Errorf("the task waits for %q", got)
+		}
+		if got := encodeFailure(err); got.Message != cause || got.Kind != connectpb.Failure_Kind(connectapi.Transient) {
+			t.Errorf("a task that can't be opened fails with %v", got)
 		}
 	})
 }

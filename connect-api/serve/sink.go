@@ -121,7 +121,7 @@ func (t *sinkTask) openTask() error {
 
 func (t *sinkTask) sendFailure(err error) error {
 	t.logTrace(err)
-	return t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Failure{Failure: wire.EncodeError(err)}})
+	return t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Failure{Failure: encodeFailure(err)}})
 }
 
 // RequestCommit asks the worker for a flush.

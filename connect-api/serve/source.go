@@ -133,7 +133,7 @@ func (t *sourceTask) run(onOpen func()) error {
 
 func (t *sourceTask) sendFailure(err error) error {
 	t.logTrace(err)
-	return t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_Failure{Failure: wire.EncodeError(err)}})
+	return t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_Failure{Failure: encodeFailure(err)}})
 }
 
 // openTask starts the receive loop and opens the connector's task, which may already read topics then.
