@@ -40,7 +40,8 @@ func (r *Target) writeGroupInMySQL(ctx context.Context, tx *batches.Transaction,
 	if failed, err := r.writeAllInMySQL(ctx, tx, group); err != nil {
 		transactions.KeptStatementsOf(ctx).Clear()
 		if store.IsTransient(ctx, err) || tx.ExecAll(ctx, "ROLLBACK TO "+savepoint) != nil {
-			cmp.Or(failed, group[0]).Err = r.Explain(err)
+			failed = cmp.Or(failed, group[0])
+			failed.Err = r.ExplainLock(ctx, failed.Step.Table, store.ToWrite, r.Explain(err))
 		}
 		return nil // otherwise each table tries alone, and knows what its error means
 	}

@@ -46,12 +46,13 @@ func (r *Target) Write(ctx context.Context, s *replica.Step, all []*replica.Batc
 }
 
 func (r *Target) write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
-	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
+	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := r.StoreState(ctx, tx, s); err != nil {
 			return err
 		}
 		return r.writeBatches(ctx, tx, s.Table, all)
 	})
+	return r.ExplainLock(ctx, s.Table, store.ToWrite, err)
 }
 
 func (r *Target) writeBatch(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) error {

@@ -203,7 +203,7 @@ func (s *Store) Define(ctx context.Context, step *replica.Step, run func(*batche
 		return s.StoreState(ctx, tx, step)
 	}
 	if s.DB.Dialect != sqldb.SQLite || SharedTransactionOf(ctx) != nil {
-		return s.InTransaction(ctx, change)
+		return s.ExplainLock(ctx, step.Table, ToAlter, s.InTransaction(ctx, change))
 	}
 
 	conn, err := s.DB.Conn(ctx)
