@@ -21,6 +21,24 @@ const (
 	TableDropped   TableState = "dropped"   // the source no longer has it, and the target keeps it
 )
 
+// VisibleRows is what the readers of a target see of a table.
+type VisibleRows string
+
+// The rows that readers can see.
+const (
+	RowsComplete   VisibleRows = "complete"   // all rows as of some time, which are outdated unless the table is streaming
+	RowsIncomplete VisibleRows = "incomplete" // some rows or none, since its load has not ended
+)
+
+// TableRemedy is a request by which a user can get a paused or failed table going.
+type TableRemedy string
+
+// The remedies of a table.
+const (
+	RemedyResync      TableRemedy = "resync"
+	RemedySkipWaiting TableRemedy = "skip_waiting" // a resync that gives up the changes which wait
+)
+
 // TableStatus is what a source or a sink says about a table that it replicates. See package tablestream.
 type TableStatus struct {
 	Topic string // identifies the table in all connectors
@@ -46,6 +64,9 @@ type TableStatus struct {
 	// FailedAttempts counts how often in a row the task has tried a failed or paused table in vain. If it is not 0, the task will
 	// try again, and a command that waits for the table waits for that attempt.
 	FailedAttempts int64
+
+	VisibleRows VisibleRows // of a sink; empty if it does not know
+	Remedy      TableRemedy // of a sink's paused or failed table; empty if no request would help
 
 	Rows         int64 // that the present or the last load has read or written
 	ExpectedRows int64 // an estimate of all its rows; 0: unknown

@@ -2884,6 +2884,8 @@ type TableStatus struct {
 	Loads          string                 `protobuf:"bytes,12,opt,name=loads,proto3" json:"loads,omitempty"`                                          // the progress of loads in ranges, as JSON
 	Taken          int64                  `protobuf:"varint,13,opt,name=taken,proto3" json:"taken,omitempty"`                                         // of a sink: the offset up to which an open transaction of its target has the records, or 0
 	FailedAttempts int64                  `protobuf:"varint,14,opt,name=failed_attempts,json=failedAttempts,proto3" json:"failed_attempts,omitempty"` // in a row, of a failed or paused table that the task will try again; else 0
+	VisibleRows    string                 `protobuf:"bytes,15,opt,name=visible_rows,json=visibleRows,proto3" json:"visible_rows,omitempty"`           // of a sink: complete or incomplete; empty if it does not know
+	Remedy         string                 `protobuf:"bytes,16,opt,name=remedy,proto3" json:"remedy,omitempty"`                                        // of a sink's paused or failed table: resync or skip_waiting; empty if neither would help
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -3014,6 +3016,20 @@ func (x *TableStatus) GetFailedAttempts() int64 {
 		return x.FailedAttempts
 	}
 	return 0
+}
+
+func (x *TableStatus) GetVisibleRows() string {
+	if x != nil {
+		return x.VisibleRows
+	}
+	return ""
+}
+
+func (x *TableStatus) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
 }
 
 // Condition is something about a task that its operator should know. Code and subject identify it.
@@ -5206,7 +5222,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xfc\x02\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xb7\x03\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5223,7 +5239,9 @@ const file_connect_proto_rawDesc = "" +
 	"\tloads_for\x18\v \x01(\tR\bloadsFor\x12\x14\n" +
 	"\x05loads\x18\f \x01(\tR\x05loads\x12\x14\n" +
 	"\x05taken\x18\r \x01(\x03R\x05taken\x12'\n" +
-	"\x0ffailed_attempts\x18\x0e \x01(\x03R\x0efailedAttempts\"\xbe\x02\n" +
+	"\x0ffailed_attempts\x18\x0e \x01(\x03R\x0efailedAttempts\x12!\n" +
+	"\fvisible_rows\x18\x0f \x01(\tR\vvisibleRows\x12\x16\n" +
+	"\x06remedy\x18\x10 \x01(\tR\x06remedy\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

@@ -57,20 +57,22 @@ type tablesRecord struct {
 }
 
 type storedTable struct {
-	Topic          string                `json:"topic"`
-	Table          string                `json:"table"`
-	State          connectapi.TableState `json:"state"`
-	Cause          string                `json:"cause,omitempty"`
-	NeedsLoad      bool                  `json:"needs_load,omitempty"`
-	LoadsFor       string                `json:"loads_for,omitempty"`
-	Loads          string                `json:"loads,omitempty"`
-	Barrier        int64                 `json:"barrier,omitempty"`
-	Approval       string                `json:"approval,omitempty"`
-	FailedAttempts int64                 `json:"failed_attempts,omitempty"`
-	Rows           int64                 `json:"rows,omitempty"`
-	ExpectedRows   int64                 `json:"expected_rows,omitempty"`
-	Taken          int64                 `json:"taken,omitempty"`
-	LagMillis      int64                 `json:"lag_ms,omitempty"`
+	Topic          string                 `json:"topic"`
+	Table          string                 `json:"table"`
+	State          connectapi.TableState  `json:"state"`
+	Cause          string                 `json:"cause,omitempty"`
+	NeedsLoad      bool                   `json:"needs_load,omitempty"`
+	LoadsFor       string                 `json:"loads_for,omitempty"`
+	Loads          string                 `json:"loads,omitempty"`
+	Barrier        int64                  `json:"barrier,omitempty"`
+	Approval       string                 `json:"approval,omitempty"`
+	FailedAttempts int64                  `json:"failed_attempts,omitempty"`
+	VisibleRows    connectapi.VisibleRows `json:"visible_rows,omitempty"`
+	Remedy         connectapi.TableRemedy `json:"remedy,omitempty"`
+	Rows           int64                  `json:"rows,omitempty"`
+	ExpectedRows   int64                  `json:"expected_rows,omitempty"`
+	Taken          int64                  `json:"taken,omitempty"`
+	LagMillis      int64                  `json:"lag_ms,omitempty"`
 }
 
 // TableReport is the last list of tables of a task.
@@ -138,6 +140,8 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			Barrier:        t.Barrier,
 			Approval:       t.Approval,
 			FailedAttempts: t.FailedAttempts,
+			VisibleRows:    t.VisibleRows,
+			Remedy:         t.Remedy,
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
@@ -198,6 +202,8 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			Barrier:        t.Barrier,
 			Approval:       t.Approval,
 			FailedAttempts: t.FailedAttempts,
+			VisibleRows:    t.VisibleRows,
+			Remedy:         t.Remedy,
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,

@@ -37,6 +37,8 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			Barrier:        t.Barrier,
 			Approval:       t.Approval,
 			FailedAttempts: t.FailedAttempts,
+			VisibleRows:    string(t.VisibleRows),
+			Remedy:         string(t.Remedy),
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
@@ -67,6 +69,8 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			Barrier:        t.Barrier,
 			Approval:       t.Approval,
 			FailedAttempts: t.FailedAttempts,
+			VisibleRows:    connectapi.VisibleRows(t.VisibleRows),
+			Remedy:         connectapi.TableRemedy(t.Remedy),
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
@@ -93,6 +97,12 @@ func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 		connectapi.TablePaused, connectapi.TableFailed, connectapi.TableDropped:
 	default: // of a later release
 		t.State = connectapi.TableLoading
+	}
+	if t.VisibleRows != connectapi.RowsComplete && t.VisibleRows != connectapi.RowsIncomplete {
+		t.VisibleRows = ""
+	}
+	if t.Remedy != connectapi.RemedyResync && t.Remedy != connectapi.RemedySkipWaiting {
+		t.Remedy = ""
 	}
 	return t
 }

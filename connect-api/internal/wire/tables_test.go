@@ -33,6 +33,7 @@ func TestTablesArriveAsTheyWereReported(t *testing.T) {
 	table := connectapi.TableStatus{
 		Topic: "t", Table: "n", State: connectapi.TablePaused, Cause: "c", NeedsLoad: true,
 		Barrier: 1, Approval: "a", Rows: 2, ExpectedRows: 3, Lag: time.Second,
+		VisibleRows: connectapi.RowsComplete, Remedy: connectapi.RemedyResync,
 	}
 	for _, want := range [][]connectapi.TableStatus{nil, {}, {table}} {
 		if got, _, err := sendTables(t, want); err != nil || !reflect.DeepEqual(got, want) {

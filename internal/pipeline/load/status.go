@@ -23,6 +23,8 @@ type Progress struct {
 	State connectapi.TableState `json:"state,omitempty"`
 	Cause string                `json:"cause,omitempty"`
 
+	Remedy connectapi.TableRemedy `json:"remedy,omitempty"` // is set if the load is not tried again by itself
+
 	Need *Need `json:"need,omitempty"` // of a sink that has no load yet, and does not need all rows
 }
 
@@ -135,6 +137,9 @@ func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
 		}
 	case problem.Kind != "" && (problem.isLasting() || l.restarts > 0 || problem.Kind == TargetBlocked || problem.Kind == TargetFailed):
 		p.State, p.Cause = problem.describe(l, now)
+		if p.State != "" && l.losses >= maxLosses {
+			p.Remedy = connectapi.RemedyResync
+		}
 	case !l.isTried && !l.isSmall() && len(s.leases.byID) > 0:
 		p.Cause = "its load waits for a reader (loads.readers)"
 	}

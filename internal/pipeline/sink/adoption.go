@@ -124,7 +124,7 @@ const misfitPause = 10 * time.Minute
 // miss changes that it keeps as past rows.
 func (t *storedTable) unlessMisfit(err error) error {
 	if errclass.Is(err, errclass.NeedsLoad) && t.stopsForLoad() { // a table can look damaged while its user alters it
-		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: errors.New(adviseResync(err.Error()))})
+		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: needsResyncError{err.Error()}})
 	}
 	if !t.state.IsPrepared || !errclass.Is(err, errclass.Rejected) {
 		return err

@@ -154,6 +154,11 @@ func (x *transactions) isJoining(t *storedTable) bool {
 	return x != nil && (t.state.IsJoining || t.stored.IsJoining || x.queues.of(t.state.Topic).isNewMember)
 }
 
+// isApart reports whether the other tables go on without one. x may be nil.
+func (x *transactions) isApart(t *topic) bool {
+	return x != nil && x.queues.of(t.partition.Topic).isApart
+}
+
 // amendStatus returns the statuses of the tables with what the transactions add to them. x may be nil.
 func (x *transactions) amendStatus(tables []connectapi.TableStatus) []connectapi.TableStatus {
 	if x == nil {
@@ -166,7 +171,7 @@ func (x *transactions) amendStatus(tables []connectapi.TableStatus) []connectapi
 		tables = x.withWaitingTables(tables, connectapi.TablePaused, fmt.Sprintf(cause, obstacle.definition.Name))
 	case x.resyncs.holdsTables():
 		const cause = "it waits for the resync of another table, so that transactions stay whole"
-		tables = x.withWaitingTables(tables, connectapi.TableLoading, cause)
+		tables = x.withWaitingTables(tables, connectapi.TableResyncing, cause)
 	default:
 		tables = slices.DeleteFunc(tables, func(s connectapi.TableStatus) bool {
 			t := x.dispatcher.topics[s.Topic]
@@ -188,10 +193,16 @@ func (x *transactions) withWaitingTables(
 ) []connectapi.TableStatus {
 	for name, q := range x.queues.byTopic {
 		t := x.dispatcher.topics[name]
-		isReported := t != nil && (t.replica != nil || t.failure != nil)
-		if !isReported && q.definition != nil && !x.catalog.ignores(q.definition.Name) {
-			tables = append(tables, connectapi.TableStatus{Topic: name, Table: q.definition.Name.String()})
+		isReported := t != nil && t.hasStatus()
+		if isReported || q.definition == nil || x.catalog.ignores(q.definition.Name) {
+			continue
 		}
+
+		status := connectapi.TableStatus{Topic: name, Table: q.definition.Name.String()}
+		if t != nil {
+			status.VisibleRows = t.former.VisibleRows
+		}
+		tables = append(tables, status)
 	}
 
 	for i := range tables {

@@ -88,6 +88,10 @@ type topic struct {
 
 	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
 
+	// These are for the status.
+	former        connectapi.TableStatus // of the last replica that was discarded, see rememberStatus
+	isInFirstLoad bool                   // the task has found the table without a load, and has not reported it as streaming since
+
 	// These are for a prepared table, see storedTable.unlessMisfit.
 	generation  int64     // of the last load
 	loadBeganAt time.Time // zero if no load has begun since the task was opened
@@ -388,6 +392,7 @@ func (d *dispatcher) fail(t *topic, err error) error {
 // forget discards what is not stored.
 func (t *topic) forget() {
 	if t.replica != nil {
+		t.rememberStatus()
 		t.replica.writer.dropBuffer()
 	}
 	t.replica, t.hold, t.refusal = nil, nil, nil
@@ -506,6 +511,7 @@ func (d *dispatcher) openReplica(ctx context.Context, of *topic, origin connecta
 	}
 
 	stored.topic = of
+	of.isInFirstLoad = of.isInFirstLoad || !stored.stored.HasLoaded
 	t := d.newReplica(stored)
 	return t, t.open(ctx, origin, def)
 }

@@ -10,7 +10,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
@@ -27,13 +29,18 @@ func (d *dispatcher) report() { d.status.publish(len(d.topics), d.listTables) }
 func (d *dispatcher) listTables() []connectapi.TableStatus {
 	tables := make([]connectapi.TableStatus, 0, len(d.topics))
 	for _, t := range d.topics {
-		if !t.isIgnored && !t.hasMoved() && (t.replica != nil || t.failure != nil) {
+		if !t.isIgnored && !t.hasMoved() && t.hasStatus() {
 			tables = append(tables, d.statusOf(t))
 		}
 	}
 	tables = tablelimit.Trim(d.transactions.amendStatus(tables))
 	slices.SortFunc(tables, func(a, b connectapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
 	return tables
+}
+
+// hasStatus reports whether the task knows the state of a table. The worker shows any other table as starting.
+func (t *topic) hasStatus() bool {
+	return t.replica != nil || t.hasFailed() || t.failure != nil && t.former.State != ""
 }
 
 // hasMoved reports whether the table has got another name, under which it is reported from then on.
@@ -47,10 +54,16 @@ func (t *topic) hasFailed() bool {
 }
 
 func (d *dispatcher) statusOf(t *topic) connectapi.TableStatus {
-	status := connectapi.TableStatus{Topic: t.partition.Topic, Table: t.definition.Name.String(), State: connectapi.TableLoading}
+	status := connectapi.TableStatus{Topic: t.partition.Topic, Table: t.definition.Name.String()}
 	if t.replica != nil {
 		t.replica.describe(&status)
 		t.replica.withholdLoad(&status)
+		t.isInFirstLoad = t.isInFirstLoad && status.State != connectapi.TableStreaming
+	} else if t.former.State != "" {
+		status = t.former
+		if status.State == connectapi.TableStreaming && d.transactions.isApart(t) {
+			status.State = connectapi.TableResyncing
+		}
 	}
 
 	approval, isUnapproved := errors.AsType[approvalError](t.failure)
@@ -65,12 +78,63 @@ func (d *dispatcher) statusOf(t *topic) connectapi.TableStatus {
 		status.State = connectapi.TableFailed
 	}
 	status.Cause, status.NeedsLoad, status.FailedAttempts = d.describeFailure(t), false, t.failedAttempts
+	status.Remedy = d.remedyFor(t)
 	return status
+}
+
+// remedyFor returns the request that gets a table past its failure, if there is one. After any other failure, a resync would
+// only wait behind the record that has failed.
+func (d *dispatcher) remedyFor(t *topic) connectapi.TableRemedy {
+	_, needsResync := errors.AsType[needsResyncError](t.failure)
+	switch {
+	case needsResync:
+		return connectapi.RemedyResync
+	case !errclass.Is(t.failure, errclass.Held):
+		return ""
+	case d.cfg.Mode == contract.Mirror && !t.definition.IsOnlyCopy:
+		return connectapi.RemedyResync
+	}
+	return connectapi.RemedySkipWaiting
+}
+
+// rememberStatus keeps what the status needs of a replica that is about to be discarded. The table in the target stays as it is,
+// so a loaded table must not show as loading while it waits for its next attempt.
+func (t *topic) rememberStatus() {
+	r := t.replica
+	s := cmp.Or(r.writer.shown, &r.table.stored)
+	t.former = connectapi.TableStatus{
+		Topic:       t.partition.Topic,
+		Table:       r.table.name.String(),
+		Rows:        s.Rows,
+		VisibleRows: r.table.visibleRows(s),
+	}
+
+	switch {
+	case s.IsDropped:
+		t.former.State = connectapi.TableDropped
+	case !s.HasLoaded, s.IsJoining && t.isInFirstLoad, r.cfg.Copy != "":
+		t.former.State = connectapi.TableLoading
+	case s.Phase() == follow.Streaming && !s.IsJoining:
+		t.former.State = connectapi.TableStreaming
+	default:
+		t.former.State = connectapi.TableResyncing
+	}
+}
+
+// visibleRows returns what readers see of a table that has a state.
+func (t *storedTable) visibleRows(s *tablestate.State) connectapi.VisibleRows {
+	isAdopted := s.Live == nil
+	isFilledInPlace := s.Mode == contract.Mirror && s.HasLoad() && s.Staged == nil && s.LoadScope() == nil
+	if t.exists && (isAdopted || s.HasLoaded && !isFilledInPlace) {
+		return connectapi.RowsComplete
+	}
+	return connectapi.RowsIncomplete
 }
 
 // describe fills in a status from the table's stored state. It also counts spooled rows, so that a load shows progress.
 func (t *replica) describe(status *connectapi.TableStatus) {
 	s := cmp.Or(t.writer.shown, &t.table.stored)
+	status.State, status.VisibleRows = connectapi.TableLoading, t.table.visibleRows(s)
 	status.Table, status.Barrier, status.Cause = t.table.name.String(), s.Barrier, s.Cause
 	status.Rows, status.ExpectedRows, status.NeedsLoad = s.Rows, s.ExpectedRows, s.NeedsLoad && !s.IsDropped
 	if status.Lag = t.writer.lag; t.writer.buffer != nil && !t.writer.buffer.HasReceipts() {
@@ -98,6 +162,9 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		status.State = connectapi.TableFailed
 	case s.IsCurrent() && !s.HasLoad() && t.transactions.isJoining(t.table):
 		status.Cause = "it catches up with the other tables"
+		if !t.table.topic.isInFirstLoad {
+			status.State = connectapi.TableResyncing
+		}
 	case s.Phase() == follow.Streaming:
 		status.State = connectapi.TableStreaming
 	case s.HasLoaded:

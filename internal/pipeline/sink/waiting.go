@@ -57,7 +57,7 @@ func (d *dispatcher) describeFailure(t *topic) string {
 	pipeline, _, _ := strings.Cut(d.cfg.Owner, "/")
 	command := fmt.Sprintf("penstock pipeline resync %s %s --target %s",
 		shellWord(pipeline), shellWord(t.definition.Name.String()), shellWord(d.cfg.TargetName))
-	if d.cfg.Mode == contract.Mirror && !t.definition.IsOnlyCopy {
+	if d.remedyFor(t) == connectapi.RemedyResync {
 		return fmt.Sprintf("%s. Remove the obstacle in the target, or correct the row in the source and resync the table with %s",
 			t.failure, command)
 	}

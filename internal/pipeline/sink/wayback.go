@@ -3,7 +3,6 @@ package sink
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -67,14 +66,17 @@ func (t *replica) withholdLoad(status *connectapi.TableStatus) {
 
 	status.NeedsLoad = false
 	if t.catalog.attacher() == nil {
-		status.State = connectapi.TablePaused
-		status.Cause = adviseResync(status.Cause)
+		status.State, status.Remedy = connectapi.TablePaused, connectapi.RemedyResync
+		status.Cause = needsResyncError{status.Cause}.Error()
 	}
 }
 
-func adviseResync(cause string) string {
+// needsResyncError pauses a table of the way back until a user asks for its resync.
+type needsResyncError struct{ cause string }
+
+func (e needsResyncError) Error() string {
 	return fmt.Sprintf("it needs a resync, since %.600s. The way back replaces no table by itself. "+
-		"If the new database has the right rows, run penstock pipeline resync for this table", cmp.Or(cause, "it lacks changes"))
+		"If the new database has the right rows, run penstock pipeline resync for this table", cmp.Or(e.cause, "it lacks changes"))
 }
 
 // staysInStep reports whether the table is one of a running way back, which the other tables never go on without.
@@ -95,9 +97,9 @@ func (t *storedTable) stopsForLoad() bool {
 func (t *storedTable) checkInStep(r *tablestream.Record) error {
 	switch s := &t.state; {
 	case s.Phase() == follow.AwaitingLoad:
-		return &contract.BlockedError{Err: errors.New(adviseResync(s.Cause))}
+		return &contract.BlockedError{Err: needsResyncError{s.Cause}}
 	case r.Kind == tablestream.Invalid && r.Definition.Epoch == s.Current().Epoch:
-		return &contract.BlockedError{Err: errors.New(adviseResync(r.Reason))}
+		return &contract.BlockedError{Err: needsResyncError{r.Reason}}
 	}
 	return nil
 }
