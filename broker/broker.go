@@ -480,6 +480,9 @@ func (b *Broker) Health() error {
 	return cmp.Or(b.store.Health(), b.accessProblem())
 }
 
+// FreeSpace deletes the files that only deleted records have used. A broker that keeps running does so by itself.
+func (b *Broker) FreeSpace(ctx context.Context) error { return b.store.FreeSpace(ctx) }
+
 // Close refuses new requests, answers those in flight, and closes the store. When ctx ends, it cuts the connections
 // whose requests are not answered yet, and returns an error. Further calls do nothing.
 func (b *Broker) Close(ctx context.Context) error {

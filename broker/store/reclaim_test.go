@@ -587,3 +587,23 @@ func TestDeletedRecordsLeaveAnIdleBrokerWithinWeeks(t *testing.T) {
 		t.Errorf("the segments are %v and %v", main, cold)
 	}
 }
+
+func TestFreeSpaceDeletesTheSegmentsOfADroppedQueueAtOnce(t *testing.T) {
+	const dropped, kept = 100, 101
+	s := start(t, "/data", smallSegments(memOptions(disk.NewMem(), vfs.NewMem())))
+	open(t, s, Policy{RetentionMs: -1, RetentionBytes: -1, Delete: true}, dropped, kept)
+	put(t, s, kept, newBatch(t, 1, "kept"))
+	for range 200 {
+		put(t, s, dropped, newBatch(t, 1, strings.Repeat("x", 10<<10)))
+	}
+	before := len(s.dir.Log.Segments())
+
+	err := errors.Join(s.DropQueues(dropped), s.FreeSpace(t.Context()))
+
+	if after := len(s.dir.Log.Segments()); err != nil || before < 8 || after != 1 {
+		t.Errorf("%d of %d segments are left: %v", after, before, err)
+	}
+	if got := values(t, s, kept, 0); !slices.Equal(got, []string{"0=kept"}) {
+		t.Errorf("the other queue has %v", got)
+	}
+}

@@ -152,6 +152,16 @@ func (s *Store) Start(ctx context.Context) error {
 	return nil
 }
 
+// FreeSpace deletes the files that are no longer needed, without waiting for the next round of maintenance.
+func (s *Store) FreeSpace(ctx context.Context) error {
+	s.lifecycle.Lock()
+	defer s.lifecycle.Unlock()
+	if s.lifecycle.phase != phaseStarted {
+		return ErrClosed
+	}
+	return s.maintenance.Clean(ctx)
+}
+
 // abandon closes everything after a failed start.
 func (s *Store) abandon() error {
 	s.waiters.close()

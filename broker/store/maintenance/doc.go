@@ -18,7 +18,7 @@
 //
 //  1. A segment is deleted only when no entry of the index names it, the index without it is on disk, and, for the main
 //     log, a whole snapshot of a later position is in the log.
-//  2. Relocations and snapshots come from one goroutine, one after the other: a relocation as of a position before a
+//  2. Relocations and snapshots come from one call of Clean at a time, one after the other: a relocation as of a position before a
 //     snapshot's is in the snapshot.
 //  3. What a relocation removed stays removed: before a cold segment is deleted, its removals are repeated in a new
 //     relocation for as long as the main log may still hold the records.

@@ -131,6 +131,8 @@ type Maintainer struct {
 	scrubber  *scrubber
 	reserve   *reserveKeeper
 
+	cleaning sync.Mutex // held by Clean (invariant 2)
+
 	interrupt  context.CancelFunc // set by Start
 	background sync.WaitGroup
 }
@@ -259,8 +261,10 @@ func (c *common) try(ctx context.Context, j *job) {
 func (m *Maintainer) Retain(ctx context.Context) error { return m.retention.run(ctx) }
 
 // Clean drops queues that could not be dropped before, compacts queues, separates local from remote batches, and reclaims
-// space. It does all four even if one of them fails.
+// space. It does all four even if one of them fails. It may be called while the work in the background goes on.
 func (m *Maintainer) Clean(ctx context.Context) error {
+	m.cleaning.Lock()
+	defer m.cleaning.Unlock()
 	return errors.Join(m.common.Live.RetryFailedDrops(), m.Compact(ctx), m.Separate(ctx), m.ReclaimSpace(ctx))
 }
 
