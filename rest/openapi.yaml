@@ -2759,7 +2759,7 @@ components:
       required: [name, state, source, targets, counts, lag_ms]
       properties:
         name: {type: string}
-        state: {enum: [loading, streaming, resyncing, paused, failed, deleting, cut_over]}
+        state: {enum: [starting, loading, streaming, resyncing, paused, failed, deleting, cut_over]}
         paused: {type: boolean, description: By a user}
         source: {$ref: "#/components/schemas/PipelineConnector"}
         sources: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}, description: Each of several servers}
@@ -2839,6 +2839,10 @@ components:
         delay: {type: array, items: {type: [number, "null"]}, description: The lag in seconds}
         written: {type: array, items: {type: [number, "null"]}, description: Rows a second that the targets have stored}
         loaded: {type: array, items: {type: [number, "null"]}, description: Rows a second that loads have read in ranges}
+        target_delays:
+          type: object
+          description: The lag of each target in seconds
+          additionalProperties: {type: array, items: {type: [number, "null"]}}
         warnings: {type: array, items: {type: string}}
 
     TableEvent:
@@ -2867,6 +2871,8 @@ components:
         mode: {enum: [mirror, soft_delete, history], description: Of a target}
         lag_ms: {type: integer, description: "The highest lag of a target's tables, or how long changes may have waited in the source's log"}
         streaming_lag_ms: {type: integer, description: "Of a target, without the tables in other states"}
+        troubled_tables: {type: integer, description: "Of a target, those that have failed, are paused or behind, or differ from their source"}
+        failed_tables: {type: integer, description: "Of a target, those that have failed and have not streamed since"}
         unread_bytes: {type: integer, description: "Of the source's log"}
         retained_bytes: {type: integer, description: "Of the source's log, which it keeps for the replication slot"}
         conditions: {type: array, items: {$ref: "#/components/schemas/ConditionGroup"}}
@@ -2875,7 +2881,7 @@ components:
       type: object
       required: [state, rows, lag_ms]
       properties:
-        state: {enum: [loading, streaming, resyncing, paused, failed, dropped]}
+        state: {enum: [starting, loading, streaming, resyncing, paused, failed, dropped]}
         cause: {type: string}
         table: {type: string, description: Its name there}
         rows: {type: integer, description: Of the present or the last load}
@@ -2888,6 +2894,8 @@ components:
         needs_approval: {type: boolean}
         retry: {type: string, enum: [due, none], description: Whether a failed or paused table is tried again; absent if that is unknown}
         failed_attempts: {type: integer, description: How often in a row a table with a due retry was tried in vain}
+        visible_rows: {type: string, enum: [complete, incomplete], description: Whether readers still see the old rows of a failed or paused table; absent if that is unknown}
+        remedy: {type: string, enum: [resume, resync, skip_waiting], description: The request that can help a failed or paused table; absent if none can}
         failure: {type: string, description: Why a table that is being loaded has failed before}
         verified:
           type: object

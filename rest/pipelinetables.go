@@ -1,10 +1,8 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"net/http"
-	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -18,8 +16,8 @@ type tableFilter func(api.TableInTarget) bool
 // tableFilters has the values of the parameter show.
 var tableFilters = map[string]tableFilter{
 	"all":      func(api.TableInTarget) bool { return true },
-	"problems": isTroubled,
-	"loads":    isBeingLoaded,
+	"problems": api.TableInTarget.IsTroubled,
+	"loads":    api.TableInTarget.IsBeingLoaded,
 }
 
 func listPipelineTables(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
@@ -43,77 +41,22 @@ func listPipelineTables(ctx context.Context, worker pipelineWorker, c *gin.Conte
 func selectTables(status api.PipelineStatus, selection browse.Selection, isShown tableFilter) api.PipelineTables {
 	var list api.PipelineTables
 	selected := []api.TableInTarget{}
-	for _, table := range status.Tables {
-		for _, target := range status.Targets {
-			state, isKept := table.Targets[target.Name]
-			if !isKept {
-				continue
-			}
-
-			item := api.TableInTarget{Name: table.Name, Topic: table.Topic, Target: target.Name, TableState: state}
-			item.IsBehind = !status.IsPaused && isBehind(state, &status, target)
-			if isTroubled(item) {
-				list.Troubled++
-			}
-			if isBeingLoaded(item) {
-				addLoad(&list.Loads, state)
-			}
-			if isShown(item) && (selection.Matches(item.Name) || selection.Matches(item.Target)) {
-				selected = append(selected, item)
-			}
+	for _, item := range status.TablesInTargets() {
+		if item.IsTroubled() {
+			list.Troubled++
+		}
+		if item.IsBeingLoaded() {
+			addLoad(&list.Loads, item.TableState)
+		}
+		if isShown(item) && (selection.Matches(item.Name) || selection.Matches(item.Target)) {
+			selected = append(selected, item)
 		}
 	}
 
-	slices.SortStableFunc(selected, func(a, b api.TableInTarget) int { return cmp.Compare(rankOf(a), rankOf(b)) })
 	list.Items, list.Total = browse.Cut(selection, selected), len(selected)
 	list.Pipeline = status
 	list.Pipeline.Tables = nil
 	return list
-}
-
-func isBehind(state api.TableState, status *api.PipelineStatus, target api.PipelineConnector) bool {
-	if state.State != api.TableStreaming || state.LagMillis == 0 {
-		return false
-	}
-	return status.Source.IsDown() || target.IsDown() || state.LagMillis > api.MaxHealthyLag.Milliseconds()+status.PollMillis
-}
-
-func isBeingLoaded(t api.TableInTarget) bool {
-	return t.State == api.TableLoading || t.State == api.TableResyncing
-}
-
-func isTroubled(t api.TableInTarget) bool { return rankOf(t) <= rankBehind }
-
-// The ranks of tables, in the order in which they are listed.
-const (
-	rankFailed = iota
-	rankPaused
-	rankWrong
-	rankBehind
-	rankLoading
-	rankWaiting
-	rankStreaming
-	rankDropped
-)
-
-func rankOf(t api.TableInTarget) int {
-	switch {
-	case t.State == api.TableFailed, t.Failure != "":
-		return rankFailed
-	case t.State == api.TablePaused:
-		return rankPaused
-	case t.State == api.TableDropped:
-		return rankDropped
-	case t.Verified != nil && t.Verified.IsWrong:
-		return rankWrong
-	case t.IsBehind:
-		return rankBehind
-	case isBeingLoaded(t) && t.Rows > 0:
-		return rankLoading
-	case isBeingLoaded(t):
-		return rankWaiting
-	}
-	return rankStreaming
 }
 
 func addLoad(totals *api.LoadTotals, state api.TableState) {

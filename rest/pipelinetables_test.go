@@ -64,9 +64,9 @@ func TestATableIsBehindOnlyIfItLacksChangesAndNoUserHasPausedIt(t *testing.T) {
 	status := statusWith(api.TableState{State: api.TableStreaming}, api.TableState{State: api.TableStreaming, LagMillis: 900})
 	status.Targets[0].IsUnreachable = true
 
-	down := selectTables(status, browse.Selection{Limit: 50}, isTroubled)
+	down := selectTables(status, browse.Selection{Limit: 50}, api.TableInTarget.IsTroubled)
 	status.IsPaused = true
-	paused := selectTables(status, browse.Selection{Limit: 50}, isTroubled)
+	paused := selectTables(status, browse.Selection{Limit: 50}, api.TableInTarget.IsTroubled)
 
 	if len(down.Items) != 1 || down.Items[0].Name != "t1" || !down.Items[0].IsBehind {
 		t.Errorf("while the target is down, the troubled tables are %+v", down.Items)
@@ -84,7 +84,7 @@ func TestATableIsNotBehindBetweenTwoRoundsOfPolling(t *testing.T) {
 	)
 	status.PollMillis = hour
 
-	list := selectTables(status, browse.Selection{Limit: 50}, isTroubled)
+	list := selectTables(status, browse.Selection{Limit: 50}, api.TableInTarget.IsTroubled)
 
 	if len(list.Items) != 1 || list.Items[0].Name != "t1" {
 		t.Errorf("the troubled tables are %+v", list.Items)

@@ -165,6 +165,7 @@ const (
 	TablePaused    = "paused"
 	TableFailed    = "failed"
 	TableDropped   = "dropped"
+	TableStarting  = "starting" // its task has not reported it yet, as after a restart
 
 	PipelineDeleting = "deleting"
 )
@@ -243,6 +244,10 @@ type PipelineConnector struct {
 	LagMillis          int64 `json:"lag_ms"`
 	StreamingLagMillis int64 `json:"streaming_lag_ms,omitempty"` // of a target, without the tables in other states
 
+	// These count the tables of a target. See [TableInTarget.IsTroubled] and [TableState.HasFailed].
+	TroubledTables int `json:"troubled_tables,omitempty"`
+	FailedTables   int `json:"failed_tables,omitempty"` // of TroubledTables
+
 	// These are for the source.
 	UnreadBytes   int64 `json:"unread_bytes,omitempty"`   // of its log
 	RetainedBytes int64 `json:"retained_bytes,omitempty"` // of its log, which it keeps for the pipeline's replication slot
@@ -308,8 +313,31 @@ type TableState struct {
 	Retry          string `json:"retry,omitempty"`
 	FailedAttempts int64  `json:"failed_attempts,omitempty"` // in a row, while a retry is due
 
+	// These are for a table that has failed or is paused in a target.
+	VisibleRows string `json:"visible_rows,omitempty"` // RowsComplete or RowsIncomplete; empty if its connector does not say
+	Remedy      string `json:"remedy,omitempty"`       // the request that can help, such as TableRemedyResume; empty if none can
+
 	Verified *LastVerified `json:"verified,omitempty"` // in a target; nil: it never was
 }
+
+// HasFailed reports whether the table has failed, and has not streamed since.
+func (t TableState) HasFailed() bool { return t.State == TableFailed || t.Failure != "" }
+
+// IsBeingLoaded reports whether the table is loading or resyncing.
+func (t TableState) IsBeingLoaded() bool { return t.State == TableLoading || t.State == TableResyncing }
+
+// These are the values of [TableState.VisibleRows], which says what the readers of the target see.
+const (
+	RowsComplete   = "complete"   // the old rows, without the changes since the table has halted
+	RowsIncomplete = "incomplete" // some rows or none, since its load has not ended
+)
+
+// These are the values of [TableState.Remedy].
+const (
+	TableRemedyResume      = "resume" // which also approves a schema change
+	TableRemedyResync      = "resync"
+	TableRemedySkipWaiting = "skip_waiting" // a resync with [PipelineRequest.SkipsWaiting]
+)
 
 // These are the values of [TableState.Retry].
 const (

@@ -1,5 +1,10 @@
 package api
 
+import (
+	"cmp"
+	"slices"
+)
+
 // PipelineTables is the response to GET /pipelines/{name}/tables. Its size does not depend on the number of tables. The items
 // with problems come first, and then those that are being loaded.
 type PipelineTables struct {
@@ -24,6 +29,71 @@ type TableInTarget struct {
 	IsBehind bool `json:"behind,omitempty"`
 }
 
+// TablesInTargets returns an item for each table in each of its targets. The items with problems come first, and then
+// those that are being loaded. Items of the same kind are sorted by name.
+func (s PipelineStatus) TablesInTargets() []TableInTarget {
+	items := make([]TableInTarget, 0, len(s.Tables))
+	for _, table := range s.Tables {
+		for _, target := range s.Targets {
+			if state, isKept := table.Targets[target.Name]; isKept {
+				items = append(items, TableInTarget{
+					Name:       table.Name,
+					Topic:      table.Topic,
+					Target:     target.Name,
+					TableState: state,
+					IsBehind:   s.IsBehind(state, target),
+				})
+			}
+		}
+	}
+
+	slices.SortStableFunc(items, func(a, b TableInTarget) int { return cmp.Compare(a.rank(), b.rank()) })
+	return items
+}
+
+// IsBehind returns [TableInTarget.IsBehind] for a table that has a state in a target.
+func (s PipelineStatus) IsBehind(state TableState, target PipelineConnector) bool {
+	if s.IsPaused || state.State != TableStreaming || state.LagMillis == 0 {
+		return false
+	}
+	return s.Source.IsDown() || target.IsDown() || state.LagMillis > MaxHealthyLag.Milliseconds()+s.PollMillis
+}
+
+// IsTroubled reports whether the table has failed, is paused or behind, or differs from its source.
+func (t TableInTarget) IsTroubled() bool { return t.rank() <= rankBehind }
+
+// The ranks of tables, in the order in which they are listed.
+const (
+	rankFailed = iota
+	rankPaused
+	rankWrong
+	rankBehind
+	rankLoading
+	rankWaiting
+	rankStreaming
+	rankDropped
+)
+
+func (t TableInTarget) rank() int {
+	switch {
+	case t.HasFailed():
+		return rankFailed
+	case t.State == TablePaused:
+		return rankPaused
+	case t.State == TableDropped:
+		return rankDropped
+	case t.Verified != nil && t.Verified.IsWrong:
+		return rankWrong
+	case t.IsBehind:
+		return rankBehind
+	case t.IsBeingLoaded() && t.Rows > 0:
+		return rankLoading
+	case t.IsBeingLoaded(), t.State == TableStarting:
+		return rankWaiting
+	}
+	return rankStreaming
+}
+
 // LoadTotals adds up the tables that are loading or resyncing. A table counts once for each target.
 type LoadTotals struct {
 	Tables  int `json:"tables"`
@@ -43,10 +113,17 @@ type PipelineSeries struct {
 	Written  []*float64 `json:"written"` // rows a second that its targets have stored, of changes and of loads
 	Loaded   []*float64 `json:"loaded"`  // rows a second that its loads have read from the source in ranges
 	Warnings []string   `json:"warnings,omitempty"`
+
+	TargetDelays map[string][]*float64 `json:"target_delays,omitempty"` // the lag of each target in seconds, by its name
 }
 
 // Add adds the values that another worker has for the same times.
 func (s *PipelineSeries) Add(other PipelineSeries) {
 	own := Series{Times: s.Times, Delay: s.Delay, Out: s.Written, In: s.Loaded} // it shares the lists
 	own.Add(Series{Times: other.Times, Delay: other.Delay, Out: other.Written, In: other.Loaded})
+
+	for target, delays := range s.TargetDelays {
+		own := Series{Times: s.Times, Delay: delays}
+		own.Add(Series{Times: other.Times, Delay: other.TargetDelays[target]})
+	}
 }

@@ -39,7 +39,7 @@ func (g Goal) Check(f Flow) (behind, obstacles []string) {
 			name := fmt.Sprintf("%s in target %s", table.Name, target)
 			behind = append(behind, name)
 			isHalted := state.State == api.TablePaused || state.State == api.TableFailed
-			isReported := state.Table != "" // until then, it only counts as loading
+			isReported := state.Table != "" // until then, its state is not known
 			if isHalted || !isCurrent && isReported && !g.AwaitsLoads {
 				obstacles = append(obstacles, strings.TrimSuffix(fmt.Sprintf("%s (%s): %s", name, state.State, state.Cause), ": "))
 			}

@@ -30,11 +30,14 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 				if table.Source == nil && s.unlisted[topic].isGone && isLoading(target.Tables[topic]) {
 					state.State, state.Cause = api.TableDropped, "the source no longer has it, and its load has not ended"
 				}
-				if state.State == api.TableLoading || state.State == api.TableResyncing {
+				if state.IsBeingLoaded() || state.State == api.TableStarting {
 					state.Failure = s.failures[key]
 					state.Rows = max(state.Rows, s.loadedRows[key])
 				}
 				state.Retry, state.FailedAttempts = s.retryOf(key, target.Tables[topic])
+				if state.State == api.TableFailed || state.State == api.TablePaused || state.Failure != "" {
+					state.VisibleRows = string(target.Tables[topic].VisibleRows)
+				}
 				state.LagMillis = lags.Of(key, state.State, now).Milliseconds()
 				table.Targets[target.Name] = state
 			}
@@ -98,28 +101,39 @@ func describe(t connectapi.TableStatus) api.TableState {
 	}
 }
 
+const unreportedCause = "the target has not reported it yet"
+
 // describeInTarget returns what a target reports of a table, unless the source or the controller knows better.
 func describeInTarget(source connectapi.TableStatus, target Side, topic string, hasFailed bool) api.TableState {
 	sink, isReported := target.Tables[topic]
 	state := describe(sink)
 	state.ExpectedRows = cmp.Or(state.ExpectedRows, source.ExpectedRows)
 	state.Barrier = min(state.Barrier, cmp.Or(source.Barrier, state.Barrier)) // a source holds it back until cascades are repaired
+	hasLoad := tablestream.NamesTarget(source.LoadsFor, target.Name)
 
 	switch {
 	case hasFailed && isRefusingLoads(sink):
 		state.Cause = fmt.Sprintf("%s. That has ended %d loads in a row, so no further one begins. Remove the cause, and run "+
 			"penstock pipeline resync", sink.Cause, MaxLoads)
+		state.Remedy = api.TableRemedyResync
+	case state.NeedsApproval:
+		state.Remedy = api.TableRemedyResume
 	case isHalted(sink):
-	case isHalted(source):
-		state.State, state.Cause = string(source.State), source.Cause
+		state.Remedy = string(sink.Remedy)
+	case source.State == connectapi.TablePaused:
+		state.State, state.Cause, state.Remedy = api.TablePaused, source.Cause, api.TableRemedyResume
+	case source.State == connectapi.TableFailed: // the source retries by itself, and takes no request for a load until then
+		state.State, state.Cause = api.TableFailed, source.Cause
 	case !isReported && target.Failure != "":
 		state.State, state.Cause = api.TableFailed, target.Failure
 	case !isReported && source.State == connectapi.TableDropped:
 		state.State = api.TableDropped
 	case source.State == connectapi.TableDropped && source.Cause != "": // such a source does not tell its sinks
 		state.State, state.Cause = api.TableDropped, source.Cause
-	case !isReported:
-		state.State, state.Cause = api.TableLoading, cmp.Or(source.Cause, "the target has not reported it yet")
+	case !isReported && hasLoad && source.State == connectapi.TableLoading:
+		state.State, state.Cause = api.TableLoading, cmp.Or(source.Cause, unreportedCause)
+	case !isReported: // only the target knows whether it has the rows
+		state.State, state.Cause = api.TableStarting, unreportedCause
 	case hasFailed && sink.NeedsLoad:
 		state.State = api.TableFailed
 		state.Cause = fmt.Sprintf("it still needs a load after %d in a row, and is tried again with backoff: %s", MaxLoads, sink.Cause)
@@ -128,8 +142,7 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	}
 
 	// A sink learns of a load only when that begins.
-	isLoaded := tablestream.NamesTarget(source.LoadsFor, target.Name)
-	if isLoaded && (state.State == api.TableStreaming || state.State == api.TableResyncing && sink.NeedsLoad) {
+	if hasLoad && (state.State == api.TableStreaming || state.State == api.TableResyncing && sink.NeedsLoad) {
 		state.State, state.Cause = api.TableResyncing, cmp.Or(source.Cause, state.Cause)
 		if source.State == connectapi.TableLoading && !sink.NeedsLoad { // the sink has reported the end of the first load before the source
 			state.State = api.TableLoading
@@ -155,6 +168,7 @@ func addProgress(state *api.TableState, loads, target string) {
 	state.ExpectedRanges = max(state.Ranges, p.ExpectedRanges)
 	state.IsWaiting = state.IsWaiting || p.Cause != ""
 	state.State, state.Cause = cmp.Or(string(p.State), state.State), cmp.Or(p.Cause, state.Cause)
+	state.Remedy = cmp.Or(string(p.Remedy), state.Remedy)
 }
 
 // Halt returns why the load of a table into a target does not go on until a user has done something, if that is so.
@@ -169,39 +183,64 @@ func Halt(source connectapi.TableStatus, target string) (state connectapi.TableS
 func Summarize(status *api.PipelineStatus) {
 	status.Counts, status.LagMillis = map[string]int{}, status.Source.LagMillis
 	for i := range status.Targets {
-		target := &status.Targets[i]
-		target.LagMillis, target.StreamingLagMillis = status.Source.LagMillis, status.Source.LagMillis
-		for _, table := range status.Tables {
-			state, isKept := table.Targets[target.Name]
-			if !isKept {
-				continue
-			}
-			status.Counts[state.State]++
-			target.LagMillis = max(target.LagMillis, state.LagMillis)
-			if state.State == api.TableStreaming {
-				target.StreamingLagMillis = max(target.StreamingLagMillis, state.LagMillis)
-			}
-		}
-		status.LagMillis = max(status.LagMillis, target.LagMillis)
+		summarizeTarget(status, &status.Targets[i])
 	}
 	status.Problems = problemsOf(status)
 
 	isDown := status.Source.IsDown() || slices.ContainsFunc(status.Targets, api.PipelineConnector.IsDown)
-	isReplaced := func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
 	switch counts := status.Counts; {
 	case status.IsPaused:
 		status.State = api.TablePaused
 	case counts[api.TableFailed] > 0 || isDown:
 		status.State = api.TableFailed
-	case counts[api.TablePaused] > 0 || slices.ContainsFunc(status.Source.Conditions, isReplaced):
+	case counts[api.TablePaused] > 0 || looksReplaced(status.Source):
 		status.State = api.TablePaused
-	case counts[api.TableLoading] > 0 || !status.Source.HasListed:
+	case counts[api.TableLoading] > 0:
 		status.State = api.TableLoading
+	case counts[api.TableStarting] > 0 || !status.Source.HasListed:
+		status.State = api.TableStarting
 	case counts[api.TableResyncing] > 0:
 		status.State = api.TableResyncing
 	default:
 		status.State = api.TableStreaming
 	}
+}
+
+// summarizeTarget adds the tables of a target to its own counts and lags, and to those of the pipeline. It also withdraws their
+// remedies while the source looks replaced, since a user has to decide on that first.
+func summarizeTarget(status *api.PipelineStatus, target *api.PipelineConnector) {
+	target.LagMillis, target.StreamingLagMillis = status.Source.LagMillis, status.Source.LagMillis
+	target.TroubledTables, target.FailedTables = 0, 0
+	isReplaced := looksReplaced(status.Source)
+
+	for _, table := range status.Tables {
+		state, isKept := table.Targets[target.Name]
+		if !isKept {
+			continue
+		}
+		if state.Remedy != "" && isReplaced {
+			state.Remedy = ""
+			table.Targets[target.Name] = state
+		}
+
+		status.Counts[state.State]++
+		if (api.TableInTarget{TableState: state, IsBehind: status.IsBehind(state, *target)}).IsTroubled() {
+			target.TroubledTables++
+		}
+		if state.HasFailed() {
+			target.FailedTables++
+		}
+
+		target.LagMillis = max(target.LagMillis, state.LagMillis)
+		if state.State == api.TableStreaming {
+			target.StreamingLagMillis = max(target.StreamingLagMillis, state.LagMillis)
+		}
+	}
+	status.LagMillis = max(status.LagMillis, target.LagMillis)
+}
+
+func looksReplaced(source api.PipelineConnector) bool {
+	return slices.ContainsFunc(source.Conditions, func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced })
 }
 
 // CodePatternUnmatched is the code of the condition that Unmatched returns.

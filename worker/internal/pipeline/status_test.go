@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -47,5 +48,78 @@ func TestTheProgressOfALoadDoesNotRunBackwards(t *testing.T) {
 		if got := Tables(f, s, Lags{}, time.Now())[0].Targets["copy"].Rows; got != step.want {
 			t.Errorf("%+v: the status has %d rows", step, got)
 		}
+	}
+}
+
+// statusOf returns the status of a pipeline with one table, and the table's state in the target. A side without a state has not
+// reported the table.
+func statusOf(source, sink connectapi.TableStatus, ofSource ...api.ConditionGroup) (api.PipelineStatus, api.TableState) {
+	side := func(table connectapi.TableStatus) Side {
+		if table.Topic = "p.table.shop.t"; table.State == "" {
+			return Side{Name: "copy"}
+		}
+		return Side{Name: "copy", Tables: map[string]connectapi.TableStatus{table.Topic: table}}
+	}
+
+	status := api.PipelineStatus{
+		Source:  api.PipelineConnector{HasListed: source.State != "", Conditions: ofSource},
+		Targets: []api.PipelineConnector{{Name: "copy"}},
+		Tables:  Tables(Flow{Source: side(source), Targets: []Side{side(sink)}}, State{}, Lags{}, time.Now()),
+	}
+	Summarize(&status)
+	if len(status.Tables) == 0 {
+		return status, api.TableState{}
+	}
+	return status, status.Tables[0].Targets["copy"]
+}
+
+func TestAnUnreportedTableIsLoadingOnlyInItsFirstLoad(t *testing.T) {
+	type table = connectapi.TableStatus
+	streaming := table{State: connectapi.TableStreaming}
+
+	for name, c := range map[string]struct {
+		source, sink          table
+		ofPipeline, ofItsCopy string
+	}{
+		"nothing is reported": {table{}, table{}, api.TableStarting, ""},
+		"only the source":     {streaming, table{}, api.TableStarting, api.TableStarting},
+		"only the target":     {table{}, streaming, api.TableStarting, api.TableStreaming},
+		"a resync":            {table{State: connectapi.TableResyncing, LoadsFor: "copy"}, table{}, api.TableStarting, api.TableStarting},
+		"another target":      {table{State: connectapi.TableLoading, LoadsFor: "lake"}, table{}, api.TableStarting, api.TableStarting},
+		"the first load":      {table{State: connectapi.TableLoading, LoadsFor: "*"}, table{}, api.TableLoading, api.TableLoading},
+	} {
+		status, state := statusOf(c.source, c.sink)
+
+		if status.State != c.ofPipeline || state.State != c.ofItsCopy || status.Problems != nil {
+			t.Errorf("%s: the pipeline is %s with the problems %q, and the table %s", name, status.State, status.Problems, state.State)
+		}
+	}
+}
+
+func TestAHaltedTableOffersOnlyARequestThatCanHelp(t *testing.T) {
+	type table = connectapi.TableStatus
+	streaming, paused := table{State: connectapi.TableStreaming}, table{State: connectapi.TablePaused}
+	givenUp := load.EncodeProgress(load.Progress{State: connectapi.TableFailed, Remedy: connectapi.RemedyResync})
+
+	for name, c := range map[string]struct {
+		source, sink table
+		want         string
+	}{
+		"a lock in the target":    {streaming, table{State: connectapi.TablePaused, FailedAttempts: 2}, ""},
+		"a schema change":         {streaming, table{State: connectapi.TablePaused, Approval: "a"}, api.TableRemedyResume},
+		"a refused row":           {streaming, table{State: connectapi.TableFailed, Remedy: "skip_waiting"}, api.TableRemedySkipWaiting},
+		"a pause in the source":   {paused, streaming, api.TableRemedyResume},
+		"a failure in the source": {table{State: connectapi.TableFailed}, streaming, ""},
+		"a load that is given up": {table{State: connectapi.TableResyncing, Loads: givenUp}, streaming, api.TableRemedyResync},
+	} {
+		c.sink.VisibleRows = connectapi.RowsComplete
+
+		if _, got := statusOf(c.source, c.sink); got.Remedy != c.want || got.VisibleRows != api.RowsComplete {
+			t.Errorf("%s: the state is %+v", name, got)
+		}
+	}
+
+	if _, got := statusOf(paused, streaming, api.ConditionGroup{Code: tablestream.CodeSourceReplaced}); got.Remedy != "" {
+		t.Errorf("a table of a replaced source offers %s", got.Remedy)
 	}
 }

@@ -41,11 +41,13 @@ type history struct {
 	// These are protected by recorder.mu.
 	loaded     *traffic.Timeline // it also has the lag
 	written    *traffic.Timeline
-	loadedRows int64 // since the last entry
+	targets    map[string]*traffic.Timeline // their lags, by name
+	loadedRows int64                        // since the last entry
 	events     pipeline.EventLog
 
 	// These belong to recordHistories.
 	lagSeconds float64
+	targetLags map[string]float64 // in seconds; nil unless this worker leads
 	lagIsDue   time.Time
 	lookedAt   time.Time
 	counters   map[api.TaskID]float64 // the rows that each task had stored at the last entry
@@ -72,11 +74,15 @@ func (r *recorder) record(p topics.Pipeline, tasks []traffic.Task) {
 	h := r.historyOf(p)
 	isUnchanged := h.lagSeconds == 0 && r.pipelines.flows.isIdleSince(p, h.lookedAt)
 	if began := time.Now(); !r.herder.Leads() {
-		h.lagSeconds = traffic.Unknown
+		h.lagSeconds, h.targetLags = traffic.Unknown, nil
 	} else if began.After(h.lagIsDue) && !isUnchanged {
 		status := r.pipelines.describePipeline(p)
 		r.recordEvents(h, status)
 		h.lagSeconds, h.lookedAt = float64(status.LagMillis)/1000, began
+		h.targetLags = map[string]float64{}
+		for _, target := range status.Targets {
+			h.targetLags[target.Name] = float64(target.LagMillis) / 1000
+		}
 		h.lagIsDue = began.Add(min(lagPauseFactor*time.Since(began), time.Minute))
 	}
 
@@ -87,6 +93,26 @@ func (r *recorder) record(p topics.Pipeline, tasks []traffic.Task) {
 	h.loaded.Note(now, h.loadedRows, h.lagSeconds)
 	h.written.Note(now, writtenRows, traffic.Unknown)
 	h.loadedRows = 0
+	h.noteTargetLags(p, now)
+}
+
+// noteTargetLags gives each target of a pipeline an entry, and forgets the removed targets. The caller holds recorder.mu.
+func (h *history) noteTargetLags(p topics.Pipeline, now time.Time) {
+	maps.DeleteFunc(h.targets, func(name string, _ *traffic.Timeline) bool {
+		_, exists := p.File.Targets[name]
+		return !exists
+	})
+
+	for name := range p.File.Targets {
+		if h.targets[name] == nil {
+			h.targets[name] = traffic.NewTimeline(now.Add(-recordingInterval))
+		}
+		lag, isKnown := h.targetLags[name]
+		if !isKnown {
+			lag = traffic.Unknown
+		}
+		h.targets[name].Note(now, 0, lag)
+	}
 }
 
 // countWrittenRows returns how many rows the tasks of a pipeline on this worker have stored since the last call.
@@ -115,7 +141,11 @@ func (r *recorder) historyOf(p topics.Pipeline) *history {
 	defer r.mu.Unlock()
 
 	if r.histories[p.ID] == nil {
-		r.histories[p.ID] = &history{loaded: traffic.NewTimeline(time.Now()), written: traffic.NewTimeline(time.Now())}
+		r.histories[p.ID] = &history{
+			loaded:  traffic.NewTimeline(time.Now()),
+			written: traffic.NewTimeline(time.Now()),
+			targets: map[string]*traffic.Timeline{},
+		}
 	}
 	return r.histories[p.ID]
 }
@@ -137,20 +167,33 @@ func (r *recorder) PipelineSeries(ctx context.Context, name string, span traffic
 
 	h, now := r.historyOf(p), time.Now()
 	r.mu.Lock()
-	loaded, written := h.loaded.Points(span, now), h.written.Points(span, now)
-	r.mu.Unlock()
+	defer r.mu.Unlock()
 
-	for i, point := range loaded {
-		shown := func(value float64) *float64 {
-			if !point.IsKnown || value == traffic.Unknown {
-				return nil
-			}
-			return new(math.Round(value*1000) / 1000)
-		}
+	written := h.written.Points(span, now)
+	for i, point := range h.loaded.Points(span, now) {
 		series.Times = append(series.Times, point.At.Unix())
-		series.Delay = append(series.Delay, shown(point.Delay))
-		series.Written = append(series.Written, shown(written[i].In))
-		series.Loaded = append(series.Loaded, shown(point.In))
+		series.Delay = append(series.Delay, plotted(point, point.Delay))
+		series.Written = append(series.Written, plotted(point, written[i].In))
+		series.Loaded = append(series.Loaded, plotted(point, point.In))
+	}
+
+	series.TargetDelays = map[string][]*float64{}
+	for name := range p.File.Targets {
+		delays := make([]*float64, len(series.Times)) // another worker may know them
+		if timeline := h.targets[name]; timeline != nil {
+			for i, point := range timeline.Points(span, now) {
+				delays[i] = plotted(point, point.Delay)
+			}
+		}
+		series.TargetDelays[name] = delays
 	}
 	return series, nil
+}
+
+// plotted returns a value at a point in time, or nil if it is not known.
+func plotted(point traffic.Point, value float64) *float64 {
+	if !point.IsKnown || value == traffic.Unknown {
+		return nil
+	}
+	return new(math.Round(value*1000) / 1000)
 }

@@ -194,7 +194,7 @@ func (e *editor) describeSide(side pipeline.Side, url string) api.PipelineConnec
 		stored, _ := e.statuses.Task(side.Connector, task.ID)
 		isOrdinary := !stored.WaitsForServer && time.Since(time.UnixMilli(stored.WaitingSince)) < longWait
 		if task.WaitingFor != "" && !isOrdinary && !task.IsOutdated && stored.State == string(runtime.Running) {
-			described.Problem = cmp.Or(described.Problem, "it waits: "+strings.TrimSpace(task.WaitingFor))
+			described.Problem = cmp.Or(described.Problem, "it waits for "+strings.TrimSpace(task.WaitingFor))
 			described.IsUnreachable = described.IsUnreachable || stored.WaitsForServer
 			described.IsStalled = side.Name == "" && !stored.WaitsForServer // a target that is slow only has a lag
 		}
@@ -273,16 +273,14 @@ func (c collector) Collect(values chan<- prometheus.Metric) {
 }
 
 func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, side api.PipelineConnector) {
-	target, counts, wrong, failing := side.Name, map[string]int{}, 0, 0
+	target, counts, wrong := side.Name, map[string]int{}, 0
 	for i, table := range status.Tables {
 		state, isKept := table.Targets[target]
 		if !isKept {
 			continue
 		}
 
-		if counts[state.State]++; state.State == api.TableFailed || state.Failure != "" {
-			failing++
-		}
+		counts[state.State]++
 		verified := cmp.Or(state.Verified, &api.LastVerified{})
 		if verified.IsWrong && state.State != api.TableDropped {
 			wrong++
@@ -293,14 +291,14 @@ func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, s
 		}
 	}
 
-	values <- gauge(pipelineFailingTables, failing, status.Name, target)
+	values <- gauge(pipelineFailingTables, side.FailedTables, status.Name, target)
 	values <- gauge(pipelineWrongTables, wrong, status.Name, target)
 	values <- seconds(pipelineLag, side.LagMillis, status.Name, target)
 	if !status.IsPaused {
 		values <- seconds(pipelineStreamingLag, max(side.StreamingLagMillis-status.PollMillis, 0), status.Name, target)
 	}
 	for _, state := range []string{
-		api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,
+		api.TableStarting, api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,
 	} {
 		values <- gauge(pipelineTables, counts[state], status.Name, target, state)
 	}
