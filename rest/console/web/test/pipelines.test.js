@@ -157,7 +157,8 @@ test('all agree on what is missing while the target is down', async () => {
 
   await database('start-target');
   await expectRecovery();
-  const { delay, written } = await read('/pipelines/shop/series');
+  const { delay, written, target_delays } = await read('/pipelines/shop/series');
+  assert.ok(Math.max(...target_delays.postgres) >= 3, JSON.stringify(target_delays));
   assert.ok(Math.max(...delay) >= 3 && Math.max(...written) > 0, JSON.stringify({ delay, written }));
 });
 
@@ -179,6 +180,8 @@ test('a table that fails comes first, and its cause has room', async () => {
   await expectProblem('failed in target postgres: public.orders', 'PenstockTablesFailed');
   assert.equal(await database('target', 'SELECT max(quantity) FROM orders'), '2');
   assert.match(await tables.getByRole('row').nth(1).innerText(), /^public\.orders/);
+  await see('Failed tables: 1');
+  await see('Readers still see the old rows.', tables);
   await inspectBothWidths('table-failed');
   await inspectBothWidths('overview', firstPage);
   const { width } = await tables.locator('.cause', { hasText: 'small' }).boundingBox();
@@ -243,6 +246,34 @@ test('a long error of the source is shown once, and whole', async () => {
 
   await page.unrouteAll({ behavior: 'wait' });
   await health('Streaming');
+});
+
+test('a halted table offers only its remedy, and each target has a line in the plot of the lag', async () => {
+  const requests = [];
+  await page.route('**/pipelines/shop/resync', (route) => {
+    requests.push(route.request().postDataJSON());
+    return route.fulfill({ json: {} });
+  });
+  await page.route('**/pipelines/shop/tables*', async (route) => {
+    const list = await read('/pipelines/shop/tables');
+    const itemOf = (table) =>
+      list.items.find(({ name, target }) => name === `public.${table}` && target === 'postgres');
+    Object.assign(itemOf('customers'), { state: 'paused', retry: 'due' });
+    Object.assign(itemOf('orders'), { state: 'failed', retry: 'due', remedy: 'skip_waiting' });
+    await route.fulfill({ json: list });
+  });
+
+  await see('Retries by itself', rowOf('customers'));
+  assert.equal(await rowOf('customers').getByRole('button').count(), 0);
+  assert.deepEqual(await rowOf('orders').getByRole('button').allInnerTexts(), ['Skip and resync']);
+  await press('Skip and resync', rowOf('orders'));
+  await press('Skip and resync', page.getByRole('dialog'));
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  assert.deepEqual(requests, [{ tables: ['public.orders'], targets: ['postgres'], skip_waiting: true }]);
+  assert.equal(await page.locator('.legend li').count(), 2);
+
+  await page.unrouteAll({ behavior: 'wait' });
+  await see('Streaming', rowOf('orders'));
 });
 
 test('an edit keeps the secrets and the masks, and its load shows its progress', async () => {

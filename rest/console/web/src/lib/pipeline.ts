@@ -1,7 +1,7 @@
 // The responses and the file of pipelines. Package rest/api describes their members.
 import type { Condition, Page, State } from './types';
 
-export type TableStateName = 'failed' | 'paused' | 'resyncing' | 'loading' | 'streaming' | 'dropped';
+export type TableStateName = 'failed' | 'paused' | 'resyncing' | 'loading' | 'starting' | 'streaming' | 'dropped';
 
 export type TableVerdict =
   | 'equal'
@@ -26,6 +26,8 @@ export interface Side {
   unreachable?: boolean;
   stalled?: boolean;
   lag_ms: number;
+  troubled_tables?: number;
+  failed_tables?: number;
   unread_bytes?: number;
   retained_bytes?: number;
   conditions?: Condition[];
@@ -62,6 +64,9 @@ export interface TableInTarget extends Progress {
   behind?: boolean;
   waiting?: boolean;
   needs_approval?: boolean;
+  retry?: 'due' | 'none';
+  visible_rows?: 'complete' | 'incomplete';
+  remedy?: 'resume' | 'resync' | 'skip_waiting';
   verified?: { at_ms: number; verdict: TableVerdict; wrong?: boolean };
 }
 
@@ -76,7 +81,7 @@ export interface TableEvent {
   pipeline: string;
   table: string;
   target: string;
-  kind: Exclude<TableStateName, 'loading'> | 'resynced';
+  kind: Exclude<TableStateName, 'loading' | 'starting'> | 'resynced';
   cause?: string;
 }
 

@@ -57,6 +57,7 @@ export function PipelinePage({ name }: { name: string }) {
 function Details({ list }: { list: PipelineTables }) {
   const { pipeline, loads } = list;
   const loadCounts = { tables: count(loads.tables), waiting: count(loads.waiting) };
+  const targets = pipeline.targets.length > 1 ? pipeline.targets : undefined;
 
   return (
     <>
@@ -80,7 +81,7 @@ function Details({ list }: { list: PipelineTables }) {
       <Plots
         pipeline={pipeline.name}
         charts={[
-          { metric: 'delay', title: t('Time lag'), now: pipeline.lag_ms / 1000 },
+          { metric: 'delay', title: t('Time lag'), now: pipeline.lag_ms / 1000, targets },
           { metric: 'written', title: t('Written to targets, rows/s') },
           { metric: 'loaded', title: t('Read by loads, rows/s') },
         ]}
@@ -96,6 +97,20 @@ function describeBacklog({ used_ratio, left_ms }: NonNullable<Pipeline['backlog'
   return left_ms ? `${used} · ${t('At the present rate it lasts {time}.', { time: duration(left_ms / 1000) })}` : used;
 }
 
+/** SideBadge shows the state of a connector. A target that runs looks well only if all its tables do. */
+function SideBadge({ of: side }: { of: Side }) {
+  const { failed_tables, troubled_tables } = side;
+  if (side.unreachable) return <Badge tone="bad">{t('Unreachable')}</Badge>;
+  if (side.stalled) return <HealthBadge of="STALLED" />;
+  if (side.state !== 'RUNNING' || !troubled_tables) return <HealthBadge of={side.state} />;
+
+  return failed_tables ? (
+    <Badge tone="bad">{t('Failed tables: {count}', { count: count(failed_tables) })}</Badge>
+  ) : (
+    <Badge tone="warn">{t('Tables with problems: {count}', { count: count(troubled_tables) })}</Badge>
+  );
+}
+
 function SideCard({ side, label, pipeline }: { side: Side; label: string; pipeline: Pipeline }) {
   const backlog = side === pipeline.source ? pipeline.backlog : undefined;
   const { unread_bytes, retained_bytes } = side;
@@ -108,11 +123,7 @@ function SideCard({ side, label, pipeline }: { side: Side; label: string; pipeli
     <section class="card side">
       <header>
         <Name text={label} href={link('connectors', side.connector)} />
-        {side.unreachable ? (
-          <Badge tone="bad">{t('Unreachable')}</Badge>
-        ) : (
-          <HealthBadge of={side.stalled ? 'STALLED' : side.state} />
-        )}
+        <SideBadge of={side} />
         <span class="actions number">
           <small>{t('Time lag')}</small>
           {lagOf(side)}

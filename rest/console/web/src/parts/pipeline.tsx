@@ -14,6 +14,7 @@ const looks = {
   troubled: ['Has problems', 'warn'],
   resyncing: ['Resyncing', 'busy'],
   loading: ['Loading', 'busy'],
+  starting: ['Starting', 'busy'],
   streaming: ['Streaming', 'good'],
   held: ['Paused', 'quiet'], // by a user
   dropped: ['Dropped', 'quiet'],

@@ -10,13 +10,16 @@ import { theme } from '../lib/theme';
 import { Card, Choice } from './basics';
 
 type Metric = 'in' | 'out' | 'skipped' | 'lag' | 'delay' | 'written' | 'loaded';
-type Series = { times: number[] } & Record<Metric, (number | null)[]>;
+type Values = (number | null)[];
+type Series = { times: number[]; target_delays?: Record<string, Values> } & Record<Metric, Values>;
 
 /** Chart is a plot of one metric. now is its present value. Without that key, the last point is shown instead. */
 export interface Chart {
   metric: Metric;
   title: string;
   now?: number;
+  /** With targets, a plot of the lag has a line for each of them. */
+  targets?: { name: string; lag_ms: number }[];
 }
 
 /** Plots shows the history of a pipeline, of a connector, or of all connectors. */
@@ -60,18 +63,29 @@ const roundDurations = [
   ...[1, 2, 6, 12, 24, 48, 240, 2400, 24000].map((n) => n * 3600),
 ];
 
+/** lineColors are the variables with the colors of several lines. Further lines repeat them with dashes. */
+const lineColors = ['--plot-delay', '--plot-lag', '--plot-in', '--plot-out', '--plot-skipped'];
+
+const colorOfLine = (line: number) => lineColors[line % lineColors.length];
+
+const isDashed = (line: number) => line >= lineColors.length;
+
 function Plot({ chart, series }: { chart: Chart; series?: Series }) {
   const box = useRef<HTMLDivElement>(null);
   const pointed = useRef<HTMLElement>(null);
   const plot = useRef<uPlot>(undefined);
   const format = chart.metric === 'delay' ? duration : count;
-  const data: uPlot.AlignedData = [series?.times ?? [], series?.[chart.metric] ?? []];
+  const names = chart.targets?.map(({ name }) => name);
+  const times = series?.times ?? [];
+  const lines = names?.map((name) => series?.target_delays?.[name]) ?? [series?.[chart.metric]];
+  const data: uPlot.AlignedData = [times, ...lines.map((values) => values ?? times.map(() => null))];
 
   useEffect(() => {
-    const showPoint = ({ cursor: { idx }, data }: uPlot) => {
-      pointed.current!.textContent = idx == null ? '' : `${moment(data[0][idx] * 1000)}: ${format(data[1][idx])}`;
+    const showPoint = ({ cursor: { idx }, data: [times, ...lines] }: uPlot) => {
+      pointed.current!.textContent =
+        idx == null ? '' : `${moment(times[idx] * 1000)}: ${lines.map((values) => format(values[idx])).join(' · ')}`;
     };
-    const options = optionsFor(box.current!, chart.metric);
+    const options = optionsFor(box.current!, chart);
     const drawn = (plot.current = new uPlot({ ...options, hooks: { setCursor: [showPoint] } }, data, box.current!));
 
     const resizing = new ResizeObserver(([entry]) => drawn.setSize({ width: entry.contentRect.width, height }));
@@ -80,7 +94,7 @@ function Plot({ chart, series }: { chart: Chart; series?: Series }) {
       resizing.disconnect();
       drawn.destroy();
     };
-  }, [theme.value, language.value]);
+  }, [theme.value, language.value, names?.join()]);
   useEffect(() => plot.current!.setData(data), [series]);
 
   const now = 'now' in chart ? chart.now : series?.[chart.metric].at(-1);
@@ -92,15 +106,29 @@ function Plot({ chart, series }: { chart: Chart; series?: Series }) {
         <small ref={pointed} />
       </figcaption>
       <div ref={box} class="plot" aria-hidden="true" />
+      {chart.targets && (
+        <ul class="legend">
+          {chart.targets.map(({ name, lag_ms }, line) => (
+            <li key={name}>
+              <i class={isDashed(line) ? 'dashed' : ''} style={{ color: `var(${colorOfLine(line)})` }} />
+              <bdi>{name}</bdi> {duration(lag_ms / 1000)}
+            </li>
+          ))}
+        </ul>
+      )}
     </figure>
   );
 }
 
-function optionsFor(box: HTMLElement, metric: Metric): uPlot.Options {
+function optionsFor(box: HTMLElement, { metric, targets }: Chart): uPlot.Options {
   const style = getComputedStyle(box);
   const color = style.getPropertyValue(`--plot-${metric}`);
   const axis = { stroke: style.getPropertyValue('--quiet'), font: `11px ${style.fontFamily}`, ticks: { show: false } };
   const timeOf = (seconds: number) => new Date(seconds * 1000).toLocaleTimeString(locale(), { timeStyle: 'short' });
+  const lines: uPlot.Series[] = targets?.map((_, line) => ({
+    stroke: style.getPropertyValue(colorOfLine(line)),
+    dash: isDashed(line) ? [4, 4] : undefined,
+  })) ?? [{ stroke: color, fill: color + '22' }];
 
   return {
     width: box.clientWidth,
@@ -109,7 +137,7 @@ function optionsFor(box: HTMLElement, metric: Metric): uPlot.Options {
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
     scales: { y: { range: (_, __, max) => [0, Math.max(max ?? 0, 0.9) * 1.15] } },
-    series: [{}, { stroke: color, fill: color + '22', width: 1.5, points: { show: false } }],
+    series: [{}, ...lines.map((line) => ({ ...line, width: 1.5, points: { show: false } }))],
     axes: [
       {
         ...axis,

@@ -61,6 +61,24 @@ export function askToResync(name: string, table?: TableInTarget) {
   );
 }
 
+export function askToSkip(name: string, table: TableInTarget) {
+  const request = { ...only(table), skip_waiting: true };
+  open(
+    <Dialog
+      title={t('Resync {name}', { name: table.name })}
+      action={t('Skip and resync')}
+      danger
+      onSubmit={() => change('POST', path`/pipelines/${name}/resync`, t('Done.'), request)}
+    >
+      <p>
+        {t(
+          'The changes that wait for this table are given up, which leaves a gap. To keep them, remove the obstacle in the target instead.',
+        )}
+      </p>
+    </Dialog>,
+  );
+}
+
 export function askToResume(name: string, table: TableInTarget) {
   open(
     <Dialog

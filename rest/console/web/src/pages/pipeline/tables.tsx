@@ -5,7 +5,7 @@ import { parameter, setParameters } from '../../lib/route';
 import { Action, Card, Choice, Filter, Pager } from '../../parts/basics';
 import { type Health, lagOf, StateBadge, VerdictBadge } from '../../parts/pipeline';
 import { Table } from '../../parts/table';
-import { askToRepair, askToResume, askToResync, verify } from './actions';
+import { askToRepair, askToResume, askToResync, askToSkip, verify } from './actions';
 import { LoadProgress } from './loads';
 import { isInNotices } from './problems';
 
@@ -74,13 +74,24 @@ function describeVerified({ verified }: TableInTarget) {
   );
 }
 
-function actionsOn(name: string, table: TableInTarget) {
-  if (table.state === 'dropped') return null;
-  if (table.state === 'paused') {
-    return (
-      <Action onClick={() => askToResume(name, table)}>{table.needs_approval ? t('Approve') : t('Resume')}</Action>
-    );
+/** remedyFor returns the one action that can help a paused or failed table. Most only need their cause removed. */
+function remedyFor(name: string, table: TableInTarget) {
+  switch (table.remedy) {
+    case 'resume':
+      return (
+        <Action onClick={() => askToResume(name, table)}>{table.needs_approval ? t('Approve') : t('Resume')}</Action>
+      );
+    case 'resync':
+      return <Action onClick={() => askToResync(name, table)}>{t('Resync')}</Action>;
+    case 'skip_waiting':
+      return <Action onClick={() => askToSkip(name, table)}>{t('Skip and resync')}</Action>;
   }
+  return table.retry === 'due' && <small>{t('Retries by itself')}</small>;
+}
+
+function actionsOn(name: string, table: TableInTarget) {
+  if (table.state === 'dropped' || table.state === 'starting') return null;
+  if (table.state === 'paused' || table.state === 'failed') return remedyFor(name, table);
 
   const check = table.verified?.wrong ? (
     <Action onClick={() => askToRepair(name, table)}>{t('Repair')}</Action>
@@ -95,11 +106,16 @@ function actionsOn(name: string, table: TableInTarget) {
   );
 }
 
+const readersOf = {
+  complete: 'Readers still see the old rows.',
+  incomplete: 'The load has not ended, so readers see only some rows or none.',
+} as const;
+
 /** detailOf returns the progress and the cause of a table, which get the whole width of the list. */
 function detailOf(table: TableInTarget) {
   const hasProgress = isLoading(table) && (table.rows > 0 || !table.cause);
   const failure = table.failure && !table.cause?.includes(table.failure) ? table.failure : '';
-  if (!hasProgress && !table.cause && !failure) return null;
+  if (!hasProgress && !table.cause && !failure && !table.visible_rows) return null;
 
   const tone = table.state === 'failed' ? 'bad' : table.state === 'paused' ? 'warn' : 'quiet';
   return (
@@ -109,6 +125,7 @@ function detailOf(table: TableInTarget) {
       {table.cause && (
         <p class={`cause sentence ${tone}`}>{table.waiting ? `${t('Waiting')}: ${table.cause}` : table.cause}</p>
       )}
+      {table.visible_rows && <small>{t(readersOf[table.visible_rows])}</small>}
     </>
   );
 }
