@@ -144,6 +144,7 @@ func (s *session) sync(ctx context.Context, server pipelineclient.PreparedServer
 		}
 		if exit.CodeOf(err) == exit.NotFound {
 			s.Notef("Pipeline %s was deleted.", file.Name)
+			s.TidyAfterDeletion(ctx)
 			return nil
 		}
 	}

@@ -25,7 +25,7 @@ type loadSample struct {
 func (l loadRates) next(rows []TableRow, now time.Time) loadRates {
 	rates := loadRates{}
 	for _, r := range rows {
-		if !r.isLoading() {
+		if !r.IsBeingLoaded() {
 			continue
 		}
 

@@ -43,6 +43,9 @@ type PreparedServer struct {
 	// RunOnCopy is like Run for a server that only makes plans. It copies the data directory into an empty folder, and uses that.
 	RunOnCopy func(ctx context.Context, folder string) error
 
+	// FreeSpace deletes the files that only deleted topics have used. The server must be healthy.
+	FreeSpace func(ctx context.Context) error
+
 	// Release lets its pipelines run. Until then a command can change one without its earlier form having sent anything.
 	Release func()
 }
@@ -94,6 +97,24 @@ func (s *Session) awaitHealth(ctx context.Context) error {
 		if !wait.Sleep(ctx, min(2*time.Millisecond+time.Since(began)/20, time.Second)) {
 			return ctx.Err()
 		}
+	}
+}
+
+// TidyAfterDeletion frees the disk space of a deleted pipeline if the server is the command's own, which ends before its broker
+// would get to that. It also says if the whole data directory may go.
+func (s *Session) TidyAfterDeletion(ctx context.Context) {
+	if s.OwnServer == nil {
+		return
+	}
+	if err := s.OwnServer.FreeSpace(ctx); err != nil {
+		s.Notef("Warning: the disk space of its topics is freed only when Penstock next runs in this data directory: %v", err)
+	}
+
+	pipelines, pipelinesErr := s.Worker.Pipelines(ctx)
+	connectors, connectorsErr := s.Worker.Connectors(ctx)
+	if errors.Join(pipelinesErr, connectorsErr) == nil && len(pipelines)+len(connectors) == 0 {
+		s.Notef("No pipeline or connector is left in %s. Unless you keep something else there, such as topics or users, "+
+			"you can remove the folder.", s.OwnServer.DataDir)
 	}
 }
 

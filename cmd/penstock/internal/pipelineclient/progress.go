@@ -101,26 +101,22 @@ func RowsOf(status api.PipelineStatus) (rows []TableRow) {
 	return rows
 }
 
-func (r TableRow) isLoading() bool {
-	return r.State == api.TableLoading || r.State == api.TableResyncing
-}
-
 // isWaiting reports whether a load says what it waits for.
-func (r TableRow) isWaiting() bool { return r.isLoading() && r.IsWaiting }
+func (r TableRow) isWaiting() bool { return r.IsBeingLoaded() && r.IsWaiting }
 
 // IsHalted reports whether the table has failed or is paused.
 func (r TableRow) IsHalted() bool { return r.State == api.TableFailed || r.State == api.TablePaused }
 
 // RowsCell is like describeRows, but shows no number until the target has reported the table, as after a restart.
 func (r TableRow) RowsCell() string {
-	if r.isLoading() && r.Table == "" && r.Rows == 0 {
+	if (r.IsBeingLoaded() || r.State == api.TableStarting) && r.Table == "" && r.Rows == 0 {
 		return "-"
 	}
 	return r.describeRows()
 }
 
 func (r TableRow) describeRows() string {
-	if r.isLoading() && r.ExpectedRows > r.Rows {
+	if r.IsBeingLoaded() && r.ExpectedRows > r.Rows {
 		return fmt.Sprintf("%d of about %d", r.Rows, r.ExpectedRows)
 	}
 	return fmt.Sprint(r.Rows)
@@ -195,7 +191,7 @@ func (p *Progress) update(status api.PipelineStatus, now time.Time) {
 		case p.bars == nil && r.Table != "":
 			lines[subject] = line
 		}
-		if isLoadLineDue && r.isLoading() && r.Rows > 0 {
+		if isLoadLineDue && r.IsBeingLoaded() && r.Rows > 0 {
 			lines[subject+" rows"] = line + ", " + p.rates.describe(r, now)
 		}
 	}
@@ -236,7 +232,7 @@ func (p *Progress) printNew(lines, causes map[string]string, status api.Pipeline
 func (p *Progress) updateBars(rows []TableRow, status api.PipelineStatus, now time.Time) {
 	if len(rows) > maxBars {
 		urgency := func(r TableRow) int {
-			return slices.Index([]bool{r.IsHalted(), r.isLoading() && r.Rows > 0, r.isLoading(), true}, true)
+			return slices.Index([]bool{r.IsHalted(), r.IsBeingLoaded() && r.Rows > 0, r.IsBeingLoaded(), true}, true)
 		}
 		slices.SortStableFunc(rows, func(a, b TableRow) int { return urgency(a) - urgency(b) })
 		rows = rows[:maxBars]
@@ -267,7 +263,9 @@ func (p *Progress) updateBars(rows []TableRow, status api.PipelineStatus, now ti
 		if p.IsOfCopy {
 			detail = fmt.Sprintf("%-9s %d rows", r.State, r.Rows)
 		}
-		if r.isLoading() || r.IsHalted() {
+		if r.State == api.TableStarting {
+			detail, done = r.State, 0
+		} else if r.IsBeingLoaded() || r.IsHalted() {
 			detail = fmt.Sprintf("%-9s %s", r.State, p.rates.describeWithin(r, now, room))
 			done = min(barSteps*r.Rows/max(r.ExpectedRows, r.Rows, 1), barSteps-1)
 		}
@@ -315,6 +313,20 @@ func asLoaded(rows []TableRow) map[string]int {
 	return counts
 }
 
+// HasProblems is shown in the place of a state that would mislead.
+const HasProblems = "has problems"
+
+// ShownState returns the state of a pipeline for people. The API has the worst state of its tables, but a pipeline is only
+// called paused if a user has paused it, and one with a problem never looks well. The console does the same.
+func ShownState(status api.PipelineStatus) string {
+	switch {
+	case status.IsPaused, status.State == api.TableFailed, status.State == api.PipelineDeleting, status.State == api.PipelineCutOver:
+	case status.State == api.TablePaused, len(status.Problems) > 0:
+		return HasProblems
+	}
+	return status.State
+}
+
 // PipelinesTable returns a table with a row for each pipeline.
 func PipelinesTable(statuses ...api.PipelineStatus) *client.Table {
 	t := client.NewTable("NAME", "STATE", "SOURCE", "TARGETS", "TABLES", "LAG")
@@ -323,7 +335,7 @@ func PipelinesTable(statuses ...api.PipelineStatus) *client.Table {
 		for _, target := range status.Targets {
 			targets = append(targets, target.Name)
 		}
-		t.Add(status.Name, status.State, status.Source.URL, strings.Join(targets, ","),
+		t.Add(status.Name, ShownState(status), status.Source.URL, strings.Join(targets, ","),
 			DescribeCounts(status), DescribeLag(status.LagMillis))
 	}
 	return t

@@ -2,12 +2,11 @@ package pipelines
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -154,18 +153,24 @@ func (s *session) pipelineStatusCommand() *cobra.Command {
 		Use:   "status [NAME]",
 		Short: "Show the state and the lag of each table",
 		Long: `Shows the state of each table, and its lag: the age of the oldest change that the target lacks.
+Tables with problems come first. Of a long list, the tables that need no attention are only counted.
 The name may be left out if there is only one pipeline.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	checks := command.Flags().Bool("check", false,
 		"exit with 1 if a table is paused or failed, a history has a gap, a server does not respond, or a target is five minutes behind")
+	listsAll := command.Flags().Bool("all", false, "list every table, also of a long list")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
 		if *checks && s.OwnServer != nil { // catching up would hide just that
 			return exit.Errorf(exit.Finding, "Penstock does not run in this data directory, so its targets get no changes. Start penstock sync")
 		}
 
-		statuses, err := s.showPipelines(ctx, args)
+		limit := maxListedTables
+		if *listsAll {
+			limit = math.MaxInt
+		}
+		statuses, err := s.showPipelines(ctx, args, limit)
 		if err != nil || !*checks {
 			return err
 		}
@@ -184,7 +189,8 @@ The name may be left out if there is only one pipeline.`,
 }
 
 // showPipelines prints the tables of a pipeline, or a list if there is none or several, and returns what it has printed.
-func (s *session) showPipelines(ctx context.Context, args []string) ([]api.PipelineStatus, error) {
+// See tablesTable for the limit.
+func (s *session) showPipelines(ctx context.Context, args []string, limit int) ([]api.PipelineStatus, error) {
 	if len(args) == 0 {
 		all, err := s.Worker.Pipelines(ctx)
 		if err != nil {
@@ -203,64 +209,10 @@ func (s *session) showPipelines(ctx context.Context, args []string) ([]api.Pipel
 	if err != nil {
 		return nil, err
 	}
-	return []api.PipelineStatus{status}, s.Print(status, tablesTable(status))
-}
-
-// describeLog returns a line about the source's log, unless there is too little of it to matter.
-func describeLog(source api.PipelineConnector) []string {
-	const megabyte = 1_000_000
-	if max(source.UnreadBytes, source.RetainedBytes) < megabyte {
-		return nil
+	if s.Format == client.NameFormat {
+		return []api.PipelineStatus{status}, s.Print(status, namesTable(status))
 	}
-
-	line := fmt.Sprintf("source: %d MB of its log are not read yet", source.UnreadBytes/megabyte)
-	if source.RetainedBytes > 0 {
-		line += fmt.Sprintf(", and it keeps %d MB for the replication slot", source.RetainedBytes/megabyte)
-	}
-	return []string{line}
-}
-
-func tablesTable(status api.PipelineStatus) *client.Table {
-	t := client.NewTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "VERIFIED", "CAUSE")
-	var approvals []string
-	causes := statusCauses{}
-	for _, r := range pipelineclient.RowsOf(status) {
-		t.Add(r.Name, r.Target, r.State, r.RowsCell(), pipelineclient.DescribeLag(r.LagMillis), describeVerified(r.Verified), causes.cell(r))
-		if r.NeedsApproval {
-			approvals = append(approvals, fmt.Sprintf("To approve the change of %s: penstock pipeline resume %s %s",
-				client.OneLine(r.Name), status.Name, pipelineclient.ShellQuoted(client.OneLine(r.Name))))
-		}
-	}
-
-	notes := slices.Concat(describeServers(status), describeLog(status.Source), describeBacklog(status.Backlog),
-		causes.notes(), approvals)
-	hasHaltedTables := status.Counts[api.TablePaused]+status.Counts[api.TableFailed] > 0
-	for _, c := range append(status.AllSources(), status.Targets...) {
-		if c.Problem != "" && causes[c.Problem] == nil {
-			notes = append(notes, c.Name+": "+c.Problem)
-		}
-		for _, condition := range c.Conditions {
-			if hasHaltedTables && pipelineclient.RepeatsCause(condition) {
-				continue
-			}
-			for _, message := range condition.Messages() {
-				if !causes.isRepeatedBy(message) {
-					notes = append(notes, fmt.Sprintf("%s: %s (%s): %s", c.Name, condition.Severity, condition.Code, message))
-				}
-			}
-			if condition.Count > 0 {
-				notes = append(notes, fmt.Sprintf("%s: values or records with %s: %d", c.Name, condition.Code, condition.Count))
-			}
-		}
-	}
-	if slices.ContainsFunc(status.Targets, func(target api.PipelineConnector) bool { return target.Gaps() != nil }) {
-		notes = append(notes, "When you have dealt with the missing changes: penstock pipeline acknowledge "+status.Name)
-	}
-
-	counts := cmp.Or(pipelineclient.DescribeCounts(status), "no table is reported")
-	state := fmt.Sprintf("Pipeline %s is %s: %s.", status.Name, status.State, counts)
-	t.Footer = "\n" + strings.Join(append([]string{state}, notes...), "\n") + "\n"
-	return t
+	return []api.PipelineStatus{status}, s.Print(status, tablesTable(status, limit))
 }
 
 func (s *session) pipelineResumeCommand() *cobra.Command {
@@ -334,7 +286,11 @@ func (s *session) pipelineDeleteCommand() *cobra.Command {
 		if err := s.Confirm(ctx, "delete pipeline "+args[0]+", after which its targets no longer follow the source"); err != nil {
 			return err
 		}
-		return s.printPipelineResult(s.Worker.DeletePipeline(ctx, args[0], request))
+		if err := s.printPipelineResult(s.Worker.DeletePipeline(ctx, args[0], request)); err != nil {
+			return err
+		}
+		s.TidyAfterDeletion(ctx)
+		return nil
 	})
 }
 

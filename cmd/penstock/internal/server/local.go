@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/rest/api"
@@ -56,6 +57,7 @@ func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient
 	s.values["log.level"] = s.Get("log.level", "off") // the command itself says what goes wrong
 	s.addProvider("env", "EnvVarConfigProvider")
 	s.addProvider("file", "FileConfigProvider")
+	s.isLocal = true
 	s.isForOnePipeline = slices.Contains([]string{"sync", "plan", "copy"}, command.Name())
 
 	if !listens {
@@ -69,10 +71,11 @@ func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient
 	s.lacksBrokerListener = !listens || s.values["broker.listeners"] == "" && !isFree(defaultBrokerListeners)
 
 	started, released := make(chan struct{}), make(chan struct{})
-	var running *worker.Worker // is set when started is closed
+	var running *worker.Worker // both are set when started is closed
+	var bundled *broker.Broker
 	s.pipelinesReleased = released
-	s.onStarted = func(w *worker.Worker) {
-		running = w
+	s.onStarted = func(w *worker.Worker, b *broker.Broker) {
+		running, bundled = w, b
 		close(started)
 	}
 
@@ -81,6 +84,7 @@ func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient
 		Expect:        func(file api.Pipeline) { s.expectedPipeline = &file },
 		Started:       started,
 		StatusChanged: func() <-chan struct{} { return running.StatusChanged() },
+		FreeSpace:     func(ctx context.Context) error { return bundled.FreeSpace(ctx) },
 		Release:       sync.OnceFunc(func() { close(released) }),
 	}
 	if !s.lacksRESTListener {

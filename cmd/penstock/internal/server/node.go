@@ -202,7 +202,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 		AMQPListen:          n.settings.Get(amqpListenKey, ""),
 		Settings:            brokerSettings,
 		Security:            n.security,
-		IsSmall:             n.settings.isForOnePipeline,
+		IsSmall:             n.settings.isLocal,
 		BackupDirs:          kafka.SplitList(n.settings.values["broker.backup.dirs"]),
 	}, nil
 }
@@ -260,7 +260,7 @@ func (n *node) runWorker(ctx context.Context) error {
 		"address", n.restAddress(), "plugin.path", n.settings.values["plugin.path"])
 	n.notifyReady()
 	if n.settings.onStarted != nil {
-		n.settings.onStarted(w)
+		n.settings.onStarted(w, n.broker)
 	}
 
 	// The worker runs on until the REST interface has stopped, so that calls in progress are answered.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
@@ -33,9 +34,10 @@ type Settings struct {
 
 	// These are for the server of penstock sync, which can do with its socket alone.
 	lacksRESTListener, lacksBrokerListener bool
-	onStarted                              func(*worker.Worker) // may be nil
-	pipelinesReleased                      <-chan struct{}      // see worker.Options
-	expectedPipeline                       *api.Pipeline        // see worker.Options
+	onStarted                              func(*worker.Worker, *broker.Broker) // may be nil
+	isLocal                                bool                                 // a command runs the server for its own time
+	pipelinesReleased                      <-chan struct{}                      // see worker.Options
+	expectedPipeline                       *api.Pipeline                        // see worker.Options
 	isForOnePipeline                       bool
 	onlyPlans                              bool // see runOnCopy
 }

@@ -1,0 +1,67 @@
+package pipelines
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestAServerInTheDirectoryOfSyncAsksForAConfigProvider(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newSQLiteSource(t, newTarget(t, sqlite))
+	db.exec("CREATE TABLE t (id INTEGER PRIMARY KEY, email TEXT); INSERT INTO t VALUES (1, 'a')")
+	p.variables = []string{"SHOP_FILE=" + filepath.Base(db.url)}
+	source := strings.Replace(db.url, filepath.Base(db.url), "${env:SHOP_FILE}", 1)
+	p.useFile(db, "name: shop\nsource: {url: '"+source+"', changes: poll}\ntargets: {copy: {url: 'TARGET0'}}\n")
+	p.once()
+
+	s := &server{Penstock: testenv.NewPenstock(t, []string{"jdbc"}), t: t, file: api.Pipeline{Name: "shop"}}
+	must(t, os.Rename(filepath.Join(p.folder, "state"), filepath.Join(s.Dir, "data")))
+	s.Env = p.variables
+	s.Start(t)
+
+	status := s.await("the source has failed", func(status api.PipelineStatus) bool { return status.Source.State == api.Failed })
+	for _, want := range []string{"${env:SHOP_FILE}", "config.providers=env config.providers.env.class=EnvVarConfigProvider"} {
+		if !strings.Contains(status.Source.Problem, want) {
+			t.Errorf("the problem lacks %q: %s", want, status.Source.Problem)
+		}
+	}
+}
+
+func TestDeletingAPipelineFreesTheFilesOfItsTopics(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newSQLiteSource(t, newTarget(t, sqlite))
+	db.exec("CREATE TABLE t (id INTEGER PRIMARY KEY, data BLOB); INSERT INTO t VALUES (0, NULL)")
+	p.useFile(db, "name: shop\nsource: {url: 'SOURCE', changes: poll}\ntargets: {copy: {url: 'TARGET0'}}\n")
+	p.variables = []string{"PENSTOCK_BROKER_LOG_CLEANER_BACKOFF_MS=3600000"} // so that only the delete frees anything
+	p.once()
+	db.exec("INSERT INTO t SELECT n, randomblob(20000) FROM " + sqliteSeries)
+	p.once()
+	before := sizeOfFolder(t, filepath.Join(p.folder, "state"))
+
+	p.expectPrinted([]string{"pipeline", "delete", "shop", "--yes"}, 0, "deleted", "you can remove the folder")
+
+	if after := sizeOfFolder(t, filepath.Join(p.folder, "state")); before-after < 30<<20 {
+		t.Errorf("60 MB have passed, and the delete has taken the folder from %d to %d bytes", before, after)
+	}
+}
+
+func sizeOfFolder(t *testing.T, folder string) (bytes int64) {
+	must(t, filepath.WalkDir(folder, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil {
+			bytes += info.Size()
+		}
+		return err
+	}))
+	return bytes
+}
