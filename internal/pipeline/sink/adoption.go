@@ -109,7 +109,7 @@ func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) err
 	}
 
 	isShared := func(c shapes.Column) bool { return hasColumn(found, c.Name) }
-	t.state.IsPrepared = found.HasConstraints || slices.ContainsFunc(t.designer.Evolve(nil, d).Next.SourceColumns(), isShared)
+	t.state.IsPrepared = found.HasConstraints || slices.ContainsFunc(t.firstShape(d).SourceColumns(), isShared)
 	t.stored = t.state
 	return nil
 }

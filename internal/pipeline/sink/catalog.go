@@ -32,9 +32,14 @@ type catalog struct {
 }
 
 // find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
+//
+// The table that another pipeline has written for the same source table comes before a better name, since its readers know
+// that one. And a renamed table may want a name that it has itself, as when only the spelling in the source has changed. The
+// result then awaits that name, until [schemaChanger.takeOver] has got it.
 func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definition) (*storedTable, error) {
 	source := d.Name
 	var first *storedTable
+	var isInherited bool
 	var obstacle error
 	for _, name := range c.designer.TableNames(source) {
 		t, err := c.inspect(ctx, c.shared.NameOf(name, topic))
@@ -43,7 +48,16 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 			return nil, err
 		case t.isOurs(topic):
 			return t, c.checkCutoverMark(ctx, t)
+		case isInherited:
+		case c.wasWrittenFor(t, source):
+			first, obstacle, isInherited = t, c.checkCutoverMark(ctx, t), true
+			if !t.mayAttach() && !c.mayTake(s, source) {
+				obstacle = cmp.Or[error](obstacle, notOursError{c.notOurs(t, source)})
+			}
 		case first != nil || obstacle != nil || c.isOfNamesake(name, d):
+		case d.FormerTopic != "" && t.mayHandOverName():
+			first = c.newTable(name)
+			first.awaitsName = true
 		case s.Version != 0 && s.Owner == c.cfg.Owner && s.Topic != topic: // another of our tables has the name
 		case c.shared != nil && c.shared.IsTaken(t.name, topic):
 		case t.mayAttach():
@@ -66,13 +80,27 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 	return first, nil
 }
 
+// wasWrittenFor reports whether a table is the replica that another pipeline has made of a table of the source.
+func (c *catalog) wasWrittenFor(t *storedTable, source contract.Name) bool {
+	s := &t.state
+	if !t.exists || s.Owner == c.cfg.Owner || c.shared != nil || c.isCopy() {
+		return false
+	}
+
+	end := strings.Index(s.Topic, ".table.") // of the prefix
+	return end >= 0 && s.Topic == tablestream.TopicOf(s.Topic[:end], source)
+}
+
+// isSameName reports whether the target takes two names for those of one table.
+func (c *catalog) isSameName(a, b contract.Name) bool {
+	folder := c.target.CaseFolder
+	return a == b || folder != nil && folder.FoldsTableNames() && strings.EqualFold(a.String(), b.String())
+}
+
 // isOfNamesake reports whether a name belongs to an older table of the source.
 func (c *catalog) isOfNamesake(name contract.Name, d *tablestream.Definition) bool {
-	folder := c.target.CaseFolder
 	return slices.ContainsFunc(d.Namesakes, func(older contract.Name) bool {
-		taken := c.designer.TableNames(older)[0]
-		isAlike := folder != nil && folder.FoldsTableNames() && strings.EqualFold(taken.String(), name.String())
-		return !c.ignores(older) && (taken == name || isAlike)
+		return !c.ignores(older) && c.isSameName(c.designer.TableNames(older)[0], name)
 	})
 }
 
@@ -111,6 +139,7 @@ func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *sto
 		if t.state, err = tablestate.Decode(found.State.Data); !t.exists {
 			err = nil
 		}
+		t.inheritNames(&t.state)
 	}
 	return t, err
 }

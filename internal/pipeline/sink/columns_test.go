@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -30,6 +31,30 @@ func TestAStyleOfNamesMergesNothing(t *testing.T) {
 	}
 	if a[0].Table != "my_items" || a[1] == b[1] {
 		t.Errorf("the tables may have the names %v and %v", a, b)
+	}
+}
+
+func TestANewTableNamesItsColumnsAsTheFormerOneDid(t *testing.T) {
+	designer := plainParts(contract.Config{Names: "snake_case"}).designer
+	d, ranked := define("1:unitPrice", "2:unit_price"), define("1:unitPrice", "2:unit_price")
+	ranked.Columns[1].NameRank = 1
+	former := designer.Evolve(designer.Evolve(nil, define("1:unitPrice")).Next, d).Next
+	inOtherStyle := plainParts(contract.Config{}).designer.Evolve(nil, define("1:unitPrice")).Next
+
+	for _, c := range []struct {
+		former *shapes.Shape
+		d      *tablestream.Definition
+		want   string
+	}{
+		{former, d, "1:unit_price 2:unit_price_2 []"},
+		{nil, ranked, "1:unit_price 2:unit_price_2 [unitPrice is named unit_price unit_price is named unit_price_2]"},
+		{inOtherStyle, d, "1:unit_price_2 2:unit_price [unit_price is named unit_price unitPrice is named unit_price_2]"},
+	} {
+		s := designer.FirstShape(c.former, c.d)
+
+		if got := describeShape(s) + fmt.Sprint(designer.DescribeCollisions(c.former, s)); got != c.want {
+			t.Errorf("the columns are %s, want %s", got, c.want)
+		}
 	}
 }
 

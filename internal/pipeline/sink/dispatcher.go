@@ -200,13 +200,25 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 
 	isNew := !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset
 	mayHaveSkippedRename := len(d.cfg.Tables) > 0 && r.Definition.FormerTopic != ""
-	if isNew && (followsRename(origin, r) || mayHaveSkippedRename) {
+	if isNew && (followsRename(origin, r) || mayHaveSkippedRename) || t.replica.table.awaitsName {
 		if d.transactions.mustWait(t) {
 			return d.transactions.admit(t, r)
 		}
 		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
 		if err := t.replica.schema.takeOver(ctx, origin, r.Definition, time.Since(t.waitsFrom) < patience); err != nil {
 			t.replica = nil // the table may have got its new name all the same
+			return err
+		}
+	}
+
+	if t.replica.table.awaitsName { // the other table keeps it
+		unrenamed := *r.Definition
+		unrenamed.FormerTopic = ""
+		if t.replica, err = d.openReplica(ctx, t, origin, &unrenamed); err == nil {
+			err = t.replica.schema.takeOver(ctx, origin, r.Definition, false)
+		}
+		if err != nil {
+			t.replica = nil
 			return err
 		}
 	}

@@ -93,6 +93,7 @@ func (t *storedTable) continueAfter(predecessor tablestate.State, topic string) 
 	s.History, s.Offset, s.Position = predecessor.History, predecessor.Offset, predecessor.Position
 	s.HasLoaded, s.ChangeMillis, s.Gap = predecessor.HasLoaded, predecessor.ChangeMillis, predecessor.Gap
 	s.Clock = predecessor.Clock
+	t.inheritNames(&predecessor)
 	s.Topic, t.stored, t.isContinued = topic, *s, true
 }
 

@@ -118,8 +118,9 @@ func (pl *planner) planTable(
 		return p, err
 	}
 
-	p.Action, p.Columns = tablescan.ActionCreate, pl.describeColumns(pl.designer.Evolve(nil, d).Next, stream.Domain)
-	pl.planLayout(&p, tablestate.State{}, d.Name, pl.designer.Evolve(nil, d).Next)
+	shape := t.firstShape(d)
+	p.Action, p.Columns = tablescan.ActionCreate, pl.describeColumns(shape, stream.Domain)
+	pl.planLayout(&p, tablestate.State{}, d.Name, shape)
 	if !t.exists {
 		return p, nil
 	}

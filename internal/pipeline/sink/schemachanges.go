@@ -248,6 +248,7 @@ func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
 	})
 
 	sc.table.exists, sc.table.revision, sc.table.encoder, sc.table.fitted, sc.table.isContinued = false, 0, nil, nil, true
+	sc.table.inheritNames(&archived)
 	sc.table.state.Live, sc.table.state.Staged, sc.table.state.IsPrepared = nil, nil, false
 	sc.table.state.NeedLoad("the table " + reason)
 	sc.table.stored = sc.table.state
@@ -265,23 +266,26 @@ var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it wait
 func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
 	for _, name := range sc.designer.TableNames(d.FormerName) {
 		former, err := sc.catalog.inspect(ctx, name)
-		s := former.state
+		s, keepsName := former.state, sc.catalog.isSameName(name, sc.table.name)
 		switch {
 		case err != nil:
 			return err
+		case sc.table.awaitsName && !keepsName: // a third table has the name
+			continue
 		case !former.exists || s.Owner != sc.cfg.Owner || s.Topic != d.FormerTopic || s.Live == nil || s.Mode != sc.cfg.Mode:
 			continue
 		case s.MovedTo == sc.table.state.Topic:
 		case s.IsDropped || s.Live.Epoch != d.Epoch:
 			continue
 		case sc.catalog.ignores(d.FormerName):
+		case origin.Offset > 0 && keepsName:
 		case origin.Offset > 0:
 			continue
 		case mayWait:
 			return errRenamePending
 		case s.KeepsPastRows(): // a new table would lack the changes until its load (I7)
 			return holdChanges(fmt.Errorf("it waits for the last changes under its former name %s", d.FormerName))
-		default:
+		case !keepsName:
 			continue
 		}
 
@@ -292,7 +296,10 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 			s.NeedLoad("the table was renamed during its load")
 		}
 		if s.MovedTo == "" || origin.Offset > 0 {
-			const cause = "it was renamed while the target's list of tables had only one of its names"
+			cause := "it was renamed, and the target has not taken all changes under both names in their order"
+			if len(sc.cfg.Tables) > 0 {
+				cause = "it was renamed while the target's list of tables had only one of its names"
+			}
 			if s.NeedLoad(cause); s.KeepsPastRows() {
 				s.AddGap(cause)
 			}
@@ -303,14 +310,20 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		s.PassOnLayout(sc.designer, d)
 		former.topic = sc.table.topic
 		if err := former.rename(ctx, sc.table.name, s); errors.Is(err, errors.ErrUnsupported) && s.Mode == contract.Mirror {
+			sc.table.inheritNames(&s)
 			return nil
 		} else if err != nil {
 			return fmt.Errorf("renaming %s: %w", name, err)
 		}
 
 		sc.table.state, sc.table.stored, sc.table.revision, sc.table.exists = s, s, former.revision, true
+		sc.table.awaitsName = false
 		sc.table.warnOfGap()
 		return sc.table.useShape()
+	}
+
+	if sc.table.awaitsName && mayWait {
+		return errRenamePending
 	}
 	return nil
 }
@@ -358,8 +371,16 @@ func (sc *schemaChanger) createSuccessor(ctx context.Context, r *tablestream.Rec
 // createOrStage makes the empty table that a load fills.
 func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.State, r *tablestream.Record) error {
 	d := r.Definition
+	var shape *shapes.Shape
+	if next.Live == nil || !sc.table.exists {
+		shape = sc.table.firstShape(d)
+		sc.table.warnOfCollisions(shape)
+	} else {
+		shape = sc.designer.Evolve(next.Live, d).Next
+	}
+
 	if !sc.table.exists {
-		next.Live = sc.designer.Evolve(nil, d).Next
+		next.Live = shape
 		if next.Claim.Millis != 0 {
 			next.CreatedMillis = time.Now().UnixMilli()
 		}
@@ -367,7 +388,7 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, create)))
 	}
 
-	next.Staged = sc.designer.Evolve(next.Live, d).Next
+	next.Staged = shape
 	next.Staged.Layout = ""
 	var from *shapes.Shape
 	if next.IsPrepared {
@@ -375,6 +396,22 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 	}
 	stage := sc.table.asLongStep(sc.target.Stage)
 	return sc.unlessRejected(ctx, sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, stage)))
+}
+
+// warnOfCollisions says how the first shape of a table has named columns whose names collide. An earlier table whose state is
+// lost may have named them the other way around.
+func (t *storedTable) warnOfCollisions(s *shapes.Shape) {
+	descriptions := t.designer.DescribeCollisions(t.formerShape, s)
+	if len(descriptions) == 0 {
+		return
+	}
+
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeColumnsCollide,
+		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Message: fmt.Sprintf("the names of some columns collide in table %s, so %.800s. If the target had this table before, "+
+			"check the queries that read these columns. To choose their names, use rename", t.name, strings.Join(descriptions, ", and ")),
+	})
 }
 
 // unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.

@@ -43,6 +43,9 @@ type storedTable struct {
 
 	isContinued bool // it takes the place of a table with past rows, and needs all changes although it has had no load
 
+	formerShape *shapes.Shape // of the table whose place it takes, for the names of its columns; may be nil
+	awaitsName  bool          // one of our tables still has the name, and is expected to hand it over; see catalog.find
+
 	encoder *rowbuffer.Encoder      // of state.Current(); nil if there is none
 	fitted  *tablestream.Definition // the last that the encoder was found to be for
 }
@@ -50,6 +53,12 @@ type storedTable struct {
 // isOurs reports whether the table exists, and this connector has written it for a topic.
 func (t *storedTable) isOurs(topic string) bool {
 	return t.exists && t.state.Version != 0 && t.state.Owner == t.cfg.Owner && t.state.Topic == topic
+}
+
+// mayHandOverName reports whether the table is ours, and is being renamed or may yet be. A dropped table keeps its name.
+func (t *storedTable) mayHandOverName() bool {
+	s := &t.state
+	return s.Topic != "" && t.isOurs(s.Topic) && (!s.IsDropped || s.MovedTo != "")
 }
 
 // checkMode returns an error if a table that is ours has another mode than the connector.
@@ -328,7 +337,19 @@ func (t *storedTable) checkExistence(ctx context.Context) error {
 	return nil
 }
 
-// rename gives the table another name and state.
+// firstShape returns the shape for a table that has none yet.
+func (t *storedTable) firstShape(d *tablestream.Definition) *shapes.Shape {
+	return t.designer.FirstShape(t.formerShape, d)
+}
+
+// inheritNames lets the columns of the table's first shape have the names that they have in a state.
+func (t *storedTable) inheritNames(former *tablestate.State) {
+	if former.Live != nil && former.Mode == t.cfg.Mode { // another mode adds other columns, which keep their names
+		t.formerShape = former.Live
+	}
+}
+
+// rename gives the table another name and state. If the target takes both names for the same, only the state changes.
 func (t *storedTable) rename(ctx context.Context, name contract.Name, next tablestate.State) error {
 	to, err := t.newEncoder(name, next.Live, false)
 	if err != nil {
@@ -337,6 +358,11 @@ func (t *storedTable) rename(ctx context.Context, name contract.Name, next table
 	from, err := t.newEncoder(t.name, next.Live, false)
 	if err != nil {
 		return err
+	}
+
+	if t.catalog.isSameName(name, t.name) {
+		write := func(ctx context.Context, step *contract.Step) error { return t.target.Write(ctx, step, nil) }
+		return t.store(ctx, next, contract.Step{Table: from.Table}, write)
 	}
 	return t.store(ctx, next, contract.Step{Table: to.Table, From: from.Table}, t.target.Rename)
 }

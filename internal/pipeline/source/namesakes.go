@@ -73,3 +73,15 @@ func (m streamsByName) namesakesOf(s *tableStream) (names []tablestream.Name) {
 	}
 	return names
 }
+
+// formerSpellingOf returns the stream that has just lost its table, if that had the name of a new stream in another spelling.
+// Otherwise it returns nil. A source without a log sees such a rename as a drop and a new table, which would then collide.
+func (m streamsByName) formerSpellingOf(s *tableStream) *tableStream {
+	for _, other := range m[lettersOf(s.name)] {
+		isJustDropped := other.isDropped() && other.hasOtherMembers && other.movedTo == ""
+		if isJustDropped && other.name.Namespace == s.name.Namespace && !s.isSent {
+			return other
+		}
+	}
+	return nil
+}

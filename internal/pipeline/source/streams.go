@@ -164,7 +164,11 @@ func (set *Streams) settle() {
 		t.isChanged, hasGoneTables = false, hasGoneTables || t.IsGone
 	}
 	for _, t := range set.tables.changed {
-		if from := origins[t]; from != nil {
+		from, hasEntered := origins[t]
+		if hasEntered && from == nil {
+			from = set.similar.formerSpellingOf(t.stream)
+		}
+		if from != nil {
 			set.move(t, from)
 		}
 	}
@@ -225,6 +229,11 @@ func (set *Streams) move(t *sourceTable, from *tableStream) {
 	to := t.stream
 	isLeftEmpty := from.isSent && !from.isMerged && !from.isSilent && from.isDropped()
 	isFree := !to.isSent && !to.isSilent && len(to.members) == 1 && !set.rules.Merges(t.Name)
+	if isFree && from.isDropped() && (isLeftEmpty || !from.isSent) { // no target keeps a table under the former name
+		set.similar.remove(from)
+		to.namesakes = set.similar.namesakesOf(to)
+		t.Namesakes = to.namesakes
+	}
 	if !isLeftEmpty || !isFree {
 		t.Epoch, t.FormerStream, t.IsStale = rand.Text()[:16], tablestream.Name{}, true
 		return

@@ -8,6 +8,9 @@ const CodeArchived = "table-archived"
 // CodeShardRemoved is that of the condition which names the merged tables whose rows a table loses.
 const CodeShardRemoved = "shard-removed"
 
+// CodeColumnsCollide is that of the condition which says how a new table has named columns whose names collide.
+const CodeColumnsCollide = "columns-collide"
+
 // CodeRedefined is that of the condition which names what a copy has dropped or changed in a table that it has replaced.
 const CodeRedefined = "table-redefined"
 

@@ -55,6 +55,27 @@ func (e *evolution) needLoad(format string, args ...any) {
 
 // Evolve returns the shape for a definition. old is the present one, or nil.
 func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
+	e := ds.evolveUnnamed(old, d)
+	if old == nil {
+		ds.nameByRanks(e.Next.Columns, d)
+	} else {
+		ds.nameColumns(e.Next.Columns)
+	}
+	return e
+}
+
+// FirstShape returns the shape of a new table. former is that of the table whose place it takes, or nil.
+func (ds *Designer) FirstShape(former *Shape, d *tablestream.Definition) *Shape {
+	s := ds.evolveUnnamed(nil, d).Next
+	for i, c := range s.SourceColumns() {
+		s.Columns[i].Name = ds.nameIn(former, c)
+	}
+	ds.nameByRanks(s.Columns, d)
+	return s
+}
+
+// evolveUnnamed is like Evolve, but gives no names to the columns that need one.
+func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evolution {
 	if old == nil {
 		old = &Shape{Epoch: d.Epoch, IsFull: ds.WantsFullSchema(), KnowsCounters: ds.WantsFullSchema() && ds.Converts()}
 	}
@@ -116,8 +137,6 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 		}
 		ds.addColumn(e.Next, c)
 	}
-
-	ds.nameColumns(e.Next.Columns)
 	return e
 }
 

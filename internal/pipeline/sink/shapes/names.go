@@ -1,6 +1,7 @@
 package shapes
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,6 +96,75 @@ func (ds *Designer) nameColumns(columns []Column) {
 		}
 		columns[i].Name = name
 	}
+}
+
+// nameByRanks names the columns of a new table in the order in which a table that has followed its source would have got them.
+func (ds *Designer) nameByRanks(columns []Column, d *tablestream.Definition) {
+	var ranks []int
+	for _, of := range d.Columns {
+		ranks = append(ranks, of.NameRank)
+	}
+
+	for _, rank := range slices.Compact(slices.Sorted(slices.Values(append(ranks, 0)))) {
+		var indexes []int
+		var present []Column
+		for i, c := range columns {
+			if i >= len(ranks) || ranks[i] <= rank || c.Name != "" {
+				indexes, present = append(indexes, i), append(present, c)
+			}
+		}
+
+		ds.nameColumns(present)
+		for at, i := range indexes {
+			columns[i].Name = present[at].Name
+		}
+	}
+}
+
+// nameIn returns the name that a column had in a former shape, which may be nil. It returns "" if the column was not there,
+// or if the target spells names in another style now.
+func (ds *Designer) nameIn(former *Shape, c Column) string {
+	if former == nil {
+		return ""
+	}
+	at := slices.IndexFunc(former.SourceColumns(), func(was Column) bool { return was.Source == c.Source })
+	if at < 0 {
+		return ""
+	}
+
+	name, similar := former.Columns[at].Name, ds.ColumnName(c.Source)
+	if name != ds.WithSuffix(similar, "") && name != ds.WithSuffix(similar, numberSuffix.FindString(name)) {
+		return ""
+	}
+	return name
+}
+
+var numberSuffix = regexp.MustCompile(`_\d+$`)
+
+// DescribeCollisions says which names the columns of a new shape have got that would have had the same one. It leaves out
+// those that have their names from a former shape, which may be nil.
+func (ds *Designer) DescribeCollisions(former, s *Shape) (descriptions []string) {
+	for _, c := range s.SourceColumns() {
+		plain := ds.WithSuffix(ds.ColumnName(c.Source), "")
+		if c.Name == plain || ds.nameIn(former, c) != "" {
+			continue
+		}
+
+		for _, holder := range s.Columns {
+			if holder.Name == plain || ds.traits.IgnoresCase && strings.EqualFold(holder.Name, plain) {
+				descriptions = addNew(descriptions, holder.Source+" is named "+holder.Name)
+			}
+		}
+		descriptions = append(descriptions, c.Source+" is named "+c.Name)
+	}
+	return descriptions
+}
+
+func addNew(texts []string, text string) []string {
+	if slices.Contains(texts, text) {
+		return texts
+	}
+	return append(texts, text)
 }
 
 // KeepNamesOf gives the columns of a new shape the names that they have in an older one.
