@@ -2759,8 +2759,9 @@ components:
       required: [name, state, source, targets, counts, lag_ms]
       properties:
         name: {type: string}
-        state: {enum: [starting, loading, streaming, resyncing, paused, failed, deleting, cut_over]}
+        state: {enum: [loading, streaming, resyncing, paused, failed, deleting, cut_over]}
         paused: {type: boolean, description: By a user}
+        starting_tables: {type: integer, description: "Of the tables that count as loading, those that are only starting"}
         source: {$ref: "#/components/schemas/PipelineConnector"}
         sources: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}, description: Each of several servers}
         targets: {type: array, items: {$ref: "#/components/schemas/PipelineConnector"}}
@@ -2881,7 +2882,7 @@ components:
       type: object
       required: [state, rows, lag_ms]
       properties:
-        state: {enum: [starting, loading, streaming, resyncing, paused, failed, dropped]}
+        state: {enum: [loading, streaming, resyncing, paused, failed, dropped]}
         cause: {type: string}
         table: {type: string, description: Its name there}
         rows: {type: integer, description: Of the present or the last load}
@@ -2894,6 +2895,7 @@ components:
         needs_approval: {type: boolean}
         retry: {type: string, enum: [due, none], description: Whether a failed or paused table is tried again; absent if that is unknown}
         failed_attempts: {type: integer, description: How often in a row a table with a due retry was tried in vain}
+        starting: {type: boolean, description: "With the state loading: the target has only not reported the table yet, as after a restart"}
         visible_rows: {type: string, enum: [complete, incomplete], description: Whether readers still see the old rows of a failed or paused table; absent if that is unknown}
         remedy: {type: string, enum: [resume, resync, skip_waiting], description: The request that can help a failed or paused table; absent if none can}
         failure: {type: string, description: Why a table that is being loaded has failed before}

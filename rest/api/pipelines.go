@@ -165,7 +165,6 @@ const (
 	TablePaused    = "paused"
 	TableFailed    = "failed"
 	TableDropped   = "dropped"
-	TableStarting  = "starting" // its task has not reported it yet, as after a restart
 
 	PipelineDeleting = "deleting"
 )
@@ -196,6 +195,8 @@ type PipelineStatus struct {
 
 	Counts    map[string]int `json:"counts"` // of the tables of all targets, by state
 	LagMillis int64          `json:"lag_ms"` // the highest of a table
+
+	StartingTables int `json:"starting_tables,omitempty"` // of those that count as loading; see [TableState.IsStarting]
 
 	PollMillis int64 `json:"poll_ms,omitempty"` // between two rounds of polling; so much lag is normal
 
@@ -294,6 +295,10 @@ type TableState struct {
 	Cause string `json:"cause,omitempty"`
 	Table string `json:"table,omitempty"` // its name there; empty: it was not reported yet
 
+	// IsStarting says that the target has not reported the table yet, as just after a restart, and that no first load of it is
+	// under way. State is loading then, since released clients know no other state for which they have to wait.
+	IsStarting bool `json:"starting,omitempty"`
+
 	// Failure is why a table that is loading or resyncing has failed before. It counts as a problem until it streams again.
 	Failure string `json:"failure,omitempty"`
 
@@ -324,7 +329,9 @@ type TableState struct {
 func (t TableState) HasFailed() bool { return t.State == TableFailed || t.Failure != "" }
 
 // IsBeingLoaded reports whether the table is loading or resyncing.
-func (t TableState) IsBeingLoaded() bool { return t.State == TableLoading || t.State == TableResyncing }
+func (t TableState) IsBeingLoaded() bool {
+	return t.State == TableLoading && !t.IsStarting || t.State == TableResyncing
+}
 
 // These are the values of [TableState.VisibleRows], which says what the readers of the target see.
 const (

@@ -88,7 +88,7 @@ func (t TableInTarget) rank() int {
 		return rankBehind
 	case t.IsBeingLoaded() && t.Rows > 0:
 		return rankLoading
-	case t.IsBeingLoaded(), t.State == TableStarting:
+	case t.IsBeingLoaded(), t.IsStarting:
 		return rankWaiting
 	}
 	return rankStreaming

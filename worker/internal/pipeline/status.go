@@ -30,7 +30,7 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 				if table.Source == nil && s.unlisted[topic].isGone && isLoading(target.Tables[topic]) {
 					state.State, state.Cause = api.TableDropped, "the source no longer has it, and its load has not ended"
 				}
-				if state.IsBeingLoaded() || state.State == api.TableStarting {
+				if state.IsBeingLoaded() || state.IsStarting {
 					state.Failure = s.failures[key]
 					state.Rows = max(state.Rows, s.loadedRows[key])
 				}
@@ -133,7 +133,7 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	case !isReported && hasLoad && source.State == connectapi.TableLoading:
 		state.State, state.Cause = api.TableLoading, cmp.Or(source.Cause, unreportedCause)
 	case !isReported: // only the target knows whether it has the rows
-		state.State, state.Cause = api.TableStarting, unreportedCause
+		state.State, state.Cause, state.IsStarting = api.TableLoading, unreportedCause, true
 	case hasFailed && sink.NeedsLoad:
 		state.State = api.TableFailed
 		state.Cause = fmt.Sprintf("it still needs a load after %d in a row, and is tried again with backoff: %s", MaxLoads, sink.Cause)
@@ -154,6 +154,7 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 		addProgress(&state, sink.Loads, target.Name)
 		addProgress(&state, source.Loads, target.Name)
 	}
+	state.IsStarting = state.IsStarting && state.State == api.TableLoading
 	return state
 }
 
@@ -181,7 +182,7 @@ func Halt(source connectapi.TableStatus, target string) (state connectapi.TableS
 
 // Summarize sets the state, the counts, the lags and the problems of a status from its connectors and tables.
 func Summarize(status *api.PipelineStatus) {
-	status.Counts, status.LagMillis = map[string]int{}, status.Source.LagMillis
+	status.Counts, status.StartingTables, status.LagMillis = map[string]int{}, 0, status.Source.LagMillis
 	for i := range status.Targets {
 		summarizeTarget(status, &status.Targets[i])
 	}
@@ -195,10 +196,8 @@ func Summarize(status *api.PipelineStatus) {
 		status.State = api.TableFailed
 	case counts[api.TablePaused] > 0 || looksReplaced(status.Source):
 		status.State = api.TablePaused
-	case counts[api.TableLoading] > 0:
+	case counts[api.TableLoading] > 0 || !status.Source.HasListed:
 		status.State = api.TableLoading
-	case counts[api.TableStarting] > 0 || !status.Source.HasListed:
-		status.State = api.TableStarting
 	case counts[api.TableResyncing] > 0:
 		status.State = api.TableResyncing
 	default:
@@ -224,6 +223,9 @@ func summarizeTarget(status *api.PipelineStatus, target *api.PipelineConnector) 
 		}
 
 		status.Counts[state.State]++
+		if state.IsStarting {
+			status.StartingTables++
+		}
 		if (api.TableInTarget{TableState: state, IsBehind: status.IsBehind(state, *target)}).IsTroubled() {
 			target.TroubledTables++
 		}

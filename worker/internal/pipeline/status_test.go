@@ -73,25 +73,25 @@ func statusOf(source, sink connectapi.TableStatus, ofSource ...api.ConditionGrou
 	return status, status.Tables[0].Targets["copy"]
 }
 
-func TestAnUnreportedTableIsLoadingOnlyInItsFirstLoad(t *testing.T) {
+func TestAnUnreportedTableIsStartingUnlessItHasItsFirstLoad(t *testing.T) {
 	type table = connectapi.TableStatus
-	streaming := table{State: connectapi.TableStreaming}
 
 	for name, c := range map[string]struct {
-		source, sink          table
-		ofPipeline, ofItsCopy string
+		source         table
+		startingTables int
 	}{
-		"nothing is reported": {table{}, table{}, api.TableStarting, ""},
-		"only the source":     {streaming, table{}, api.TableStarting, api.TableStarting},
-		"only the target":     {table{}, streaming, api.TableStarting, api.TableStreaming},
-		"a resync":            {table{State: connectapi.TableResyncing, LoadsFor: "copy"}, table{}, api.TableStarting, api.TableStarting},
-		"another target":      {table{State: connectapi.TableLoading, LoadsFor: "lake"}, table{}, api.TableStarting, api.TableStarting},
-		"the first load":      {table{State: connectapi.TableLoading, LoadsFor: "*"}, table{}, api.TableLoading, api.TableLoading},
+		"only the source": {table{State: connectapi.TableStreaming}, 1},
+		"a resync":        {table{State: connectapi.TableResyncing, LoadsFor: "copy"}, 1},
+		"another target":  {table{State: connectapi.TableLoading, LoadsFor: "lake"}, 1},
+		"the first load":  {table{State: connectapi.TableLoading, LoadsFor: "*"}, 0},
 	} {
-		status, state := statusOf(c.source, c.sink)
+		status, state := statusOf(c.source, table{})
 
-		if status.State != c.ofPipeline || state.State != c.ofItsCopy || status.Problems != nil {
+		if status.State != api.TableLoading || state.State != api.TableLoading || status.Problems != nil {
 			t.Errorf("%s: the pipeline is %s with the problems %q, and the table %s", name, status.State, status.Problems, state.State)
+		}
+		if status.StartingTables != c.startingTables || state.IsBeingLoaded() != (c.startingTables == 0) {
+			t.Errorf("%s: %d tables are starting, and the table is %+v", name, status.StartingTables, state)
 		}
 	}
 }

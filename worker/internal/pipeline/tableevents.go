@@ -41,7 +41,7 @@ func (l *EventLog) Observe(status api.PipelineStatus, now time.Time) {
 			key := Key{target.Name, table.Topic}
 			before, after := l.tables[key], observedTable{table.Name, state.State, state.Cause}
 			switch {
-			case after.state == api.TableLoading, after.state == api.TableStarting: // neither a first load nor a restart is an event
+			case after.state == api.TableLoading: // neither a first load nor a restart is an event
 				after.state = before.state
 			case after.state == before.state:
 			case after.state == api.TableStreaming && before.state == api.TableResyncing:

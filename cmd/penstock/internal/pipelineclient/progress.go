@@ -109,7 +109,7 @@ func (r TableRow) IsHalted() bool { return r.State == api.TableFailed || r.State
 
 // RowsCell is like describeRows, but shows no number until the target has reported the table, as after a restart.
 func (r TableRow) RowsCell() string {
-	if (r.IsBeingLoaded() || r.State == api.TableStarting) && r.Table == "" && r.Rows == 0 {
+	if (r.IsBeingLoaded() || r.IsStarting) && r.Table == "" && r.Rows == 0 {
 		return "-"
 	}
 	return r.describeRows()
@@ -133,9 +133,15 @@ func DescribeLag(millis int64) string {
 
 // DescribeCounts says how many tables are in each state.
 func DescribeCounts(status api.PipelineStatus) string {
+	counts := map[string]int{starting: status.StartingTables}
+	maps.Copy(counts, status.Counts)
+	counts[api.TableLoading] -= status.StartingTables
+
 	var parts []string
-	for _, state := range slices.Sorted(maps.Keys(status.Counts)) {
-		parts = append(parts, fmt.Sprintf("%d %s", status.Counts[state], state))
+	for _, state := range slices.Sorted(maps.Keys(counts)) {
+		if counts[state] > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
+		}
 	}
 	return strings.Join(parts, ", ")
 }
@@ -244,7 +250,7 @@ func (p *Progress) updateBars(rows []TableRow, status api.PipelineStatus, now ti
 	// Room is left for the bar, the blanks around it, and the state.
 	nameWidth := min(p.width/4, 40)
 	room := p.width - nameWidth - barWidth - len("  resyncing ")
-	p.summary.show(lastRunes(status.Name+":", nameWidth), cmp.Or(DescribeCounts(status), "starting"), 0)
+	p.summary.show(lastRunes(status.Name+":", nameWidth), cmp.Or(DescribeCounts(status), starting), 0)
 	for len(p.slots) > len(rows) {
 		p.slots[len(p.slots)-1].Abort(true)
 		p.slots = p.slots[:len(p.slots)-1]
@@ -263,8 +269,8 @@ func (p *Progress) updateBars(rows []TableRow, status api.PipelineStatus, now ti
 		if p.IsOfCopy {
 			detail = fmt.Sprintf("%-9s %d rows", r.State, r.Rows)
 		}
-		if r.State == api.TableStarting {
-			detail, done = r.State, 0
+		if r.IsStarting {
+			detail, done = starting, 0
 		} else if r.IsBeingLoaded() || r.IsHalted() {
 			detail = fmt.Sprintf("%-9s %s", r.State, p.rates.describeWithin(r, now, room))
 			done = min(barSteps*r.Rows/max(r.ExpectedRows, r.Rows, 1), barSteps-1)
@@ -316,6 +322,17 @@ func asLoaded(rows []TableRow) map[string]int {
 // HasProblems is shown in the place of a state that would mislead.
 const HasProblems = "has problems"
 
+// starting is shown in the place of loading until a task has reported its tables.
+const starting = "starting"
+
+// ShownStateOf returns the state of a table for people.
+func ShownStateOf(t api.TableState) string {
+	if t.IsStarting {
+		return starting
+	}
+	return t.State
+}
+
 // ShownState returns the state of a pipeline for people. The API has the worst state of its tables, but a pipeline is only
 // called paused if a user has paused it, and one with a problem never looks well. The console does the same.
 func ShownState(status api.PipelineStatus) string {
@@ -323,6 +340,8 @@ func ShownState(status api.PipelineStatus) string {
 	case status.IsPaused, status.State == api.TableFailed, status.State == api.PipelineDeleting, status.State == api.PipelineCutOver:
 	case status.State == api.TablePaused, len(status.Problems) > 0:
 		return HasProblems
+	case status.State == api.TableLoading && status.Counts[api.TableLoading] == status.StartingTables:
+		return starting
 	}
 	return status.State
 }

@@ -36,7 +36,8 @@ func tablesTable(status api.PipelineStatus, limit int) *client.Table {
 		}
 
 		r := pipelineclient.TableRow{TableState: item.TableState, Name: item.Name, Target: item.Target}
-		t.Add(r.Name, r.Target, r.State, r.RowsCell(), pipelineclient.DescribeLag(r.LagMillis), describeVerified(r.Verified), causes.cell(r))
+		state, lag := pipelineclient.ShownStateOf(r.TableState), pipelineclient.DescribeLag(r.LagMillis)
+		t.Add(r.Name, r.Target, state, r.RowsCell(), lag, describeVerified(r.Verified), causes.cell(r))
 		if text := readersOf[r.VisibleRows]; text != "" {
 			readers.Add(text, r.Name+" in "+r.Target)
 		}
@@ -76,7 +77,7 @@ type unlistedTables map[[2]string]struct {
 }
 
 func (u unlistedTables) add(t api.TableInTarget) {
-	key := [2]string{t.Target, t.State}
+	key := [2]string{t.Target, pipelineclient.ShownStateOf(t.TableState)}
 	group := u[key]
 	group.count, group.lagMillis = group.count+1, max(group.lagMillis, t.LagMillis)
 	u[key] = group

@@ -83,3 +83,13 @@ func TestTheLineAboutAnOutageNamesTheServer(t *testing.T) {
 		t.Errorf("the footer is:\n%s", footer)
 	}
 }
+
+func TestTablesThatAreNotReportedYetAreCalledStarting(t *testing.T) {
+	for loading, want := range map[int]string{3: "Pipeline p is starting: 3 starting.", 4: "Pipeline p is loading: 1 loading, 3 starting."} {
+		status := api.PipelineStatus{Name: "p", State: api.TableLoading, Counts: map[string]int{api.TableLoading: loading}, StartingTables: 3}
+
+		if got := describeState(status); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

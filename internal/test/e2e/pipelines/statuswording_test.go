@@ -22,7 +22,7 @@ func TestNeitherARestartNorALockMisnamesATable(t *testing.T) {
 	must(t, s.Stop())
 	s.Start(t)
 	s.await("the tables stream again", func(status api.PipelineStatus) bool {
-		if status.State == api.TableLoading || status.Counts[api.TableLoading] > 0 {
+		if status.Counts[api.TableLoading] > status.StartingTables {
 			t.Errorf("after a restart, the pipeline is %s with the tables %v", status.State, status.Counts)
 		}
 		return status.State == api.TableStreaming

@@ -298,7 +298,7 @@ func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, s
 		values <- seconds(pipelineStreamingLag, max(side.StreamingLagMillis-status.PollMillis, 0), status.Name, target)
 	}
 	for _, state := range []string{
-		api.TableStarting, api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,
+		api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,
 	} {
 		values <- gauge(pipelineTables, counts[state], status.Name, target, state)
 	}

@@ -1,7 +1,7 @@
 // The responses and the file of pipelines. Package rest/api describes their members.
 import type { Condition, Page, State } from './types';
 
-export type TableStateName = 'failed' | 'paused' | 'resyncing' | 'loading' | 'starting' | 'streaming' | 'dropped';
+export type TableStateName = 'failed' | 'paused' | 'resyncing' | 'loading' | 'streaming' | 'dropped';
 
 export type TableVerdict =
   | 'equal'
@@ -40,6 +40,7 @@ export interface Pipeline {
   source: Side;
   targets: Side[];
   counts: Partial<Record<TableStateName, number>>;
+  starting_tables?: number;
   lag_ms: number;
   problems?: string[];
   backlog?: { bytes?: number; used_ratio: number; left_ms?: number };
@@ -61,6 +62,7 @@ export interface TableInTarget extends Progress {
   cause?: string;
   failure?: string;
   lag_ms: number;
+  starting?: boolean;
   behind?: boolean;
   waiting?: boolean;
   needs_approval?: boolean;
@@ -81,7 +83,7 @@ export interface TableEvent {
   pipeline: string;
   table: string;
   target: string;
-  kind: Exclude<TableStateName, 'loading' | 'starting'> | 'resynced';
+  kind: Exclude<TableStateName, 'loading'> | 'resynced';
   cause?: string;
 }
 
@@ -169,7 +171,15 @@ export interface Plan {
 
 export const sidesOf = (pipeline: Pipeline) => [pipeline.source, ...pipeline.targets];
 
-export const isLoading = ({ state }: { state: string }) => state === 'loading' || state === 'resyncing';
+export const isLoading = ({ state, starting }: TableInTarget) =>
+  (state === 'loading' && !starting) || state === 'resyncing';
+
+/** countsOf returns how many tables are in each state. The API counts those that are only starting as loading. */
+export const countsOf = ({ counts, starting_tables: starting = 0 }: Pipeline) => ({
+  ...counts,
+  loading: (counts.loading ?? 0) - starting,
+  starting,
+});
 
 /** nameLike returns a name for a pipeline or a target that is like a part of a URL. */
 export const nameLike = (part = '') =>

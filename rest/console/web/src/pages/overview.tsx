@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { query, session } from '../lib/api';
 import { count, duration } from '../lib/format';
 import { t } from '../lib/language';
-import { type Pipeline, sidesOf } from '../lib/pipeline';
+import { countsOf, type Pipeline, sidesOf } from '../lib/pipeline';
 import { usePoll } from '../lib/poll';
 import { go, link } from '../lib/route';
 import type { Alerts, Counts, StateEvent, Summary, Verdict } from '../lib/types';
@@ -105,7 +105,7 @@ function Welcome() {
 /** Pipelines shows the health of all pipelines. Its children are further figures. */
 function Pipelines({ pipelines, children }: { pipelines: Pipeline[]; children?: ComponentChildren }) {
   const troubled = pipelines.filter(({ problems }) => problems).length;
-  const loading = pipelines.reduce((sum, { counts }) => sum + (counts.loading ?? 0) + (counts.resyncing ?? 0), 0);
+  const loading = pipelines.map(countsOf).reduce((sum, counts) => sum + counts.loading + (counts.resyncing ?? 0), 0);
   const lag_ms = Math.max(...pipelines.map((pipeline) => pipeline.lag_ms));
 
   return (

@@ -1,7 +1,7 @@
 // How the states of pipelines and of their tables look.
 import { count, duration } from '../lib/format';
 import { t, type Text } from '../lib/language';
-import type { Pipeline, TableStateName, TableVerdict } from '../lib/pipeline';
+import { countsOf, type Pipeline, type TableStateName, type TableVerdict } from '../lib/pipeline';
 import { Badge, type Tone } from './basics';
 
 type Look = [Text, Tone];
@@ -42,10 +42,12 @@ const verdicts: Record<TableVerdict, Look> = {
  * healthOf returns the state of a pipeline, except that one with a problem never looks well. A pipeline also has the state
  * paused if one of its tables has, but it is only called paused if a user has paused it.
  */
-export function healthOf({ state, paused, problems }: Pipeline): Health {
+export function healthOf(pipeline: Pipeline): Health {
+  const { state, paused, problems } = pipeline;
   if (state === 'deleting') return state;
   if (paused) return 'held';
-  return state === 'paused' || (problems && state !== 'failed') ? 'troubled' : state;
+  if (state === 'paused' || (problems && state !== 'failed')) return 'troubled';
+  return state === 'loading' && !countsOf(pipeline).loading ? 'starting' : state;
 }
 
 export const worstFirst = (a: Pipeline, b: Pipeline) =>
@@ -62,7 +64,7 @@ export const lagOf = ({ lag_ms }: { lag_ms: number }) => duration(lag_ms / 1000)
 /** Counts shows how many tables are in each state, as a bar and in words. */
 export function Counts({ of }: { of: Pipeline }) {
   const present = Object.entries(looks).flatMap(([state, [text, tone]]) => {
-    const tables = of.counts[state as TableStateName];
+    const tables = countsOf(of)[state as TableStateName];
     return tables
       ? { text: `${t(text)}: ${count(tables)}`, tone: of.paused && tone === 'good' ? 'quiet' : tone, tables }
       : [];

@@ -19,8 +19,8 @@ export function Tables({ list }: { list: PipelineTables }) {
     ['loads', `${t('Loads')} ${count(list.loads.tables)}`],
   ];
 
-  const healthOf = ({ state, behind }: TableInTarget): Health =>
-    behind ? 'behind' : pipeline.paused && state === 'streaming' ? 'held' : state;
+  const healthOf = ({ state, starting, behind }: TableInTarget): Health =>
+    starting ? 'starting' : behind ? 'behind' : pipeline.paused && state === 'streaming' ? 'held' : state;
   // The failure of a whole target is a problem of the pipeline, and is not repeated for each table. Neither is a notice.
   const isTold = ({ cause }: TableInTarget) =>
     pipeline.targets.some(({ problem }) => problem === cause) || isInNotices(pipeline, cause);
@@ -90,7 +90,7 @@ function remedyFor(name: string, table: TableInTarget) {
 }
 
 function actionsOn(name: string, table: TableInTarget) {
-  if (table.state === 'dropped' || table.state === 'starting') return null;
+  if (table.state === 'dropped' || table.starting) return null;
   if (table.state === 'paused' || table.state === 'failed') return remedyFor(name, table);
 
   const check = table.verified?.wrong ? (
