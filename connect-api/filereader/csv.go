@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -42,7 +43,8 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		}
 		isList := width == 1 && r.file.Part.Sheet == ""
 		keepsEmpty := isList && r.file.KeepsEmptyRows
-		if filled == 0 && !keepsEmpty || r.isHeader(cells[:filled]) {
+		hasEmptyText := filled == 0 && r.layout.quotesEmptyTexts && slices.ContainsFunc(cells, cell.hasQuotes)
+		if filled == 0 && !keepsEmpty && !hasEmptyText || r.isHeader(cells[:filled]) {
 			if isList || len(cells) >= max(width, 2) {
 				r.skippedRows++
 			}
@@ -55,7 +57,7 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		}
 		if r.at.Row > r.line {
 			r.checkSwallowedRows()
-			if bytes.Contains(bytes.TrimRight(r.row, "\r\n"), []byte{'\r'}) {
+			if !r.layout.keepsLineEnds && bytes.Contains(bytes.TrimRight(r.row, "\r\n"), []byte{'\r'}) {
 				r.file.note("line ends within cells are read as LF")
 			}
 		}
@@ -177,7 +179,10 @@ func openCSV(f *file) (decoder, error) {
 		csvRows:      csvRows{text: t, layout: l, splitter: splitter{dialect: l.dialect}},
 		target:       f.Schema,
 		isBareNull:   f.Nulls != "NEITHER" && f.Nulls != "EMPTY_QUOTES",
-		isQuotedNull: f.Nulls != "NEITHER" && f.Nulls != "EMPTY_SEPARATORS",
+		isQuotedNull: f.Nulls != "NEITHER" && f.Nulls != "EMPTY_SEPARATORS" && !l.quotesEmptyTexts,
+	}
+	if f.NullText != "" {
+		d.isBareNull, d.isQuotedNull = false, false
 	}
 
 	if f.Profile == nil && (f.InfersTypes || f.Schema != nil || f.NeedsColumns) {
@@ -300,14 +305,26 @@ func (d *csvDecoder) valueOf(column *csvColumn) (text []byte, isNull bool) {
 	switch {
 	case !column.isVerbatim():
 		text = trim(c.text)
-		return text, isNullWord(text)
-	case len(c.text) > 0 || !column.isOptional:
+		return text, isNullWord(text) && !column.isEmptyBits(c, d.isQuotedNull) || d.file.isNullText(text)
+	case len(c.text) > 0:
+		isMarked := d.file.isNullText(c.text) && (!c.isQuoted || d.file.Part.Sheet != "")
+		return c.text, isMarked || column.isNullInVerbatim(c)
+	case holdsJSON(column.declared):
+		return nil, true
+	case !column.isOptional:
 		return c.text, false
 	case c.isQuoted:
 		return nil, d.isQuotedNull
 	}
 	return nil, d.isBareNull
 }
+
+// isEmptyBits reports whether a cell is "" and means a string of no bits.
+func (c *csvColumn) isEmptyBits(in *cell, isQuotedNull bool) bool {
+	return c.declared == pollspec.BitsColumn && in.isQuoted && len(in.text) == 0 && !isQuotedNull
+}
+
+func (f *file) isNullText(text []byte) bool { return len(text) > 0 && string(text) == f.NullText }
 
 // trim returns a cell without the white space around it. Most have none.
 func trim(text []byte) []byte {

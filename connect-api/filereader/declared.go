@@ -12,7 +12,8 @@ import (
 // A cell that goes into an existing column is read as that column's type. If the whole column of the file looks like that type,
 // it is converted as usual. Otherwise its cells stay texts, and the target parses or refuses each of them.
 
-// ColumnKind is what a column of an existing table holds: text, number, boolean, time, bytes, json or other.
+// ColumnKind is what a column of an existing table holds: text, number, boolean, time, time text, clock, bits, bytes,
+// json, required json or other.
 type ColumnKind = string
 
 // Declared describes the table that a file will go into.
@@ -21,6 +22,16 @@ type Declared struct {
 
 	// IsPending says that the caller only wants the names of the columns so far, so that an ambiguous value is no error.
 	IsPending bool
+
+	// IsExact reads CSV as databases and exports write it, since the rows are added to those of a table. "" is then an empty text,
+	// unless the file has quotes around all cells, and the line ends within cells stay as they are.
+	IsExact bool
+}
+
+func (f *file) isExact() bool { return f.Declared != nil && f.Declared.IsExact && f.Part.Sheet == "" }
+
+func holdsJSON(kind ColumnKind) bool {
+	return kind == pollspec.JSONColumn || kind == pollspec.RequiredJSONColumn
 }
 
 // declaredKind returns "" unless the kind of a column is declared.
@@ -34,7 +45,8 @@ func (f *file) declaredKind(column string) ColumnKind {
 // declaredSchemaOf is like schemaOf, and heeds Options.Declared.
 func (p *Profile) declaredSchemaOf(f *file, column int) *connectapi.Schema {
 	kind := f.declaredKind(p.names[column])
-	if kind == pollspec.TextColumn {
+	keepsSpelling := kind == pollspec.TimeTextColumn && !p.columns[column].moments.isNotISO && f.Part.Sheet == ""
+	if kind == pollspec.TextColumn || keepsSpelling {
 		return connectapi.OptionalStringSchema
 	}
 	return schemaFor(kind, p.schemaOf(f, column))
@@ -44,10 +56,44 @@ func (p *Profile) declaredSchemaOf(f *file, column int) *connectapi.Schema {
 func (f *file) declaredJSONSchema() *connectapi.Schema {
 	return withFields(f.Profile.schema, func(field connectapi.Field) *connectapi.Schema {
 		kind := f.declaredKind(field.Name)
-		if kind == pollspec.JSONColumn || kind == pollspec.OtherColumn && field.Schema.Name() == jsonName {
+		mayBeArray := kind == pollspec.OtherColumn || kind == pollspec.BitsColumn
+		if holdsJSON(kind) || mayBeArray && field.Schema.Name() == jsonName {
 			return jsonSchema
 		}
+
+		numbers := f.Profile.jsonNumbers[field.Name]
+		if numbers.HasManyDigits && !numbers.HasOtherValues && field.Schema.Type() == connectapi.TypeString {
+			f.noteOverlongNumbers(field.Name)
+		}
 		return schemaFor(kind, field.Schema)
+	})
+}
+
+var bitsSchema = logical(connectapi.TypeBytes, "io.debezium.data.Bits")
+
+// declaredParquetSchema returns the struct for a Parquet file that Penstock has exported. Parquet has no types for bits and for
+// times beyond a day, so only their writer knows the order of the bytes and the unit of the integers. The encoding stays the same.
+func (f *file) declaredParquetSchema(s *connectapi.Schema) *connectapi.Schema {
+	var restore func(kind ColumnKind, s *connectapi.Schema) *connectapi.Schema
+	restore = func(kind ColumnKind, s *connectapi.Schema) *connectapi.Schema {
+		restored := s
+		switch {
+		case s.Name() != "":
+		case kind == pollspec.ClockColumn && s.Type() == connectapi.TypeInt64:
+			restored = microTimeSchema
+		case kind == pollspec.BitsColumn && s.Type() == connectapi.TypeBytes:
+			restored = bitsSchema
+		case kind == pollspec.BitsColumn && s.Type() == connectapi.TypeArray:
+			restored = connectapi.NewArray(restore(kind, s.Elem())).Optional().MustBuild()
+		}
+
+		if !s.Optional() {
+			return restored.AsRequired()
+		}
+		return restored
+	}
+	return withFields(s, func(field connectapi.Field) *connectapi.Schema {
+		return restore(f.declaredKind(field.Name), field.Schema)
 	})
 }
 
@@ -60,7 +106,7 @@ func schemaFor(kind ColumnKind, inferred *connectapi.Schema) *connectapi.Schema 
 	case kind == pollspec.BytesColumn:
 		return connectapi.OptionalBytesSchema
 	case kind == "", inferred == emptySchema,
-		kind == pollspec.TimeColumn && c.kind >= dateKind,
+		(kind == pollspec.TimeColumn || kind == pollspec.TimeTextColumn) && c.kind >= dateKind,
 		kind == pollspec.NumberColumn && isExactNumber,
 		kind == pollspec.BooleanColumn && c.kind == booleanKind:
 		return inferred
@@ -70,19 +116,32 @@ func schemaFor(kind ColumnKind, inferred *connectapi.Schema) *connectapi.Schema 
 
 // declare makes a converter of texts prepare them for a kind of column. cells is nil for JSON.
 func (c *converter) declare(kind ColumnKind, cells *columnProfile) {
-	if c.kind != textKind || kind == "" || kind == pollspec.TextColumn || kind == pollspec.JSONColumn {
+	if c.kind != textKind || kind == "" || kind == pollspec.TextColumn {
 		return
 	}
 
-	c.kind, c.declared = literalKind, kind
+	if c.declared = kind; !holdsJSON(kind) {
+		c.kind = literalKind
+	}
 	if kind == pollspec.NumberColumn && cells != nil && (!cells.point.isRefuted || !cells.comma.isRefuted) {
 		c.kind = numeralKind
 	}
 }
 
-// isVerbatim reports whether white space and words such as NA are part of a cell's value.
+// isVerbatim reports whether white space is part of a cell's value.
 func (c *converter) isVerbatim() bool {
 	return c.kind == textKind || c.declared == pollspec.BytesColumn
+}
+
+// isNullInVerbatim reports whether a cell that is not empty stands for null in a verbatim column. Only texts have words such as NA.
+func (c *converter) isNullInVerbatim(in *cell) bool {
+	switch c.declared {
+	case pollspec.BytesColumn:
+		return !in.isQuoted && isNullWord(in.text)
+	case pollspec.JSONColumn, pollspec.RequiredJSONColumn:
+		return isNullWord(in.text) && string(in.text) != "null"
+	}
+	return false
 }
 
 // literal returns a cell as all databases spell it.

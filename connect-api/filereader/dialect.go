@@ -21,6 +21,7 @@ type sampledRow struct {
 	cells       []string
 	size, lines int // of the text up to its end
 	filled      int // cells that are not blank
+	hasBareCell bool
 	err         error
 }
 
@@ -39,6 +40,7 @@ func sample(f *file, d dialect, head []byte, isWhole bool) (rows []sampledRow) {
 
 		row := sampledRow{size: size, lines: lines, err: err}
 		for _, c := range s.cells {
+			row.hasBareCell = row.hasBareCell || !c.isQuoted
 			text, err := f.toUTF8(c.text)
 			if err != nil {
 				text, row.err = c.text, err
@@ -114,13 +116,15 @@ type layout struct {
 	header   []string // as it is written; nil if there is none
 	isPadded bool     // spaces around the separators are not part of the cells
 	first    Position // of the rows
+
+	quotesEmptyTexts bool // its writer uses quotes only where they are needed, so "" is not null
 }
 
 // readLayout reads a text up to its first row of data.
 func readLayout(t *text) (l layout, err error) {
 	f := t.file
 	l.dialect, _ = f.dialect() // Open has checked it
-	l.lineEnd = t.lineEnd
+	l.lineEnd, l.keepsLineEnds = t.lineEnd, f.isExact()
 	if err := l.skipPreamble(t); err != nil {
 		return l, err
 	}
@@ -147,7 +151,7 @@ func readLayout(t *text) (l layout, err error) {
 	case at < 0:
 		return l, &Error{Problem: Incomplete, Err: errors.New("the file has no header yet")}
 	case f.HasHeader == "false":
-		l.names = columnNames(make([]string, len(rows[at].cells)))
+		l.names, l.quotesEmptyTexts = columnNames(make([]string, len(rows[at].cells))), f.isExact() && rows[at].hasBareCell
 	default:
 		err = l.takeHeader(t, rows, at)
 	}
@@ -210,7 +214,7 @@ func (l *layout) takeHeader(t *text, rows []sampledRow, first int) error {
 			t.at.Row, settingname.Of("csv.skip.lines"), t.at.Row, settingname.Of("csv.first.row.as.header")))
 	}
 
-	l.header = row.cells
+	l.header, l.quotesEmptyTexts = row.cells, f.isExact() && row.hasBareCell
 	for last := len(l.header) - 1; isBlankColumn(rows[at:], last); last-- {
 		l.header = l.header[:last]
 	}

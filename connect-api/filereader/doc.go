@@ -12,6 +12,8 @@
 // pass over all rows (profile.go), because any sample can be contradicted by a later row. What that pass leaves open, such as
 // the order in 01/02/2024, is an error that names the setting. What is assumed is listed in [Reader.Notes].
 //
+// The pass also finds what the values of each column need, for targets that lack its type (extents.go).
+//
 // JSON has a record in each line, or is an array or indented (jsondocument.go).
 //
 // # Large files

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // profileJSON finds a column for each member of the objects.
@@ -26,15 +27,18 @@ func profileJSON(f *file) (*Profile, error) {
 		return nil, err
 	}
 
-	b := connectapi.NewStruct("")
+	b, numbers := connectapi.NewStruct(""), map[string]jsonNumbers{}
 	for _, c := range p.columns {
+		if c.numbers.HasManyDigits {
+			numbers[c.name] = c.numbers
+		}
 		if c.hasLongInteger && c.schema.Type() == connectapi.TypeFloat64 { // only a text holds both kinds of numbers
 			c.schema = connectapi.OptionalStringSchema
 		}
 		b.Field(c.name, c.schema)
 	}
 	s, err := b.Build()
-	return &Profile{schema: s, pieces: pieces, notes: slices.Clone(f.notes)}, err
+	return &Profile{schema: s, jsonNumbers: numbers, pieces: pieces, notes: slices.Clone(f.notes)}, err
 }
 
 // jsonProfiler is the [profiler] of JSON.
@@ -49,6 +53,23 @@ type jsonColumn struct {
 	name           string
 	schema         *connectapi.Schema
 	hasLongInteger bool
+	numbers        jsonNumbers
+}
+
+// jsonNumbers describes the numbers among the values of a column. A profile has it only for columns with many digits.
+type jsonNumbers struct {
+	HasManyDigits  bool
+	HasOtherValues bool // than numbers and null
+}
+
+func (n *jsonNumbers) add(value []byte) {
+	switch first := value[0]; {
+	case first != '-' && first-'0' > 9:
+		n.HasOtherValues = n.HasOtherValues || first != 'n'
+	case len(value) > table.DoubleDigits && !n.HasManyDigits:
+		parsed, _ := parseNumber(value, '.') // its digits are right even if its exponent is unusual
+		n.HasManyDigits = parsed.hasManyDigits()
+	}
 }
 
 func (p *jsonProfiler) step() error {
@@ -63,6 +84,7 @@ func (p *jsonProfiler) step() error {
 			c.schema = p.widen(c.schema, s)
 		}
 		c.hasLongInteger = c.hasLongInteger || isRoundedAsFloat(m.value)
+		c.numbers.add(m.value)
 	}
 
 	if len(p.columns) > maxColumns {

@@ -140,6 +140,16 @@ func (c *cursor) nanos() int {
 	return nanos
 }
 
+// isISO reports whether a text that is a moment is spelled as in ISO 8601 or in SQL, and so needs no conversion for a database.
+func isISO(text []byte) bool {
+	const dateSize = len("2024-01-31")
+	if len(text) < dateSize || text[4] != '-' || text[7] != '-' {
+		return false
+	}
+	last := text[len(text)-1]
+	return (last == 'Z' || last-'0' <= 9) && (len(text) == dateSize || bytes.IndexByte(text, ':') == len("2024-01-31 10"))
+}
+
 func isMoment(text []byte) bool {
 	_, ok := parseMoment(text)
 	return ok

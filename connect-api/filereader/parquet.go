@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/parquet-go/parquet-go/format"
 
@@ -47,6 +48,9 @@ func openParquet(f *file) (_ decoder, err error) {
 	f.correction, d.columns = correctionOf(d.parquet), make(parquetColumns, len(d.parquet.Leaves))
 	f.pieces = d.findPieces()
 	d.root, err = parquetLeaves(d.parquet.Leaves).structOf(d.parquet.Root())
+	if err == nil && f.Declared != nil && strings.HasPrefix(d.parquet.CreatedBy, "penstock ") {
+		d.root.schema = f.declaredParquetSchema(d.root.schema)
+	}
 	return d, err
 }
 

@@ -72,7 +72,7 @@ func (d *parquetDecoder) nextInto(vectors []*columns.Vector) (isComplete bool, e
 	defer recoverDamage(&err)
 	if d.shortcuts == nil {
 		for i, c := range d.parquet.Root().Columns() {
-			d.shortcuts = append(d.shortcuts, shortcutFor(c, d.root.children[i].schema))
+			d.shortcuts = append(d.shortcuts, shortcutFor(c, d.root.schema.Fields()[i].Schema))
 		}
 	}
 

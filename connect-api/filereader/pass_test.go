@@ -218,7 +218,7 @@ func TestShortcutsAgreeWithTheGeneralParsers(t *testing.T) {
 			t.Fatalf("%s has the members %q", text, o.members)
 		}
 
-		quick := splitter{dialect: dialect{',', '"', '\\', '\n'}}
+		quick := splitter{dialect: dialect{separator: ',', quote: '"', escape: '\\', lineEnd: '\n'}}
 		general := quick
 		if text = mutate(r, `a,"b,c",,"",d`, "\", \\\r"); bytes.Contains(text, []byte{'"'}) && quick.splitLine(text) {
 			if _, err := general.splitQuoted(text, true); err != nil || fmt.Sprint(quick.cells) != fmt.Sprint(general.cells) {

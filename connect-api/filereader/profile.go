@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -18,7 +19,9 @@ type Profile struct {
 	columns   []columnProfile
 	separator byte
 
-	schema *connectapi.Schema // of JSON Lines
+	// Of JSON:
+	schema      *connectapi.Schema
+	jsonNumbers map[string]jsonNumbers
 
 	pieces []Piece
 	notes  []Note // up to the end of the pass
@@ -27,6 +30,7 @@ type Profile struct {
 // columnProfile records which types and spellings fit all cells of a column.
 type columnProfile struct {
 	hasValues, hasNullWords bool
+	hasQuotedNullText       bool
 	isNoBoolean             bool
 	point, comma            numberProfile // with that decimal mark
 	moments                 momentProfile
@@ -44,6 +48,7 @@ type numberProfile struct {
 	isCode             bool // it has leading zeros
 	isGrouped          bool
 	hasExponent        bool
+	hasManyDigits      bool
 	wholeDigits, scale int
 }
 
@@ -53,6 +58,7 @@ type momentProfile struct {
 	hasTime, hasZone, lacksZone     bool
 	hasShortYears, hasNanos         bool
 	dependsOnOrder, hasUndottedDate bool
+	hasDistantYears, isNotISO       bool
 }
 
 var totalLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt|合计|总计|合計):?\s*$`)
@@ -120,6 +126,9 @@ func (p *csvProfiler) addRow(cells []cell) {
 	rows, end := p.rows, &p.end
 	for i := range cells {
 		column, text := &p.columns[i], trim(cells[i].text)
+		if rows.file.isNullText(text) {
+			column.hasQuotedNullText, text = column.hasQuotedNullText || cells[i].isQuoted, nil
+		}
 		wasTyped, hadValues := column.isTyped(), column.hasValues
 		if rows.file.Part.Sheet != "" && cells[i].isQuoted && !isNullWord(text) { // a sheet knows which cells are text
 			column.point.isRefuted, column.comma.isRefuted = true, true
@@ -183,6 +192,9 @@ func (c *columnProfile) learnsNothingFrom(text []byte) bool {
 
 	_, whole, fraction := parsePlain(text)
 	isKnown := whole > 0 && whole <= c.point.wholeDigits && fraction <= c.point.scale
+	if whole+fraction > table.DoubleDigits && !c.point.hasManyDigits {
+		return false
+	}
 	return isKnown && (c.comma.isRefuted || fraction == 0 && whole <= c.comma.wholeDigits) && c.moments.isRefuted
 }
 
@@ -216,6 +228,7 @@ func (p *numberProfile) add(n *number, ok bool) {
 	p.isCode = p.isCode || n.hasLeadingZero()
 	p.isGrouped = p.isGrouped || n.isGrouped()
 	p.hasExponent = p.hasExponent || len(n.exponent) > 0
+	p.hasManyDigits = p.hasManyDigits || n.wholeDigits+len(n.fraction) > table.DoubleDigits && n.hasManyDigits()
 	p.wholeDigits, p.scale = max(p.wholeDigits, n.wholeDigits), max(p.scale, len(n.fraction))
 }
 
@@ -254,6 +267,8 @@ func (p *momentProfile) add(text []byte) {
 	p.hasZone, p.lacksZone = p.hasZone || m.hasZone, p.lacksZone || !m.hasZone
 	p.hasShortYears = p.hasShortYears || m.isShortYear
 	p.hasNanos = p.hasNanos || m.clock%time.Microsecond != 0
+	p.hasDistantYears = p.hasDistantYears || m.year < firstNanoYear || m.year > lastNanoYear
+	p.isNotISO = p.isNotISO || !isISO(text)
 	p.dependsOnOrder = p.dependsOnOrder || m.isUnordered && m.day != m.month
 	p.hasUndottedDate = p.hasUndottedDate || m.isUnordered && !m.isDotted
 }
@@ -311,7 +326,18 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 	if s := numbers.schema(); s != nil {
 		return s
 	}
+	if !numbers.isRefuted && !numbers.isCode && numbers.scale > 0 { // long integers are rather ids
+		f.noteOverlongNumbers(p.names[column])
+	}
 	return connectapi.OptionalStringSchema
+}
+
+// noteOverlongNumbers warns of a column that has only numbers, and stays text.
+func (f *file) noteOverlongNumbers(column string) {
+	if f.declaredKind(column) == "" {
+		f.noteGuess(fmt.Sprintf("column %.100q stays text, since its numbers have too many digits. To get numbers, choose a decimal "+
+			"for it with --types, or with types in a pipeline file", column))
+	}
 }
 
 func (c *columnProfile) numbersWith(mark byte) *numberProfile {
@@ -372,6 +398,11 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 
 	if c.hasNullWords && !to.isVerbatim() {
 		f.note(fmt.Sprintf("words such as N/A in column %.100q are read as null", p.names[column]))
+	}
+
+	if c.hasQuotedNullText && to.isVerbatim() && f.Part.Sheet == "" {
+		f.noteGuess(fmt.Sprintf("column %.100q has %.40q in quotes, which is read as text; only without quotes is it null",
+			p.names[column], f.NullText))
 	}
 
 	var isKnown bool

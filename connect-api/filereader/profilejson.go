@@ -11,30 +11,32 @@ import (
 
 // encodedProfile is the JSON of a [Profile]. Each column is an array with the members that [columnProfile.members] lists.
 type encodedProfile struct {
-	Names     [][]byte            `json:"names,omitempty"` // they need not be UTF-8
-	Columns   [][]json.RawMessage `json:"columns,omitempty"`
-	Separator byte                `json:"separator,omitempty"`
-	Schema    tablestream.Schema  `json:"schema,omitzero"`
-	Empty     []string            `json:"empty,omitempty"` // the fields that have emptySchema
-	Pieces    []Piece             `json:"pieces,omitempty"`
-	Notes     []Note              `json:"notes,omitempty"`
+	Names     [][]byte               `json:"names,omitempty"` // they need not be UTF-8
+	Columns   [][]json.RawMessage    `json:"columns,omitempty"`
+	Separator byte                   `json:"separator,omitempty"`
+	Schema    tablestream.Schema     `json:"schema,omitzero"`
+	Empty     []string               `json:"empty,omitempty"` // the fields that have emptySchema
+	Numbers   map[string]jsonNumbers `json:"numbers,omitempty"`
+	Pieces    []Piece                `json:"pieces,omitempty"`
+	Notes     []Note                 `json:"notes,omitempty"`
 }
 
 func (c *columnProfile) members() []any {
 	members := []any{&c.hasValues, &c.hasNullWords, &c.isNoBoolean, &c.example, &c.exampleLine, &c.sampled, &c.sampledTyped, &c.firstTextLine}
 	for _, n := range []*numberProfile{&c.point, &c.comma} {
-		members = append(members, &n.isRefuted, &n.isCode, &n.isGrouped, &n.hasExponent, &n.wholeDigits, &n.scale)
+		members = append(members, &n.isRefuted, &n.isCode, &n.isGrouped, &n.hasExponent, &n.hasManyDigits, &n.wholeDigits, &n.scale)
 	}
 
 	m := &c.moments
 	members = append(members, &m.isRefuted, &m.isNotDayFirst, &m.isNotMonthFirst, &m.hasTime, &m.hasZone, &m.lacksZone)
-	return append(members, &m.hasShortYears, &m.hasNanos, &m.dependsOnOrder, &m.hasUndottedDate)
+	members = append(members, &m.hasShortYears, &m.hasNanos, &m.dependsOnOrder, &m.hasUndottedDate, &m.hasDistantYears, &m.isNotISO)
+	return append(members, &c.hasQuotedNullText)
 }
 
 // MarshalJSON returns the profile for another process of the same release. The format is not meant to be stored.
 func (p *Profile) MarshalJSON() ([]byte, error) {
 	encoded := encodedProfile{Separator: p.separator, Schema: tablestream.Schema{Schema: p.schema}}
-	encoded.Pieces, encoded.Notes = p.pieces, p.notes
+	encoded.Pieces, encoded.Notes, encoded.Numbers = p.pieces, p.notes, p.jsonNumbers
 	if p.schema != nil {
 		for _, field := range p.schema.Fields() {
 			if field.Schema == emptySchema {
@@ -66,6 +68,7 @@ func (p *Profile) UnmarshalJSON(text []byte) error {
 	}
 
 	*p = Profile{separator: encoded.Separator, schema: encoded.Schema.Schema, pieces: encoded.Pieces, notes: encoded.Notes}
+	p.jsonNumbers = encoded.Numbers
 	if p.schema != nil {
 		p.schema = withFields(p.schema, func(field connectapi.Field) *connectapi.Schema {
 			if slices.Contains(encoded.Empty, field.Name) {

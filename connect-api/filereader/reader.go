@@ -28,6 +28,9 @@ type Options struct {
 	// KeepsEmptyRows reads an empty line in CSV with one column as a row, since that is how programs write null.
 	KeepsEmptyRows bool
 
+	// NullText is the cell of CSV that stands for null, unless it has quotes. With it, an empty cell of text is an empty text.
+	NullText string
+
 	// Aliases has the fields of Schema for the columns that the file spells in another case.
 	Aliases *Aliases
 

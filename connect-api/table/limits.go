@@ -134,10 +134,13 @@ func (l Limits) mayNull(t *Type) bool {
 // null. The excess is nil if the value is within the limits, or is malformed.
 func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 	switch k := t.Kind; {
+	case k.HasDate():
+		if how, encoded := l.replacementOfTime(t, v); how != nil || !l.OnlyMicroseconds || !t.hasNanoseconds(v) {
+			return how, encoded
+		}
+		return nanoseconds, v.Encoded()
 	case l.OnlyMicroseconds && t.hasNanoseconds(v):
 		return nanoseconds, v.Encoded()
-	case k.HasDate():
-		return l.replacementOfTime(t, v)
 	case k == Geometry:
 		return l.replacementOfShape(t, v)
 	case k == JSON:
@@ -176,6 +179,10 @@ func isFiniteFloat(v connectapi.Value) bool {
 
 // hasNanoseconds reports whether a value is a time that is no whole number of microseconds.
 func (t *Type) hasNanoseconds(v connectapi.Value) bool {
+	if t.IsInstantText() {
+		at, _ := t.Time(v)
+		return at.Nanosecond()%1000 != 0
+	}
 	if t.Unit != time.Nanosecond {
 		return false
 	}

@@ -101,7 +101,7 @@ func (f *Fitter) planCopy() fieldCopy {
 			c.usualBytes, c.sizes = 8, eightBytesSizes
 		case t.Kind == String:
 			c.form = plainTextForm
-		case t.Kind == Instant && t.IsText():
+		case t.IsInstantText():
 			c.form = instantForm
 			c.lowest, c.highest = f.limits.usualTicks(time.Second)
 		}
@@ -228,8 +228,8 @@ func (c *fieldCopy) sizeIfUsual(data []byte) int {
 // isUsualText reports whether a text is certain to fit.
 func (c *fieldCopy) isUsualText(text []byte) bool {
 	if c.form == instantForm {
-		seconds, _, ok := splitUsualTimestamp(text)
-		return ok && c.lowest <= seconds && seconds <= c.highest
+		seconds, nanos, ok := splitUsualTimestamp(text)
+		return ok && nanos%1000 == 0 && c.lowest <= seconds && seconds <= c.highest
 	}
 	return c.form == plainTextForm && bytes.IndexByte(text, 0) < 0
 }

@@ -245,6 +245,31 @@ func numberIn(s *connectapi.Schema, parameter string) int {
 // BeyondDayParameter is set in the schema of a Time whose values may be negative, or longer than a day. Debezium's events lack it.
 const BeyondDayParameter = "penstock.beyond.day"
 
+// Files declare no types, or wider ones than their values need. These parameters of a schema say what a source has found in
+// all values of a column. Only targets that lack the declared type heed them.
+const (
+	// DigitsParameter is set in the schema of a Decimal, to FewDigits or ManyDigits.
+	DigitsParameter = "penstock.digits"
+	FewDigits       = "few"  // no value has more than DoubleDigits significant digits
+	ManyDigits      = "many" // some value may have more
+
+	// NanosecondsParameter is set in the schema of an Instant in text if some values are finer than microseconds, and 64 bits
+	// can count the nanoseconds of all.
+	NanosecondsParameter = "penstock.nanoseconds"
+)
+
+// DoubleDigits is the number of significant digits that a float of 64 bits always keeps.
+const DoubleDigits = 15
+
+// FitsDouble reports whether the type is a Decimal whose values all come back unchanged from a float of 64 bits.
+func (t *Type) FitsDouble() bool {
+	digits, _ := t.Schema.Parameter(DigitsParameter)
+	return t.Kind == Decimal && (digits == FewDigits || 0 < t.Precision && t.Precision <= DoubleDigits)
+}
+
+// IsInstantText reports whether the values are instants in text, which may have any number of fractional digits.
+func (t *Type) IsInstantText() bool { return t.Kind == Instant && t.IsText() }
+
 // SourceType returns the column's type in the source's database in upper case, such as "VARBIT", if the schema has it.
 func (t *Type) SourceType() string {
 	name, _ := t.Schema.Parameter("__debezium.source.column.type")

@@ -57,7 +57,10 @@ type Config struct {
 	KeySchema   string   `connect:"key.schema,default=,importance=low,affects=keys" doc:"Schema whose name and fields the key has; their types are those in the value. Empty: no key."`
 	Metadata    string   `connect:"metadata.location,default=NONE,one_of=NONE|HEADERS,importance=low,affects=values" doc:"With HEADERS, each record has the headers file.name, file.path and file.length."`
 
+	// The digests of tables print formatConfig, so a new field in it would load all tables again.
 	formatConfig
+	NullText string `connect:"csv.null.text,default=,group=CSV,affects=values" doc:"Cell that stands for null unless it has quotes, such as NULL. With it, an empty cell of text is an empty text."`
+
 	sftpConfig
 	cloudConfig
 
@@ -146,6 +149,7 @@ var urlParameters = map[string]string{
 	"csv.escape.char":         "escape",
 	"csv.skip.lines":          "skip_lines",
 	"csv.first.row.as.header": "header",
+	"csv.null.text":           "null",
 	"csv.infer.types":         "infer_types",
 	"csv.date.order":          "date_order",
 	"csv.decimal.separator":   "decimal_separator",

@@ -14,6 +14,7 @@
 //	containers.go          which tables there are, also in zip archives and workbooks
 //	partitions.go          their columns that are in the names of folders
 //	spellings.go           their columns that files spell differently
+//	extents.go             what the values of their columns need
 //	keys.go                whether the key of a rule is unique
 //	unread.go              the files that are in no table
 //	upgrade.go             the tables that an earlier release has loaded

@@ -222,7 +222,7 @@ func (s *settings) open(ctx context.Context, f inboxFile, o filereader.Options) 
 	}
 
 	o.Config, o.Name, o.Size, o.Part = s.formatConfig, f.name, f.Size, f.part
-	o.SheetPath = s.keptPath(f, ".csv")
+	o.SheetPath, o.NullText = s.keptPath(f, ".csv"), s.NullText
 	reader, err := filereader.Open(content, o)
 	if err != nil {
 		_ = content.Close() // nothing was written

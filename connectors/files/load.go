@@ -54,6 +54,7 @@ type fileProfile struct {
 	profile *filereader.Profile
 	notes   []filereader.Note
 	pieces  []filereader.Piece
+	extents map[string]filereader.Extent
 
 	correction string
 	isLeftOut  bool // a reader has not got the profile, and has to make it again
@@ -111,8 +112,13 @@ func (t *tables) useProfiles(next *table, profiles map[fileVersion]fileProfile) 
 		next.notes, next.correction = append(next.notes, p.notes...), cmp.Or(next.correction, p.correction)
 	}
 
-	if err = next.merge(schemas); err == nil && t.declared.AddsRows {
+	before := next.schema
+	switch err = next.merge(schemas); {
+	case err != nil:
+	case t.declared.AddsRows:
 		err = next.checkSameColumns(schemas)
+	case next.schema != before && t.valueSchema == nil:
+		next.schema, err = t.withExtents(next, before)
 	}
 	if err != nil {
 		return &filereader.Error{Err: err}
@@ -210,7 +216,12 @@ func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile,
 	if kept == nil {
 		s.keepProfile(id, f, file.Profile())
 	}
+	var extents map[string]filereader.Extent
+	if s.valueSchema == nil {
+		extents = file.Extents()
+	}
 	return fileProfile{
+		extents:    extents,
 		schema:     file.Schema(),
 		profile:    file.Profile(),
 		notes:      file.Notes(),

@@ -257,6 +257,9 @@ func (n note) String() string {
 func (t *tables) digestOf(files []inboxFile) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %v", t.ValueSchema, t.formatConfig)
+	if t.NullText != "" {
+		fmt.Fprintf(h, " null %q", t.NullText)
+	}
 	for _, f := range files {
 		fmt.Fprintf(h, " %q %q%s", f.name, f.Version, describePart(f.part))
 	}

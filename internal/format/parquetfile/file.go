@@ -29,13 +29,15 @@ func (e *RefusalError) Unwrap() error { return e.error }
 
 var errLargePage = &RefusalError{fmt.Errorf("a page has more than %d MiB; write the file with smaller ones", maxPageBytes>>20)}
 
-// File is an open file. Of the metadata it has only the schema and the numbers of rows. A column is read in one row group at a
+// File is an open file. The library's part of it has only the schema and the numbers of rows. A column is read in one row group at a
 // time, from its start. A File is not safe for concurrent use, and the library may panic on a damaged one.
 type File struct {
 	*parquet.File
 
 	// Leaves has the definitions of the leaf columns. The library drops some of their logical types.
 	Leaves []format.SchemaElement
+
+	CreatedBy string // the program that has written the file
 
 	plain *plainFile
 }
@@ -52,6 +54,7 @@ func Open(in io.ReaderAt, size int64, checkExpansion func(bytes int64) error) (*
 	f := &File{Leaves: slices.DeleteFunc(slices.Clone(footer.Schema), func(e format.SchemaElement) bool {
 		return !e.Type.Valid || e.NumChildren.V > 0
 	})}
+	f.CreatedBy = footer.CreatedBy
 	f.plain = &plainFile{stored: stored, columns: make([]pageStream, len(f.Leaves)), checkExpansion: checkExpansion}
 	if err := f.plain.describe(footer); err != nil {
 		return nil, err
@@ -71,6 +74,20 @@ func (f *File) Uses(codec format.CompressionCodec) bool {
 	return slices.ContainsFunc(f.plain.chunks, func(c chunk) bool { return c.Codec == codec })
 }
 
+// Bounds returns the lowest and the highest value of a leaf column in each row group, in the plain encoding. It reports false if
+// the file does not tell them all.
+func (f *File) Bounds(leaf int) (bounds [][]byte, areKnown bool) {
+	for i := leaf; i < len(f.plain.chunks); i += len(f.Leaves) {
+		switch c := f.plain.chunks[i]; {
+		case len(c.Statistics.MinValue) > 0 && len(c.Statistics.MaxValue) > 0:
+			bounds = append(bounds, c.Statistics.MinValue, c.Statistics.MaxValue)
+		case c.Statistics.NullCount != c.NumValues:
+			return nil, false
+		}
+	}
+	return bounds, true
+}
+
 // Close frees the file. It does not close its reader.
 func (f *File) Close() { f.plain.codecs.close() }
 
@@ -84,6 +101,7 @@ type footer struct {
 		} `thrift:"1,required"`
 		NumRows int64 `thrift:"3,required"`
 	} `thrift:"4,required"`
+	CreatedBy  string                `thrift:"6,optional"`
 	Encryption thrift.Null[struct{}] `thrift:"8,optional"`
 }
 
@@ -96,6 +114,12 @@ type chunk struct {
 	TotalCompressedSize   int64                   `thrift:"7,required"`
 	DataPageOffset        int64                   `thrift:"9,required"`
 	DictionaryPageOffset  int64                   `thrift:"11,optional"`
+
+	Statistics struct {
+		NullCount int64  `thrift:"3,optional"`
+		MaxValue  []byte `thrift:"5,optional"`
+		MinValue  []byte `thrift:"6,optional"`
+	} `thrift:"12,optional"`
 }
 
 func readFooter(stored *io.SectionReader) (*footer, error) {

@@ -41,16 +41,27 @@ func newEncoding(codec encoding.Encoding) *Encoding {
 	return &Encoding{LF: lf, CR: cr, codec: codec}
 }
 
-// Lookup returns the encoding with a name that IANA has registered, such as windows-1252. An empty name stands for UTF-8.
+// asRegistered turns the names that Python, Windows and PostgreSQL use into those of IANA.
+var asRegistered = strings.NewReplacer(
+	"cp125", "windows-125", "win125", "windows-125", "latin-", "latin", "latin_", "latin", "iso8859", "iso-8859",
+	"cp932", "shift_jis", "sjis", "shift_jis", "shift-jis", "shift_jis", "utf16", "utf-16", "gb2312", "gbk",
+)
+
+// Lookup returns the encoding with a name that IANA has registered, such as windows-1252, or with a usual other spelling, such as
+// cp1252. An empty name stands for UTF-8.
 func Lookup(name string) (*Encoding, error) {
-	switch strings.ToLower(name) {
-	case "", "utf-8", "utf8":
+	registered := asRegistered.Replace(strings.ToLower(name))
+	switch registered {
+	case "", "utf-8", "utf8", "utf-8-sig":
 		return UTF8, nil
 	case "utf-16": // a byte order mark overrides this
 		return utf16LE, nil
 	}
 
 	codec, err := ianaindex.IANA.Encoding(name)
+	if err != nil || codec == nil {
+		codec, err = ianaindex.IANA.Encoding(registered)
+	}
 	if err != nil || codec == nil {
 		return nil, fmt.Errorf("%q is not a known encoding: use a name such as UTF-8, UTF-16LE, windows-1252, "+
 			"ISO-8859-15 or Shift_JIS", name)

@@ -37,6 +37,7 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 		f.addSource(plan)
 		f.addUnmatched(plan)
 		f.addUnusedTypes(plan)
+		f.addNumbersAsText(plan)
 		f.addCollisions(plan)
 		f.addProposals(plan)
 	}

@@ -56,7 +56,7 @@ func (t *Target) limitsOfDates(c replica.Column) table.Limits {
 	if holds, _ := t.holdsAllYears(c.Type.Kind); holds {
 		limits = table.Limits{MaxYear: 9999}
 	}
-	limits.OnlyShowsYears = c.IsKey
+	limits.OnlyShowsYears, limits.OnlyMicroseconds = c.IsKey, c.Type.IsInstantText()
 	return limits
 }
 

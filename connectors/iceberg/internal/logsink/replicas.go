@@ -57,7 +57,7 @@ func (r *Replicas) ColumnName(source string) string { return r.Warehouse.Format.
 
 // ColumnType returns the type that the format chooses.
 func (r *Replicas) ColumnType(c replica.Column) (string, table.Limits) {
-	return logtables.TypeName(r.typeOf(c)), rows.DateLimits
+	return logtables.TypeName(r.typeOf(c)), rows.ExactLimits(c.Type)
 }
 
 func (r *Replicas) typeOf(c replica.Column) iceberg.Type {

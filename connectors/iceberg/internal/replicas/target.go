@@ -116,7 +116,7 @@ func (*Target) ColumnName(source string) string {
 
 // ColumnType returns the type that rows.ExactType chooses.
 func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
-	return rows.ExactType(c.Type, func() int { return 0 }).String(), rows.DateLimits
+	return rows.ExactType(c.Type, func() int { return 0 }).String(), rows.ExactLimits(c.Type)
 }
 
 // explain marks the errors that all tables would get.

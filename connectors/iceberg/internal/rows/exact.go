@@ -45,6 +45,13 @@ func ExactType(t *table.Type, nextID func() int) iceberg.Type {
 	return types.String
 }
 
+// ExactLimits returns the values of a type that its column of [ExactType] can't hold.
+func ExactLimits(t *table.Type) table.Limits {
+	limits := DateLimits
+	limits.OnlyMicroseconds = t.Contains((*table.Type).IsInstantText)
+	return limits
+}
+
 // AppendFunc appends a field to a row. The value may be null.
 type AppendFunc func(dst []byte, v connectapi.Value) ([]byte, error)
 

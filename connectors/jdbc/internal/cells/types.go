@@ -143,7 +143,7 @@ func NewType(d sqldb.Dialect, f Field, keyColumns int) string {
 		return fmt.Sprintf("DECIMAL(65,%d)", min(scale, 30))
 	case f.HasScale && d == sqldb.SQLServer:
 		return fmt.Sprintf("decimal(38,%d)", min(scale, 38))
-	case f.Kind == table.Decimal && d == sqldb.SQLite && (!f.HasScale || f.Precision > exactSQLiteDigits):
+	case f.Kind == table.Decimal && d == sqldb.SQLite && (!f.HasScale || f.Precision > exactSQLiteDigits && !f.FitsDouble()):
 		return "TEXT"
 
 	case f.Kind == table.Bits && (d == sqldb.PostgreSQL || d.IsMySQL()) && hasFixedBits:

@@ -251,7 +251,7 @@ func avroBytes(c *column, b []byte) (any, error) {
 	case bytesKind:
 		return bytes.Clone(b), nil
 	case zonedKind:
-		return c.zonedMicros(b)
+		return c.zonedTicks(b)
 	case decimalTextKind:
 		text, err := c.appendText(nil, connectapi.NewValue(c.schema, b))
 		return string(text), err

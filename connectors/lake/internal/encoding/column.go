@@ -25,7 +25,7 @@ const (
 	doubleKind
 	bytesKind
 	stringKind
-	zonedKind       // a time with a zone as text, which is stored as microseconds
+	zonedKind       // a time with a zone as text, which is stored as microseconds or nanoseconds
 	decimal32Kind   // up to 9 digits
 	decimal64Kind   // up to 18 digits
 	decimal128Kind  // up to 38 digits
@@ -51,6 +51,9 @@ type column struct {
 	factor  int64 // for checkedKind and dateKind
 	isClock bool  // it holds only times of day
 
+	// These are for zonedKind. Without either, a value that is finer than microseconds is refused.
+	countsNanos, cutsNanos bool
+
 	// These are for decimals.
 	precision int
 	scale     int
@@ -68,6 +71,7 @@ type column struct {
 type columnBuilder struct {
 	timesAreIntegers bool // time.type=micros
 	spansAreIntegers bool // the same for only those times that may be longer than a day
+	hasLimits        bool // the rows have passed the limits from [ParquetLimits], which have reported the values that are cut
 
 	leaves          int // that were made so far
 	repetitionLevel int // of the innermost list or map that is being made
@@ -188,7 +192,10 @@ func (b *columnBuilder) makeLogical(c *column) bool {
 	switch {
 	case t.Kind == table.JSON:
 		c.kind, c.node = stringKind, parquet.JSON()
-	case t.Kind == table.Instant && t.IsText():
+	case t.IsInstantText():
+		if c.countsNanos, c.cutsNanos = b.hasLimits && hasNanoseconds(t), b.hasLimits; c.countsNanos {
+			c.factor, unit = int64(time.Microsecond), parquet.Nanosecond
+		}
 		c.kind, c.node = zonedKind, parquet.TimestampAdjusted(unit, true)
 	case t.IsUnsigned, t.Kind == table.Time && t.Unit >= time.Microsecond && (b.timesAreIntegers || b.spansAreIntegers && !IsTimeOfDay(t)):
 		c.kind, c.node = checkedKind, parquet.Int(64)
@@ -205,6 +212,21 @@ func (b *columnBuilder) makeLogical(c *column) bool {
 		return false
 	}
 	return true
+}
+
+func hasNanoseconds(t *table.Type) bool {
+	_, isSet := t.Schema.Parameter(table.NanosecondsParameter)
+	return isSet
+}
+
+// ParquetLimits returns the values of a type that a [BulkParquet] can't hold.
+func ParquetLimits(t *table.Type) table.Limits {
+	limits := table.Limits{OnlyFiniteDates: true, JSON: JSONLimits}
+	limits.OnlyMicroseconds = t.Contains((*table.Type).IsInstantText) && !hasNanoseconds(t)
+	if t.Contains(func(t *table.Type) bool { return t.Kind == table.Timestamp || t.Kind == table.Instant }) {
+		limits.MinYear, limits.MaxYear = FirstYear, LastYear
+	}
+	return limits
 }
 
 func makeDecimal(c *column) (err error) {

@@ -21,15 +21,15 @@ func NewCSV(out io.Writer, l *Layout) Encoder {
 
 // NewCSVWithoutFormulas is like [NewCSV], but puts an apostrophe before each cell that a spreadsheet would run as a formula.
 func NewCSVWithoutFormulas(out io.Writer, l *Layout) Encoder {
-	return (&csvLine{layout: l, escapesFormulas: true}).newEncoder(out)
+	return (&csvLine{layout: l, CSVOptions: CSVOptions{EscapesFormulas: true}}).newEncoder(out)
 }
 
 // csvLine writes the values of one layout.
 type csvLine struct {
-	layout          *Layout
-	escapesFormulas bool
-	documents       map[*column]*table.JSONEncoder
-	text            []byte // of the present cell
+	CSVOptions
+	layout    *Layout
+	documents map[*column]*table.JSONEncoder
+	text      []byte // of the present cell
 }
 
 func (l *csvLine) newEncoder(out io.Writer) Encoder {
@@ -104,8 +104,8 @@ func (l *csvLine) appendCellText(dst []byte, c *column, v connectapi.Value) ([]b
 
 // appendText appends the text of a cell, in quotes if it needs them.
 func (l *csvLine) appendText(dst, text []byte) []byte {
-	isEscaped := l.escapesFormulas && isFormula(text)
-	if len(text) > 0 && !isEscaped && !needsQuotes(text) {
+	isEscaped := l.EscapesFormulas && isFormula(text)
+	if len(text) > 0 && !isEscaped && !l.needsQuotes(text) && string(text) != l.NullText {
 		return append(dst, text...)
 	}
 
@@ -119,9 +119,9 @@ func (l *csvLine) appendText(dst, text []byte) []byte {
 	return append(append(dst, text...), '"')
 }
 
-func needsQuotes(text []byte) bool {
+func (l *csvLine) needsQuotes(text []byte) bool {
 	has := func(c byte) bool { return bytes.IndexByte(text, c) >= 0 } // much faster than bytes.ContainsAny
-	return has(',') || has('"') || has('\r') || has('\n')
+	return has(l.separator()) || has('"') || has('\r') || has('\n')
 }
 
 var negativeNumber = regexp.MustCompile(`^-[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?$`)

@@ -27,14 +27,16 @@ func (c *csvVectors) append(dst []byte, b *columns.Batch) (_ []byte, err error) 
 		shortcuts[i] = c.shortcutFor(f.Type, &b.Vectors[i])
 	}
 
+	separator := c.line.separator()
 	for row := range b.Rows {
 		for i, shortcut := range shortcuts {
 			if i > 0 {
-				dst = append(dst, ',')
+				dst = append(dst, separator)
 			}
 
 			switch v := &b.Vectors[i]; {
 			case v.IsNull(row):
+				dst = append(dst, c.line.NullText...)
 			case shortcut != nil:
 				dst = shortcut(dst, row)
 			default:
@@ -56,8 +58,9 @@ func (c *csvVectors) shortcutFor(t *table.Type, v *columns.Vector) appendCell {
 	isTime := v.Form == columns.Integer && tick > 0
 
 	switch {
+	case c.line.NullText != "": // any value may equal it
 	case v.Form == columns.Text && t.Kind == table.String:
-		isPlain := !c.line.escapesFormulas && !needsQuotes(v.Data)
+		isPlain := !c.line.EscapesFormulas && !c.line.needsQuotes(v.Data)
 		return func(dst []byte, row int) []byte {
 			if text := v.BytesAt(row); isPlain && len(text) > 0 {
 				return append(dst, text...)

@@ -29,12 +29,12 @@ type BulkParquet struct {
 // NewBulkParquet returns a writer for structs of a schema. The file has only their fields, and the connector's version. Times of day
 // are microseconds, which all readers take.
 func NewBulkParquet(out io.Writer, s *connectapi.Schema, version string) (*BulkParquet, error) {
-	return newBulkParquet(out, s, version, columnBuilder{timesAreIntegers: true})
+	return newBulkParquet(out, s, version, columnBuilder{timesAreIntegers: true, hasLimits: true})
 }
 
 // NewTableParquet is like [NewBulkParquet], but gives times of day the type TIME.
 func NewTableParquet(out io.Writer, s *connectapi.Schema, version string) (*BulkParquet, error) {
-	return newBulkParquet(out, s, version, columnBuilder{spansAreIntegers: true})
+	return newBulkParquet(out, s, version, columnBuilder{spansAreIntegers: true, hasLimits: true})
 }
 
 func newBulkParquet(out io.Writer, s *connectapi.Schema, version string, b columnBuilder) (*BulkParquet, error) {
@@ -193,7 +193,7 @@ func (r *parquetRows) addUsualBytes(c *column, b []byte, def int) (isAdded bool)
 	case zonedKind:
 		micros, isUsual := table.ParseUTCMicros(b)
 		if isUsual {
-			r.putNumber(c.firstLeaf, parquet.Int64, uint64(micros), 0, def)
+			r.putNumber(c.firstLeaf, parquet.Int64, uint64(micros*c.factor), 0, def)
 		}
 		return isUsual
 	}

@@ -257,11 +257,11 @@ func (r *parquetRows) addBytes(c *column, b []byte, rep, def int) error {
 		r.putBytes(c.firstLeaf, parquet.ByteArray, b, rep, def)
 
 	case zonedKind:
-		micros, err := c.zonedMicros(b)
+		ticks, err := c.zonedTicks(b)
 		if err != nil {
 			return err
 		}
-		r.putNumber(c.firstLeaf, parquet.Int64, uint64(micros), rep, def)
+		r.putNumber(c.firstLeaf, parquet.Int64, uint64(ticks), rep, def)
 
 	case decimalTextKind:
 		arena, err := c.appendText(r.arena, connectapi.NewValue(c.schema, b))

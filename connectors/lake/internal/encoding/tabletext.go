@@ -24,9 +24,23 @@ type TableText struct {
 
 const lineBreak = "\r\n"
 
+// CSVOptions are the ways in which a file may differ from RFC 4180.
+type CSVOptions struct {
+	HasTabs         bool   // in the place of commas
+	NullText        string // the cell for null; a text that equals it gets quotes
+	EscapesFormulas bool
+}
+
+func (o CSVOptions) separator() byte {
+	if o.HasTabs {
+		return '\t'
+	}
+	return ','
+}
+
 // NewTableCSV returns the format of RFC 4180 for structs of a schema. A null is nothing, and an empty text is "".
-func NewTableCSV(s *connectapi.Schema, escapesFormulas bool) TableText {
-	line, fields := csvLine{escapesFormulas: escapesFormulas}, table.TypeOf(s).Fields
+func NewTableCSV(s *connectapi.Schema, options CSVOptions) TableText {
+	line, fields, separator := csvLine{CSVOptions: options}, table.TypeOf(s).Fields, options.separator()
 
 	var names [][]byte
 	var cells []table.AppendFunc
@@ -38,19 +52,23 @@ func NewTableCSV(s *connectapi.Schema, escapesFormulas bool) TableText {
 		in := connectapi.NewReader(row)
 		for i, f := range fields {
 			if i > 0 {
-				dst = append(dst, ',')
+				dst = append(dst, separator)
 			}
-			if v := in.Value(f.Type.Schema); !v.IsNull() {
-				if line.text, err = cells[i](line.text[:0], v); err != nil {
-					return nil, fmt.Errorf("column %s: %w", f.Name, err)
-				}
-				dst = line.appendText(dst, line.text)
+
+			v := in.Value(f.Type.Schema)
+			if v.IsNull() {
+				dst = append(dst, options.NullText...)
+				continue
 			}
+			if line.text, err = cells[i](line.text[:0], v); err != nil {
+				return nil, fmt.Errorf("column %s: %w", f.Name, err)
+			}
+			dst = line.appendText(dst, line.text)
 		}
 		return append(dst, lineBreak...), CheckEnd(&in)
 	}
 	return TableText{
-		Header:        append(bytes.Join(names, []byte(",")), lineBreak...),
+		Header:        append(bytes.Join(names, []byte{separator}), lineBreak...),
 		AppendRow:     appendRow,
 		AppendColumns: (&csvVectors{line: &line, fields: fields, texts: cells}).append,
 	}
@@ -79,14 +97,13 @@ func NewTableJSON(s *connectapi.Schema) TableText {
 
 // newExactJSON returns an encoder that writes a number as a string if JSON lacks it, or if a reader's float could round it.
 func newExactJSON(t *table.Type) *table.JSONEncoder {
-	const floatDigits = 15
 	return table.NewJSONEncoder(t, table.JSONOptions{EmbedsJSON: true, Override: func(_ string, t *table.Type) table.AppendFunc {
 		asString := func(dst []byte, v connectapi.Value) ([]byte, error) {
 			dst, err := t.AppendText(append(dst, '"'), v)
 			return append(dst, '"'), err
 		}
 
-		isLongDecimal := t.Kind == table.Decimal && (t.Precision == 0 || t.Precision > floatDigits)
+		isLongDecimal := t.Kind == table.Decimal && !t.FitsDouble()
 		switch {
 		case t.Kind == table.Bytes:
 			return func(dst []byte, v connectapi.Value) ([]byte, error) {

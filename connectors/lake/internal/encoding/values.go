@@ -96,10 +96,10 @@ var JSONLimits = table.JSONLimits{NoLoneSurrogates: true}
 // Microseconds since 1970 count all of these years in 64 bits.
 const FirstYear, LastYear = -290_000, 294_246
 
-// zonedMicros parses an instant, and returns the microseconds since 1970.
-func (c *column) zonedMicros(text []byte) (int64, error) {
+// zonedTicks parses an instant, and returns the time since 1970 in the column's unit.
+func (c *column) zonedTicks(text []byte) (int64, error) {
 	if t, isUsual := table.ParseUTC(text); isUsual && t.Nanosecond()%1000 == 0 {
-		return t.UnixMicro(), nil
+		return t.UnixMicro() * c.factor, nil
 	}
 
 	switch t, hasZone, err := table.ParseTimestamp(string(text)); {
@@ -107,7 +107,9 @@ func (c *column) zonedMicros(text []byte) (int64, error) {
 		return 0, c.infinityError()
 	case err != nil || !hasZone:
 		return 0, c.errorf("%.50q is no time with a zone (ISO 8601)", text)
-	case t.Nanosecond()%1000 != 0:
+	case c.countsNanos:
+		return t.UnixNano(), nil
+	case t.Nanosecond()%1000 != 0 && !c.cutsNanos:
 		return 0, c.errorf("%.50q is finer than the microseconds of the column. To store it as a text, add the transform Cast", text)
 	case max(t.Unix(), -t.Unix()) > 1<<40 && (t.Year() < FirstYear || t.Year() > LastYear):
 		return 0, c.beyond(table.Limits{MinYear: FirstYear, MaxYear: LastYear}, "the time is too far away to be stored")

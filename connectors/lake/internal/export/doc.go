@@ -1,4 +1,4 @@
-// Package export is the target with which penstock copy writes each table into one plain file of Parquet, CSV or JSON lines.
+// Package export is the target with which penstock copy writes each table into one plain file of Parquet, CSV, TSV or JSON lines.
 //
 // To the sink engine, every table exists already, so every load fills a staging table and ends with a swap. A staging table is a
 // list of parts in a local work folder, which also has the states. Many writers encode and compress parts at once. The swap joins

@@ -43,8 +43,9 @@ type textEncoder struct {
 
 func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEncoder, err error) {
 	e = &textEncoder{}
-	if t.Format == pollspec.CSV {
-		e.TableText = encoding.NewTableCSV(s, t.EscapesFormulas)
+	if t.HasCells() {
+		options := encoding.CSVOptions{HasTabs: t.Format == pollspec.TSV, NullText: t.NullText, EscapesFormulas: t.EscapesFormulas}
+		e.TableText = encoding.NewTableCSV(s, options)
 	} else {
 		e.TableText = encoding.NewTableJSON(s)
 	}

@@ -63,12 +63,12 @@ func (*Target) ColumnName(source string) string { return source }
 
 // ColumnType returns limits only for Parquet, since text holds every value.
 func (t *Target) ColumnType(c replica.Column) (native string, limits table.Limits) {
-	if t.Format == pollspec.Parquet {
-		limits.OnlyFiniteDates, limits.OnlyTimesOfDay = true, c.Type.Contains(encoding.IsTimeOfDay)
-		limits.JSON = encoding.JSONLimits
-		if c.Type.Contains(func(t *table.Type) bool { return t.Kind == table.Timestamp || t.Kind == table.Instant }) {
-			limits.MinYear, limits.MaxYear = encoding.FirstYear, encoding.LastYear
-		}
+	switch {
+	case t.Format == pollspec.Parquet:
+		limits = encoding.ParquetLimits(c.Type)
+		limits.OnlyTimesOfDay = c.Type.Contains(encoding.IsTimeOfDay)
+	case t.Format == pollspec.JSONLines && c.Type.Kind == table.Decimal && !c.Type.FitsDouble():
+		return table.String.String(), limits
 	}
 	return c.Type.String(), limits
 }

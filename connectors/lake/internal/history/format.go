@@ -58,11 +58,7 @@ func (format) ColumnType(c replica.Column) (string, table.Limits) {
 		native += " of nanoseconds"
 	}
 
-	limits := table.Limits{OnlyFiniteDates: true, JSON: encoding.JSONLimits}
-	if c.Type.Contains(func(t *table.Type) bool { return t.Kind == table.Timestamp || t.Kind == table.Instant }) {
-		limits.MinYear, limits.MaxYear = encoding.FirstYear, encoding.LastYear
-	}
-	return native, limits
+	return native, encoding.ParquetLimits(c.Type)
 }
 
 var errOnlyHistory = errors.New("files of Parquet can only be added to")

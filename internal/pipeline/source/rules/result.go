@@ -348,6 +348,8 @@ func commonSchema(a, b *connectapi.Schema) *connectapi.Schema {
 		return connectapi.OptionalBytesSchema
 	case x.Kind == table.Decimal && (x.Precision == 0 || y.Precision == 0) && x.Precision != y.Precision:
 		return connectapi.OptionalStringSchema
+	case x.Kind == table.Decimal && x.Precision == y.Precision && x.FitsDouble() && !y.FitsDouble():
+		return b
 	case cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Precision, y.Precision), cmp.Compare(lengthOf(a), lengthOf(b))) < 0:
 		return b
 	}

@@ -27,13 +27,17 @@ type ColumnKind = string
 
 // These are the kinds of columns.
 const (
-	TextColumn    = "text"
-	NumberColumn  = "number"
-	BooleanColumn = "boolean"
-	TimeColumn    = "time" // dates and timestamps
-	BytesColumn   = "bytes"
-	JSONColumn    = "json"
-	OtherColumn   = "other"
+	TextColumn         = "text"
+	NumberColumn       = "number"
+	BooleanColumn      = "boolean"
+	TimeColumn         = "time"      // dates and timestamps
+	TimeTextColumn     = "time text" // timestamps that are stored as they are spelled
+	ClockColumn        = "clock"     // times without a date
+	BitsColumn         = "bits"      // also arrays of them
+	BytesColumn        = "bytes"
+	JSONColumn         = "json"
+	RequiredJSONColumn = "required json" // it is NOT NULL, so a null in a file of JSON is the value null
+	OtherColumn        = "other"
 )
 
 // MatchedColumns describes the columns of an existing table that those of a copy go into.
@@ -42,7 +46,7 @@ type MatchedColumns struct {
 	RefusesNull bool                  // one of them is NOT NULL or in the key, in a table that is replaced
 }
 
-// Declared tells a source which columns its cells will go into.
+// Declared tells a source which columns its cells will go into: those of existing tables, and those whose type a user has chosen.
 type Declared struct {
 	// Tables has the kinds by the qualified names of the source's tables, and by the names of their columns in lower case.
 	Tables map[string]map[string]ColumnKind `json:"tables,omitempty"`

@@ -9,6 +9,7 @@ const ExportKey = "replica.export"
 const (
 	Parquet   = "parquet"
 	CSV       = "csv"
+	TSV       = "tsv" // CSV with tabs in the place of commas
 	JSONLines = "jsonl"
 )
 
@@ -26,6 +27,7 @@ type Export struct {
 	Format          string `json:"format"`
 	Compression     string `json:"compression,omitempty"`
 	EscapesFormulas bool   `json:"escape_formulas,omitempty"`
+	NullText        string `json:"null_text,omitempty"`  // of CSV and TSV
 	KeepsOrder      bool   `json:"keep_order,omitempty"` // rows follow the order of their ranges
 
 	File      string `json:"file,omitempty"`      // for the only table; empty: each file is named after its table
@@ -37,3 +39,6 @@ type Export struct {
 
 // Extension returns what follows the name of a table in that of its file, such as .csv.gz.
 func (e Export) Extension() string { return strings.TrimSuffix("."+e.Format+"."+e.Compression, ".") }
+
+// HasCells reports whether the format is CSV or TSV.
+func (e Export) HasCells() bool { return e.Format == CSV || e.Format == TSV }
