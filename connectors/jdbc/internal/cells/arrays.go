@@ -32,13 +32,13 @@ func (e *Encoder) appendArray(dst []byte, v connectapi.Value) (_ []byte, err err
 			}
 		}
 	}
-	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), in.Err()
+	return append(bytes.TrimSuffix(dst, e.delimiter()), '}'), in.Err()
 }
 
-// appendElement appends an element of an array, and a comma.
+// appendElement appends an element of an array, and a delimiter.
 func (e *Encoder) appendElement(dst []byte, element connectapi.Value) (_ []byte, err error) {
 	if element.IsNull() {
-		return append(dst, "NULL,"...), nil
+		return append(append(dst, "NULL"...), e.delimiter()...), nil
 	}
 	if e.cell, err = e.element.Append(e.cell[:0], element); err != nil {
 		return nil, err
@@ -58,7 +58,17 @@ func (e *Encoder) appendElement(dst []byte, element connectapi.Value) (_ []byte,
 	if len(dst) >= table.MaxJSONBytes {
 		return nil, fmt.Errorf("its text has more than %d MiB", table.MaxJSONBytes>>20)
 	}
-	return append(dst, ','), nil
+	return append(dst, e.delimiter()...), nil
+}
+
+var comma, semicolon = []byte(","), []byte(";")
+
+// delimiter returns what stands between the elements of an array.
+func (e *Encoder) delimiter() []byte {
+	if e.column.Type == "box[]" {
+		return semicolon
+	}
+	return comma
 }
 
 // appendHstore appends a map as PostgreSQL's extension hstore reads it.
@@ -137,10 +147,13 @@ func (e *Encoder) appendJSONArray(dst, text []byte, dimension int) ([]byte, erro
 		switch v, _ := table.WithSchema(connectapi.NewValue(nil, element)); { // it is valid
 		case element[0] == '[':
 			dst, err = e.appendJSONArray(dst, element, dimension+1)
-			dst = append(dst, ',')
+			dst = append(dst, e.delimiter()...)
 		case v.IsNull():
 			dst, err = e.appendElement(dst, v)
 		default:
+			if e.column.HasRawCells {
+				v = exportedElement(e.element.column, element, v)
+			}
 			e.element.field = NewField(e.field.Name, v.Schema())
 			dst, err = e.appendElement(dst, v)
 		}
@@ -148,5 +161,5 @@ func (e *Encoder) appendJSONArray(dst, text []byte, dimension int) ([]byte, erro
 			return nil, err
 		}
 	}
-	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), nil
+	return append(bytes.TrimSuffix(dst, e.delimiter()), '}'), nil
 }

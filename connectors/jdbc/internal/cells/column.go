@@ -143,6 +143,13 @@ func Argument(d sqldb.Dialect, c *Column, cell []byte, isNull bool) any {
 		return []byte{}
 	case c.IsBinary(d):
 		return cell
+	case c.bindsNumbers(d):
+		if whole, err := wholeNumber(cell); err == nil {
+			if n, err := strconv.ParseInt(string(whole), 10, 64); err == nil {
+				return n
+			}
+		}
+		fallthrough
 	case c.Kind == table.Float64:
 		if f, err := strconv.ParseFloat(string(cell), 64); err == nil {
 			return f

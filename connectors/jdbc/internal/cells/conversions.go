@@ -273,7 +273,11 @@ func (e *Encoder) checkRange(cell []byte) (err error) {
 	case c.Kind == table.Bool:
 		_, err = strconv.ParseBool(string(cell))
 	case c.Kind == table.Decimal && c.Size > 0 && !bytes.ContainsAny(cell, "nN"):
-		if digits, exponent := appendDigits(nil, cell); len(digits) > 0 && len(digits)+exponent > c.Size-max(c.Scale, 0) {
+		wholeDigits := c.Size - max(c.Scale, 0)
+		if strings.Contains(c.Declaration, ",-") { // otherwise -1 stands for no scale
+			wholeDigits = c.Size - c.Scale
+		}
+		if digits, exponent := appendDigits(nil, cell); len(digits) > 0 && len(digits)+exponent > wholeDigits {
 			return errTooLarge
 		}
 	case c.Kind == table.String && c.Size >= 0 && strings.Contains(c.Type, "char"):

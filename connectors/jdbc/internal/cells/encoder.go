@@ -69,6 +69,8 @@ func NewEncoder(db *sqldb.DB, f Field, c *Column) *Encoder {
 	case f.IsText() && c.Kind == table.Array:
 		if element := c.element(db.Dialect); f.Kind == table.JSON || f.Kind == table.String && IsTemporal(element.Kind) {
 			e.element = NewEncoder(db, f, element)
+		} else if c.HasRawCells { // for an array in JSON
+			e.element = NewEncoder(db, NewField(f.Name, jsonType.Schema), element)
 		}
 	case isDocument(f.Kind):
 		e.json = table.NewJSONEncoder(f.Type, table.JSONOptions{Override: table.LikeJSONConverter})
@@ -104,6 +106,10 @@ func (e *Encoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 	case e.column.Kind == table.Bits && e.field.Kind != table.Bits:
 		return e.appendAsBits(dst[:start], cell)
 	case e.column.Kind == table.Int64:
+		if e.column.HasRawCells && bytes.ContainsAny(cell, "eE") {
+			dst = append(dst[:start], withoutExponent(cell)...)
+			cell = dst[start:]
+		}
 		cell, err = wholeNumber(cell)
 		err = cmp.Or(err, e.checkSQLiteDigits(cell))
 	case e.column.Kind.IsNumber():
@@ -132,6 +138,12 @@ func (e *Encoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 
 func (e *Encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	f, c := &e.field, e.column
+	if c.HasRawCells {
+		if cell, isExported, err := e.appendExported(dst, v); isExported {
+			return cell, err
+		}
+	}
+
 	switch k := f.Kind; {
 	case k.IsNumber() && e.takesOnlyTimes():
 		return nil, errNoUnit
@@ -159,7 +171,7 @@ func (e *Encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 
 	case e.element != nil && k == table.JSON && bytes.HasPrefix(v.Encoded(), []byte("[")):
 		return e.appendJSONArray(dst, v.Encoded(), 1)
-	case e.element != nil && k == table.String:
+	case e.element != nil && k == table.String && IsTemporal(e.element.column.Kind):
 		return e.appendTimeArrayText(dst, v.Encoded())
 	case e.element != nil && k == table.Array:
 		return e.appendArray(dst, v)
@@ -215,15 +227,26 @@ func (e *Encoder) appendGeometry(dst []byte, v connectapi.Value) ([]byte, error)
 	}
 
 	wkb, srid, err := e.field.Geometry(v)
+	if err != nil {
+		return nil, err
+	}
+	return e.appendShape(dst, wkb, srid)
+}
+
+// appendShape is like appendGeometry for well-known binary.
+func (e *Encoder) appendShape(dst, wkb []byte, srid int64) ([]byte, error) {
 	switch {
 	case e.column.Kind == table.Bytes:
-		return append(dst, wkb...), err
+		return append(dst, wkb...), nil
 	case e.column.Kind == table.Geometry && e.dialect.IsMySQL():
-		return append(binary.LittleEndian.AppendUint32(dst, uint32(srid)), table.PlainWKB(wkb)...), err
+		return append(binary.LittleEndian.AppendUint32(dst, uint32(srid)), table.PlainWKB(wkb)...), nil
+	case e.column.Type == "point":
+		x, y, err := pointOf(wkb)
+		return fmt.Appendf(dst, "(%v,%v)", x, y), err
 	case srid != 0:
 		dst = fmt.Appendf(dst, "SRID=%d;", srid)
 	}
-	return hex.AppendEncode(dst, wkb), err
+	return hex.AppendEncode(dst, wkb), nil
 }
 
 // IsExact reports whether comparing the bytes of this cell tells what the database takes for equal. That is not so

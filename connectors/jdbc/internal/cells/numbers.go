@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 
@@ -32,6 +33,24 @@ func wholeNumber(cell []byte) ([]byte, error) {
 		return nil, errNoInteger
 	}
 	return whole, nil
+}
+
+// withoutExponent returns a whole number such as 1.2E+03 with all its digits. It returns any other cell as it is.
+func withoutExponent(cell []byte) []byte {
+	const maxDigits = 20
+	digits, exponent := appendDigits(nil, cell)
+	if _, err := strconv.ParseFloat(string(cell), 64); err != nil || exponent < 0 || exponent > maxDigits {
+		return cell
+	}
+
+	var sign []byte
+	if cell[0] == '-' {
+		sign = cell[:1]
+	}
+	if len(digits) == 0 {
+		return []byte("0")
+	}
+	return slices.Concat(sign, digits, bytes.Repeat([]byte("0"), exponent))
 }
 
 // checkNumber checks the cell for a column of floats or decimals.
@@ -65,14 +84,16 @@ func (e *Encoder) checkSQLiteDigits(cell []byte) error {
 	_, err := strconv.ParseInt(string(whole), 10, 64)
 	isInteger := err == nil && len(whole) == len(cell)
 	digits := len(bytes.TrimLeft(slices.Concat(whole, bytes.TrimRight(fraction, "0")), "-0"))
-	if digits > exactSQLiteDigits && !isInteger {
+	isDouble := e.column.bindsNumbers(e.dialect) && digits > exactSQLiteDigits && !isRoundedInFloat(cell, 64)
+	if digits > exactSQLiteDigits && !isInteger && !isDouble {
 		return errTooExact
 	}
 	return nil
 }
 
 func (e *Encoder) checkFinite(f float64) error {
-	if !table.IsFinite(f) && e.column.Kind.IsNumber() && e.dialect != sqldb.PostgreSQL {
+	isKept := e.dialect == sqldb.PostgreSQL || e.dialect == sqldb.SQLite && e.column.HasRawCells && math.IsInf(f, 0)
+	if !table.IsFinite(f) && e.column.Kind.IsNumber() && !isKept {
 		return errNotFinite
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -79,6 +80,12 @@ func (c *Column) isPadded(d sqldb.Dialect) bool {
 // isPaddedInSource reports whether the source fills the texts of a type with spaces, as PostgreSQL does for CHAR.
 func isPaddedInSource(t *table.Type) bool { return t.SourceType() == "BPCHAR" }
 
+// isPaddedAlready reports whether the spaces at the end of a cell are only those that fill its column, as in an export.
+func (e *Encoder) isPaddedAlready(cell []byte) bool {
+	fillsColumn := e.column.HasRawCells && e.dialect == sqldb.PostgreSQL && utf8.RuneCount(cell) == e.column.Size
+	return fillsColumn || isPaddedInSource(e.field.Type)
+}
+
 // needsCheck reports whether the cells of a prepared column must be texts, so that checkKept sees them.
 func (e *Encoder) needsCheck() bool {
 	c := e.column
@@ -124,13 +131,13 @@ func (e *Encoder) checkKept(cell []byte) error {
 		return errRounded
 	case e.dialect == sqldb.SQLite:
 		return e.checkSQLiteText(cell)
-	case c.isPadded(e.dialect) && bytes.HasSuffix(cell, []byte(" ")) && !isPaddedInSource(e.field.Type):
+	case c.isPadded(e.dialect) && bytes.HasSuffix(cell, []byte(" ")) && !e.isPaddedAlready(cell):
 		return errPadding
 	case c.Type == "binary" && len(cell) < c.Size:
 		return errPadding
 	case c.Type == "uuid" && !isUsualUUID(cell):
 		return errOtherUUID
-	case c.Type == "enum" && len(cell) > 0 && !strings.Contains(c.Declaration, "'"+labelEscaper.Replace(string(cell))+"'"):
+	case c.Type == "enum" && len(cell) > 0 && !strings.Contains(c.Declaration, printedLabel(string(cell))):
 		return errNoLabel // MySQL would take it for a label in another case, or for the number of one
 	case c.JSON != table.JSONLimits{} && c.refusesJSON(cell):
 		return errUnfitJSON
@@ -152,11 +159,11 @@ func (e *Encoder) checkKept(cell []byte) error {
 	return nil
 }
 
-// checkSQLiteText returns an error for a raw text that is no value for a column of dates or booleans, since SQLite would
-// store it. Applications also keep numbers in such columns.
+// checkSQLiteText returns an error for a raw text that is no value for a column of times or booleans, since SQLite would
+// store it. Whether a column of times takes numbers depends on its other rows, and is checked later.
 func (e *Encoder) checkSQLiteText(cell []byte) error {
 	c := e.column
-	isChecked := c.Kind.HasDate() || c.Kind == table.Bool
+	isChecked := IsTemporal(c.Kind) || c.Kind == table.Bool
 	if !isChecked || !c.HasRawCells || e.field.Kind != table.String {
 		return nil
 	}
@@ -165,8 +172,11 @@ func (e *Encoder) checkSQLiteText(cell []byte) error {
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		return nil
 	}
-	if c.Kind.HasDate() {
+	if IsTemporal(c.Kind) {
 		_, _, err := table.ParseTimestamp(text)
+		if err != nil && isTimeOfDay(c.Kind) {
+			_, _, _, err = table.ParseTimeOfDay(text)
+		}
 		return err
 	}
 	if _, err := strconv.ParseBool(text); err != nil {
@@ -187,14 +197,24 @@ func (c *Column) hasLabelsInOrder(cell []byte) bool {
 	rest := c.Declaration
 	for label := range strings.SplitSeq(string(cell), ",") {
 		var isFound bool
-		if _, rest, isFound = strings.Cut(rest, "'"+labelEscaper.Replace(label)+"'"); !isFound {
+		if _, rest, isFound = strings.Cut(rest, printedLabel(label)); !isFound {
 			return len(cell) == 0
 		}
 	}
 	return true
 }
 
-// labelEscaper writes a label as MySQL prints it in a type.
+// printedLabel returns a label as MySQL prints it in a type. Its catalog has a question mark for each character of four bytes.
+func printedLabel(label string) string {
+	inThreeBytes := func(r rune) rune {
+		if utf8.RuneLen(r) > 3 {
+			return '?'
+		}
+		return r
+	}
+	return "'" + strings.Map(inThreeBytes, labelEscaper.Replace(label)) + "'"
+}
+
 var labelEscaper = strings.NewReplacer(`\`, `\\`, "'", "''", "\n", `\n`, "\r", `\r`)
 
 // PreparedReading is like [Selection] and [NewDecoder] for a prepared column that fits.

@@ -3,6 +3,7 @@ package cells
 import (
 	"bytes"
 	"errors"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -67,6 +68,9 @@ var mySQLTextBytes = map[string]int{"tinytext": 1<<8 - 1, "text": 1<<16 - 1, "me
 func (e *Encoder) rounds(cell []byte) bool {
 	c := e.column
 	hasScale := c.Scale >= 0 || c.Kind == table.Decimal && c.Size > 0 && e.dialect == sqldb.PostgreSQL
+	if hasScale && c.HasRawCells && e.dialect.IsMySQL() && c.Kind == table.Float64 && isStoredFloat(cell, c.Scale, floatBits(e.dialect, c)) {
+		return false
+	}
 	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell, c.Scale) { // SQLite does not heed a scale
 		return true
 	}
@@ -84,6 +88,18 @@ func (e *Encoder) rounds(cell []byte) bool {
 		return false
 	}
 	return isRoundedInFloat(cell, bits)
+}
+
+// isStoredFloat reports whether a number is the very float that MySQL stores for it in a column such as FLOAT(7,3). An export has
+// 0.0010000000474974513 for the 0.001 of that column.
+func isStoredFloat(cell []byte, scale, bits int) bool {
+	f, err := strconv.ParseFloat(string(cell), 64)
+	whole, factor := math.Floor(f), math.Pow10(scale)
+	stored := whole + math.RoundToEven((f-whole)*factor)/factor
+	if bits == 32 {
+		stored = float64(float32(stored))
+	}
+	return err == nil && stored == f
 }
 
 // exceedsScale reports whether a number has digits that a scale has no place for.

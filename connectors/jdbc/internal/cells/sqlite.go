@@ -39,6 +39,12 @@ func (c *Column) isUntyped(d sqldb.Dialect) bool {
 	return d == sqldb.SQLite && (c.Type == "" || c.Type == "any")
 }
 
+// bindsNumbers reports whether the cells for a column of decimals are bound as integers and floats. The column may have any
+// float, whose export has up to 17 digits, and SQLite's own parser would not always give the same float back.
+func (c *Column) bindsNumbers(d sqldb.Dialect) bool {
+	return d == sqldb.SQLite && c.Kind == table.Decimal && c.HasRawCells
+}
+
 // typedColumns stand in for a column without a type.
 var typedColumns = map[table.Kind]*Column{
 	table.Int64:   {Column: sqldb.Column{Type: "integer"}, Kind: table.Int64},
@@ -72,7 +78,7 @@ func (e *Encoder) appendUntyped(dst []byte, v connectapi.Value) ([]byte, error) 
 func (e *Encoder) bulkEncoder() BinaryEncoder {
 	c := e.column
 	otherKinds := []table.Kind{table.Bytes, table.Float64, table.Int64, table.Bits}
-	hasOnlyTexts := e.typed == nil && !slices.Contains(otherKinds, c.Kind)
+	hasOnlyTexts := e.typed == nil && !slices.Contains(otherKinds, c.Kind) && !c.bindsNumbers(e.dialect)
 
 	return func(dst []byte, v connectapi.Value) ([]byte, bool) {
 		asText, err := e.Append(append(dst, sqldb.BulkText), v)

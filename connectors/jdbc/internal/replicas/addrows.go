@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
@@ -188,7 +189,7 @@ func (m *matching) addRowsIn(ctx context.Context, tx *batches.Transaction, zone 
 func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added cutovers.AddedRows, err error) {
 	added.Table = m.table.Name.String()
 	for _, check := range []func(context.Context, *batches.Transaction) error{
-		m.claimRows, m.checkKeys, m.checkPrimaryKey, m.checkTimeSpellings,
+		m.claimRows, m.checkKeys, m.checkFixedColumns, m.checkNumbersAsTimes, m.checkTimeSpellings,
 	} {
 		if err := check(ctx, tx); err != nil {
 			return added, err
@@ -207,12 +208,18 @@ func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added 
 		return added, err
 	}
 
+	// MySQL refuses an INSERT that lacks a required column even if it has no rows. The count of the update tells whether there are
+	// any. A query would read a snapshot, and miss that the application has deleted a row meanwhile.
+	var staged int64
 	if update != "" {
 		added.Updated, err = countChanged(tx.ExecContext(ctx, update))
 	}
+	if err == nil {
+		err = tx.QueryRowContext(ctx, "SELECT count(*) FROM "+m.newRows()).Scan(&staged)
+	}
 
-	hasNewRows := false
-	if err == nil { // MySQL refuses an INSERT that lacks a required column even if it has no rows
+	hasNewRows := added.Updated < staged
+	if hasNewRows && err == nil && update == "" {
 		hasNewRows, err = store.HasRows(ctx, tx, m.fromInserted())
 	}
 	if hasNewRows && err == nil {
@@ -297,11 +304,14 @@ func (m *matching) isInPrimaryKey(i int) bool {
 	return slices.Contains(m.present.Key, m.columns[i].Name)
 }
 
-// checkPrimaryKey returns an error if a row that --key finds has another primary key in the source. An upsert never changes
-// a primary key, since other rows may refer to it.
-func (m *matching) checkPrimaryKey(ctx context.Context, tx *batches.Transaction) error {
+// isFixed reports whether an upsert never changes a column. Other rows may refer to a primary key, and PostgreSQL lets no update
+// assign to an identity that is generated always.
+func (m *matching) isFixed(i int) bool { return m.isInPrimaryKey(i) || m.columns[i].IsAlwaysIdentity }
+
+// checkFixedColumns returns an error if a row that an upsert finds has another value for such a column in the source.
+func (m *matching) checkFixedColumns(ctx context.Context, tx *batches.Transaction) error {
 	for _, i := range m.written() {
-		if len(m.key) == 0 || !m.isInPrimaryKey(i) || slices.Contains(m.key, i) {
+		if len(m.key) == 0 || !m.isFixed(i) || slices.Contains(m.key, i) {
 			continue
 		}
 
@@ -312,8 +322,36 @@ func (m *matching) checkPrimaryKey(ctx context.Context, tx *batches.Transaction)
 			return err
 		}
 		if len(found) > 0 {
-			return fmt.Errorf("the source would change the primary key %s from %.200s to %.200s. "+
-				"Correct the row, or leave that column out", m.columns[i].Name, found[0][0], found[0][1])
+			role := map[bool]string{true: "primary key", false: "identity column"}[m.isInPrimaryKey(i)]
+			return fmt.Errorf("the source would change the %s %s from %.200s to %.200s. "+
+				"Correct the row, or leave that column out", role, m.columns[i].Name, found[0][0], found[0][1])
+		}
+	}
+	return nil
+}
+
+// checkNumbersAsTimes returns an error for a number in a column of dates or times in SQLite, such as the 45376 that a spreadsheet
+// writes for a day. Some applications keep numbers in such columns, so a column that has one already takes more.
+func (m *matching) checkNumbersAsTimes(ctx context.Context, tx *batches.Transaction) error {
+	const isNumber = " WHERE typeof(%s) IN ('integer', 'real')"
+	for _, i := range m.written() {
+		if m.DB.Dialect != sqldb.SQLite || !cells.IsTemporal(m.columns[i].Kind) {
+			continue
+		}
+
+		value := m.newValue(i)
+		found, err := sqldb.Texts(ctx, tx, "SELECT "+m.asText(value)+" FROM "+m.newRows()+fmt.Sprintf(isNumber, value)+" LIMIT 1")
+		if err != nil {
+			return err
+		}
+		if len(found) == 0 {
+			continue
+		}
+
+		keepsNumbers, err := store.HasRows(ctx, tx, "FROM "+m.oldRows()+fmt.Sprintf(isNumber, m.oldValue(i)))
+		if err != nil || !keepsNumbers {
+			return cmp.Or(err, fmt.Errorf("column %s has the type %s, and the number %s is no date or time. "+
+				"Write it like 2024-01-31 or 10:00:00", m.columns[i].Name, m.columns[i].Declaration, found[0][0]))
 		}
 	}
 	return nil
@@ -377,7 +415,7 @@ func (m *matching) written() (indexes []int) {
 
 // update returns "" if there is nothing to update.
 func (m *matching) update(onConflict string) string {
-	set := slices.DeleteFunc(m.written(), func(i int) bool { return slices.Contains(m.key, i) || m.isInPrimaryKey(i) })
+	set := slices.DeleteFunc(m.written(), func(i int) bool { return slices.Contains(m.key, i) || m.isFixed(i) })
 	assign := func(to func(int) string) string {
 		return " SET " + joinEach(set, ", ", func(i int) string { return to(i) + " = " + m.newValue(i) })
 	}

@@ -103,8 +103,14 @@ func (s swap) mergeRows(ctx context.Context, c rowCopy) error {
 	}
 
 	action := "NOTHING"
+	if len(c.guards) > 0 && len(c.assignments) == 0 {
+		c.assignments = []string{c.key[0] + " = excluded." + c.key[0]}
+	}
 	if len(c.assignments) > 0 {
 		action = "UPDATE SET " + strings.Join(c.assignments, ", ")
+	}
+	if len(c.guards) > 0 {
+		action += " WHERE " + strings.Join(c.guards, " AND ")
 	}
 	statements := []string{
 		"DELETE FROM " + s.live + " t" + isGone, // first, since that may free values for a unique index

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,6 +31,10 @@ type matching struct {
 	key     []int           // the indexes of the columns by which an upsert finds rows
 }
 
+// typeWithSyntax matches the types without a kind of their own in which a word such as NULL is no value. Any other may be an enum.
+var typeWithSyntax = regexp.MustCompile(`^(uuid|inet[46]?|cidr|macaddr8?|(int[48]|num|ts|tstz|date)(multi)?range|` +
+	`line|lseg|box|path|polygon|circle|oid|xid8?|pg_lsn|(.*\.)?(hstore|vector|halfvec|sparsevec|cube))$`)
+
 // kindOf returns the [pollspec.ColumnKind] of a column, or "" if it takes any value.
 func kindOf(d sqldb.Dialect, c *cells.Column) pollspec.ColumnKind {
 	switch {
@@ -41,11 +46,17 @@ func kindOf(d sqldb.Dialect, c *cells.Column) pollspec.ColumnKind {
 		return pollspec.NumberColumn
 	case c.Kind.HasDate():
 		return pollspec.TimeColumn
+	case c.Kind == table.Time:
+		return pollspec.ClockColumn
+	case c.Kind == table.Bits, c.Type == "bit[]", c.Type == "bit varying[]":
+		return pollspec.BitsColumn
 	case c.Kind == table.Bytes:
 		return pollspec.BytesColumn
+	case c.Kind == table.JSON && !c.IsNullable:
+		return pollspec.RequiredJSONColumn
 	case c.Kind == table.JSON:
 		return pollspec.JSONColumn
-	case c.Kind == table.String && !slices.Contains([]string{"uuid", "inet", "cidr", "macaddr"}, c.Type):
+	case c.Kind == table.String && !typeWithSyntax.MatchString(c.Type):
 		return pollspec.TextColumn
 	}
 	return pollspec.OtherColumn
@@ -83,11 +94,28 @@ func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (pollspec
 	m, err := a.match(ctx, t)
 	kinds := map[string]string{}
 	for i, c := range m.columns {
-		if c != nil {
-			kinds[t.Columns[i].Source] = kindOf(m.DB.Dialect, c)
+		if c == nil {
+			continue
 		}
+
+		kind := kindOf(m.DB.Dialect, c)
+		if m.DB.Dialect == sqldb.SQLite && c.Kind == table.Timestamp && !m.hasUsualTimes(ctx, i) {
+			kind = pollspec.TimeTextColumn
+		}
+		kinds[t.Columns[i].Source] = kind
 	}
 	return pollspec.MatchedColumns{Kinds: kinds}, err
+}
+
+// usualTime matches a timestamp as Penstock writes it into SQLite.
+var usualTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d*[1-9])?$`)
+
+// hasUsualTimes reports whether a column of SQLite has timestamps, and the first of them are spelled as Penstock would. SQLite
+// compares them as texts, so new ones then get that spelling too. Otherwise they keep the spelling of their file.
+func (m *matching) hasUsualTimes(ctx context.Context, i int) bool {
+	query := fmt.Sprintf("SELECT %s FROM %s WHERE %s IS NOT NULL LIMIT 100", m.asText(m.oldValue(i)), m.oldRows(), m.oldValue(i))
+	rows, _ := sqldb.Texts(ctx, m.DB, query) // the load reports a table that can't be read
+	return len(rows) > 0 && !slices.ContainsFunc(rows, func(row []string) bool { return !usualTime.MatchString(row[0]) })
 }
 
 // match returns a *replica.BlockedError unless the user's table can take the rows. The matching is never nil.
@@ -167,7 +195,23 @@ func (m *matching) errNoColumn(name, remedy string) error {
 	return m.refuse("has no column %q. The nearest is %q. %s", name, nearestName(name, names), remedy)
 }
 
-func (m *matching) findColumns(context.Context) (problem error) {
+// jsonChecks returns the checks of a table in MariaDB. Its type JSON is a LONGTEXT with the check json_valid.
+func (m *matching) jsonChecks(ctx context.Context) ([]string, error) {
+	if !m.MySQL.IsMariaDB {
+		return nil, nil
+	}
+	const query = "SELECT check_clause FROM information_schema.check_constraints " +
+		"WHERE constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?"
+	rows, err := sqldb.Texts(ctx, m.DB, query, m.present.Name.Catalog, m.present.Name.Table)
+	return slices.Concat(rows...), m.Explain(err)
+}
+
+func (m *matching) findColumns(ctx context.Context) (problem error) {
+	checks, err := m.jsonChecks(ctx)
+	if err != nil {
+		return err
+	}
+
 	d := m.DB.Dialect
 	m.columns = make([]*cells.Column, len(m.table.Columns))
 	for i, c := range m.table.Columns {
@@ -182,6 +226,9 @@ func (m *matching) findColumns(context.Context) (problem error) {
 		}
 
 		column := cells.NewColumn(d, *found)
+		if slices.Contains(checks, "json_valid("+d.Quote(column.Name)+")") {
+			column.Kind = table.JSON
+		}
 		if m.columns[i] = column; problem == nil && !m.takes(column, c) {
 			problem = m.refuse("has the type %s in column %s, which can't take the source's %s. Convert the values in the source",
 				column.Declaration, column.Name, c.Type)
@@ -192,9 +239,8 @@ func (m *matching) findColumns(context.Context) (problem error) {
 
 // takes reports whether a column can take the source's kind of values. Each of them is checked later.
 func (m *matching) takes(present *cells.Column, c replica.Column) bool {
-	isParsed := c.Type.Kind == table.String || c.Type.Kind == table.JSON && present.Kind == table.Array
 	isNumber := (c.Type.Kind.IsNumber() || c.Type.Kind == table.Bool) && kindOf(m.DB.Dialect, present) == pollspec.NumberColumn
-	return isParsed || isNumber || columntypes.IsDeclaredAs(c.Type, present.Type) || m.holds(present, c)
+	return isNumber || cells.TakesRaw(m.DB.Dialect, c.Type, present) || columntypes.IsDeclaredAs(c.Type, present.Type) || m.holds(present, c)
 }
 
 // indexOf returns the index of the source's column that goes into one of the table, or -1.

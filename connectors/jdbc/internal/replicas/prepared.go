@@ -204,7 +204,12 @@ func (f *fitting) stagingTable(ctx context.Context, tx *batches.Transaction) (*r
 
 // typeLike returns the type for a column that holds the values of a prepared one.
 func (r *Target) typeLike(c *cells.Column, collations map[string]string) string {
+	mayLackLabels := r.DB.Dialect.IsMySQL() && strings.Contains(c.Declaration, "?") // the catalog prints that for an emoji
 	switch {
+	case mayLackLabels && c.Type == "enum":
+		return "VARCHAR(255) COLLATE " + collations[c.Name]
+	case mayLackLabels && c.Type == "set":
+		return "TEXT COLLATE " + collations[c.Name]
 	case collations[c.Name] != "":
 		return c.Declaration + " COLLATE " + collations[c.Name]
 	case r.IsMySQLTimestamp(c) && !c.IsNullable:

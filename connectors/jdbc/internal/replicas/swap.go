@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 )
 
 // swap is the replacement of a table by its staging table.
@@ -163,6 +164,7 @@ type rowCopy struct {
 	key         []string // of the table
 	keyMatches  []string // the conditions for a row n of the staging table with the key of a row t
 	assignments []string // of an upsert
+	guards      []string // its conditions for the identity columns that it can't assign
 }
 
 // insert returns the statement that copies all rows. Joins and conditions may be appended to it.
@@ -191,6 +193,8 @@ func (s swap) planCopy(present *catalog.Table) (c rowCopy, _ error) {
 			continue
 		case column.IsKey:
 			c.key, c.keyMatches = append(c.key, name), append(c.keyMatches, "n."+stagedName+" = t."+name)
+		case to.IsAlwaysIdentity:
+			c.guards = append(c.guards, statements.SameIdentity(to.Name, s.live+"."+name, "excluded."+name))
 		default:
 			c.assignments = append(c.assignments, name+" = excluded."+name)
 		}

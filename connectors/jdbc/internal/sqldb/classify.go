@@ -157,7 +157,7 @@ var (
 	// These are the errors whose SQLSTATE says too little.
 	mySQLErrors = errorCodes{
 		Away:       {1021, 1040, 1053, 1114, 1203, 1226, 1290, 1317, 1792, 1836, 1927, 4031},
-		Conflict:   {1205, 1213, 1412},
+		Conflict:   {1020, 1205, 1213, 1412},
 		BadValue:   {1118, 1153, 1265, 1300, 1364, 1366, 3819, 3854, 3988},
 		Constraint: {1062, 1216, 1217, 1451, 1452, 1586},
 	}

@@ -39,6 +39,8 @@ type Column struct {
 	HasDefault      bool
 	IsAutoIncrement bool
 	IsGenerated     bool // its value is computed, and can't be written
+
+	IsAlwaysIdentity bool // GENERATED ALWAYS AS IDENTITY in PostgreSQL, which an insert can override and an update can't
 }
 
 // Querier is a [sql.DB], a [sql.Conn] or a [sql.Tx].
@@ -88,7 +90,7 @@ func readTable(ctx context.Context, q Querier, query string, args []any) (*Table
 		var c Column
 		var place int
 		err := rows.Scan(&c.Name, &c.Declaration, &c.IsNullable, &c.HasDefault, &c.IsAutoIncrement, &c.IsGenerated,
-			&place, &table.IsView, &table.HasTransactions)
+			&place, &table.IsView, &table.HasTransactions, &c.IsAlwaysIdentity)
 		if err != nil {
 			return nil, err
 		}
@@ -162,7 +164,8 @@ SELECT a.attname,
 		SELECT format_type(id, modifier) || brackets FROM base ORDER BY depth DESC LIMIT 1) END,
 	NOT (a.attnotnull OR t.typnotnull), a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL,
 	a.attidentity <> '' OR COALESCE(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false), a.attgenerated <> '',
-	COALESCE(array_position((i.indkey::int2[])[0:i.indnkeyatts - 1], a.attnum), 0), c.relkind IN ('v', 'm'), true
+	COALESCE(array_position((i.indkey::int2[])[0:i.indnkeyatts - 1], a.attnum), 0), c.relkind IN ('v', 'm'), true,
+	a.attidentity = 'a'
 FROM pg_class c
 JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 JOIN pg_type t ON t.oid = a.atttypid
@@ -175,7 +178,7 @@ ORDER BY a.attnum`
 const describeMySQL = `
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES', COALESCE(c.column_default, 'NULL') <> 'NULL',
 	c.extra LIKE '%auto_increment%', COALESCE(c.generation_expression, '') <> '',
-	COALESCE(k.seq_in_index, 0), t.table_type = 'VIEW', COALESCE(e.transactions, 'NO') = 'YES'
+	COALESCE(k.seq_in_index, 0), t.table_type = 'VIEW', COALESCE(e.transactions, 'NO') = 'YES', 0
 FROM information_schema.columns c
 JOIN information_schema.tables t ON t.table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND t.table_name = ?
 LEFT JOIN information_schema.engines e ON e.engine = t.engine
@@ -189,7 +192,7 @@ ORDER BY c.ordinal_position`
 const describeSQLite = `
 SELECT c.name, c.type, NOT c."notnull", c.dflt_value IS NOT NULL,
 	c.pk = 1 AND upper(c.type) = 'INTEGER' AND max(c.pk) OVER () = 1, c.hidden > 1, c.pk,
-	EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'view' AND name = ?1 COLLATE NOCASE), 1
+	EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'view' AND name = ?1 COLLATE NOCASE), 1, 0
 FROM pragma_table_xinfo(?1) c WHERE c.hidden <> 1
 ORDER BY c.cid`
 
@@ -199,7 +202,7 @@ SELECT c.name,
 		WHEN TYPE_NAME(c.system_type_id) IN ('decimal', 'numeric') THEN CONCAT('(', c.precision, ',', c.scale, ')')
 		ELSE '' END,
 	c.is_nullable, IIF(c.default_object_id <> 0, 1, 0), c.is_identity, c.is_computed,
-	COALESCE(k.key_ordinal, 0), IIF(o.type = 'V', 1, 0), 1
+	COALESCE(k.key_ordinal, 0), IIF(o.type = 'V', 1, 0), 1, 0
 FROM sys.objects o
 JOIN sys.columns c ON c.object_id = o.object_id
 LEFT JOIN sys.indexes i ON i.object_id = o.object_id AND i.is_primary_key = 1
@@ -212,7 +215,7 @@ SELECT c.column_name,
 	c.data_type || CASE WHEN c.data_type = 'NUMBER' AND c.data_precision IS NOT NULL
 		THEN '(' || c.data_precision || ',' || c.data_scale || ')' END,
 	DECODE(c.nullable, 'Y', 1, 0), NVL2(c.default_length, 1, 0), DECODE(c.identity_column, 'YES', 1, 0),
-	DECODE(c.virtual_column, 'YES', 1, 0), NVL(k.position, 0), NVL2(v.view_name, 1, 0), 1
+	DECODE(c.virtual_column, 'YES', 1, 0), NVL(k.position, 0), NVL2(v.view_name, 1, 0), 1, 0
 FROM all_tab_cols c
 LEFT JOIN all_views v ON v.owner = c.owner AND v.view_name = c.table_name
 LEFT JOIN all_constraints p ON p.owner = c.owner AND p.table_name = c.table_name AND p.constraint_type = 'P'

@@ -12,8 +12,12 @@ import (
 // own, and a URL with mysql:// may lead to either.
 var timeLimits = []string{"max_statement_time", "max_execution_time"}
 
+// snapshotIsolation is on from MariaDB 11.6. It rolls a transaction back that writes a row which another has changed since its first
+// read. The transactions of replicas and copies read first, and rely on locks as in MySQL, so on a busy table each attempt could fail.
+const snapshotIsolation = "innodb_snapshot_isolation"
+
 // unlimitedConnector lifts the server's time limits in each new session. They are meant for the statements of applications, and
-// would end the build of an index or the scan of a table in every attempt.
+// would end the build of an index or the scan of a table in every attempt. It also turns snapshotIsolation off.
 type unlimitedConnector struct {
 	driver.Connector
 	variables map[string]string // that the session has already; a limit among them is the user's choice
@@ -26,7 +30,7 @@ func (c unlimitedConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		return conn, err
 	}
 
-	for _, name := range timeLimits {
+	for _, name := range append([]string{snapshotIsolation}, timeLimits...) {
 		if _, isChosen := c.variables[name]; isChosen {
 			continue
 		}

@@ -69,6 +69,9 @@ func (w *sqlWriter) withArrays() string {
 	case Remove:
 		return fmt.Sprintf("DELETE FROM %s AS t USING %s WHERE %s", w.name, rows, match)
 	case Update:
+		if guard := w.sameIdentities(w.value); guard != "" { // the planner chooses the order of conditions, but not that within a CASE
+			match += " AND CASE WHEN " + match + " THEN " + guard + " END"
+		}
 		return fmt.Sprintf("UPDATE %s AS t SET %s FROM %s WHERE %s", w.name, w.assignments("t."), rows, match)
 	}
 
@@ -92,7 +95,9 @@ func (s Statement) MergeSQL() string {
 	w := sqlWriter{Statement: s, dialect: sqldb.PostgreSQL}
 	text := fmt.Sprintf("MERGE INTO ONLY %s AS t USING %s ON %s",
 		w.dialect.QuoteTable(s.Table.Name), rows, w.matchKey())
-	if len(w.otherColumns()) > 0 {
+	if guard := w.sameIdentities(w.value); guard != "" {
+		text += " WHEN MATCHED AND " + guard + " THEN UPDATE SET " + w.assignments("t.")
+	} else if len(w.otherColumns()) > 0 {
 		text += " WHEN MATCHED THEN UPDATE SET " + w.assignments("")
 	}
 	return fmt.Sprintf("%s WHEN NOT MATCHED THEN INSERT (%s)%s VALUES (%s)",

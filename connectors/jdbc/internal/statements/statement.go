@@ -137,10 +137,11 @@ func (w *sqlWriter) value(c *cells.Column) string {
 
 // assignments returns what follows SET. A row that is nothing but its key gets the key that it has.
 func (w *sqlWriter) assignments(tablePrefix string) string {
-	if len(w.otherColumns()) == 0 {
+	assigned := w.assignedColumns()
+	if len(assigned) == 0 {
 		return w.list(w.Columns[:1], "# = "+tablePrefix+"#", "")
 	}
-	return w.list(w.otherColumns(), "# = ?", ", ")
+	return w.list(assigned, "# = ?", ", ")
 }
 
 func (w *sqlWriter) update() string {
@@ -165,9 +166,10 @@ func (w *sqlWriter) insert(rows int) string {
 }
 
 // insertTarget returns the table of an insert. In an upsert of PostgreSQL or SQLite, excluded stands for the new row, so a table
-// with that name gets an alias.
+// with that name gets an alias. So does a table whose identity columns are compared.
 func (w *sqlWriter) insertTarget() string {
-	if w.Verb == Upsert && !w.dialect.IsMySQL() && strings.EqualFold(w.Table.Name.Table, "excluded") {
+	needsAlias := strings.EqualFold(w.Table.Name.Table, "excluded") || len(w.assignedColumns()) < len(w.otherColumns())
+	if w.Verb == Upsert && !w.dialect.IsMySQL() && needsAlias {
 		return w.name + " AS t"
 	}
 	return w.name
@@ -189,8 +191,18 @@ func (w *sqlWriter) onConflict() string {
 	case len(w.otherColumns()) == 0:
 		return " ON CONFLICT (" + w.list(w.keyColumns(), "#", ", ") + ") DO NOTHING"
 	}
-	return fmt.Sprintf(" ON CONFLICT (%s) DO UPDATE SET %s",
-		w.list(w.keyColumns(), "#", ", "), w.list(w.otherColumns(), "# = excluded.#", ", "))
+
+	assigned := w.assignedColumns()
+	if len(assigned) == 0 {
+		assigned = w.Columns[:1]
+	}
+	clause := fmt.Sprintf(" ON CONFLICT (%s) DO UPDATE SET %s", w.list(w.keyColumns(), "#", ", "), w.list(assigned, "# = excluded.#", ", "))
+
+	excluded := func(c *cells.Column) string { return "excluded." + w.dialect.Quote(c.Name) }
+	if guard := w.sameIdentities(excluded); guard != "" {
+		clause += " WHERE " + guard
+	}
+	return clause
 }
 
 // onDuplicateKey returns the clause for MySQL. That would also update a row with another key, if it has the same value

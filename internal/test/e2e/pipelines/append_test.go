@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -63,7 +64,9 @@ func testCopyAddsRows(t *testing.T, kind string) {
 		run("--upsert -t users --key level", "level,version\n7,x\n", 1, "no unique index on (level)")
 	case sqlite:
 		g.run("CREATE TABLE t (at DATETIME PRIMARY KEY, ok BOOLEAN); INSERT INTO t VALUES ('2024-01-01T10:00:00', 0)")
-		run("--upsert -t users --as t", "at,ok\n2024-01-01T10:00:00,yes\n", 1, "another spelling")
+		run("--upsert -t users --as t", "at,ok\n2024-01-01 10:00:00,yes\n", 1, "another spelling")
+		run("--upsert -t users --as t", "at,ok\n2024-01-01T10:00:00,yes\n", 0, "1 updated")
+		run("--upsert -t users --as t", "at,ok\n45376,yes\n", 1, "the number 45376 is no date")
 		run("--upsert -t users --as t", "at,ok\nsoon,yes\n", 1, "no date")
 		run("--upsert -t users --as t", "at,ok\n2024-01-02,maybe\n", 1, "no boolean")
 		run("--upsert -t users --as t", "at,ok\n2024-01-01T10:00:00.000001,yes\n", 0, "1 inserted")
@@ -119,4 +122,84 @@ func TestCopyRefusesToAddRowsToSomeTables(t *testing.T) {
 
 	p.expectPrinted([]string{"sync", "--once", "--changes", "poll", "-t", "today", db.url, p.pathOf("a.db")}, 0, "caught up")
 	add(1, "belongs to a pipeline", p.pathOf("a.db"))
+}
+
+func TestAddedCellsAreReadAsTheTypesOfTheirColumns(t *testing.T) {
+	tier.In(t, tier.Full)
+	pg, maria, lite := newDatabase(t, postgres), newDatabase(t, mariaDB), newSQLTarget(&database{t: t}, sqlite)
+	pg.exec(`CREATE TABLE t (id INT PRIMARY KEY, image BYTEA, doc JSONB, span INT4RANGE, word TEXT, at TIMESTAMPTZ, "unitPrices" FLOAT8[])`)
+	maria.exec("CREATE TABLE t (id INT PRIMARY KEY, doc JSON NOT NULL)")
+	lite.run(`CREATE TABLE t (epoch DATETIME, usual DATETIME); INSERT INTO t VALUES (1, '2024-01-01 10:00:00')`)
+	p := newCopies(t, "files")
+	p.writeFiles("pg/t.csv", "id,image,doc,span,word,at,unitPrices\n"+`1,\x41,null,"[1,3)","",2024-03-25,"[1.5,2]"`+"\n"+
+		`2e+1,\N,\N,\N,\N,\N,"{3}"`+"\n",
+		"maria/t.jsonl", `{"id":1,"doc":"123"}`+"\n"+`{"id":2,"doc":"s"}`+"\n"+`{"id":3,"doc":null}`,
+		"lite/t.csv", "epoch,usual\n2,2024-01-02T10:00:00Z\n")
+
+	p.copy(0, "2 inserted", p.pathOf("pg"), pg.url, "--append")
+	p.copy(0, "3 inserted", p.pathOf("maria"), maria.url, "--append")
+	p.copy(0, "1 inserted", p.pathOf("lite"), lite.url, "--append")
+
+	expectRows(t, pg.DB, "SELECT t::text FROM t ORDER BY id", `(1,"\\x41",null,"[1,3)","","2024-03-25 00:00:00+00","{1.5,2}") (20,,,,"\\N",,{3})`)
+	expectRows(t, maria.DB, "SELECT doc FROM t ORDER BY id", `"123" "s" null`)
+	lite.expectRows("SELECT epoch || ' ' || usual FROM t WHERE epoch > 1", "2 2024-01-02 10:00:00")
+}
+
+func TestUpsertsKeepAnIdentityOutsideTheKey(t *testing.T) {
+	tier.In(t, tier.Full)
+	const create = "CREATE TABLE @t (id TEXT PRIMARY KEY, n BIGINT GENERATED ALWAYS AS IDENTITY, v TEXT)"
+	db := newDatabase(t, postgres)
+	db.exec(strings.Replace(create, "@", "", 1), "INSERT INTO t (id, v) SELECT i, 'old' FROM generate_series(1, 200) i")
+
+	t.Run("copy", func(t *testing.T) {
+		g, p := newSQLTarget(&database{t: t, namespace: "public"}, postgres), newCopies(t, "files")
+		g.run(create + "; INSERT INTO t (id, v) VALUES ('a', 'old')")
+		p.writeFiles("same/t.csv", "id,n,v\na,1,new\nb,7,new\n", "other/t.csv", "id,n,v\na,2,newer\n")
+
+		p.copy(0, "1 inserted, 1 updated", p.pathOf("same"), g.url, "--upsert")
+		p.copy(1, "change the identity column n from 1 to 2", p.pathOf("other"), g.url, "--upsert")
+
+		g.expectRows("SELECT * FROM t ORDER BY id", "a,1,new b,7,new")
+	})
+
+	t.Run("prepared table", func(t *testing.T) {
+		p, targets := newSQLPipeline(db, postgres)
+		p, g := withOptions(db, p, "adopt: true"), targets[0]
+		g.run(create + "; CREATE TABLE @child (id TEXT REFERENCES @t)")
+		p.once()
+
+		g.run("INSERT INTO @child VALUES ('1')") // the resync then merges its rows
+		p.expectPrinted([]string{"pipeline", "resync", "shop", "public.t"}, 0, "public.t")
+		p.once()
+		db.exec("UPDATE t SET v = 'new'", "INSERT INTO t (id, v) VALUES ('a', 'new')")
+		p.once()
+		g.expectRows("SELECT count(*), max(n) FROM @t WHERE v = 'new'", "201,201")
+
+		db.exec("UPDATE t SET n = DEFAULT WHERE id = 'a'")
+		p.expectPrinted(append([]string{"sync", "--once"}, p.args...), 1, "would change the identity column n")
+	})
+}
+
+func TestWritesIntoMariaDBWaitForTheApplicationDespiteSnapshotIsolation(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabaseAt(t, mariaDB, startMySQLOfKind(t, mariaDB, "--innodb-snapshot-isolation=ON"), "shop")
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, v TEXT); INSERT INTO t VALUES (1, 'old'), (2, 'old')")
+	p := newCopies(t, "files")
+	p.writeFiles("t.csv", "id,v\n1,new\n2,new\n")
+	application, err := db.Begin()
+	must(t, err)
+	defer application.Rollback()
+	_, err = application.Exec("UPDATE t SET v = 'theirs' WHERE id = 1; DELETE FROM t WHERE id = 2")
+	must(t, err)
+
+	p.startCopy("", p.pathOf("t.csv"), db.url, "--upsert")
+	testenv.Eventually(t, patience, "the copy waits for the row", func() bool {
+		_, rows := query(t, db.DB, "SHOW GLOBAL STATUS WHERE variable_name = 'Innodb_row_lock_current_waits' AND value > 0")
+		return len(rows) > 0
+	})
+	must(t, application.Commit())
+
+	must(t, p.running.Wait())
+	p.running = nil
+	expectRows(t, db.DB, "SELECT * FROM t ORDER BY id", "1,new 2,new")
 }
