@@ -75,7 +75,7 @@ func TestTargetsMeanWhatTheyLookLike(t *testing.T) {
 		"parquet:///x":                "parquet:///x",
 		"x.duckdb":                    "!./export",
 		"x.xlsx":                      "!--escape-formulas",
-		"x.orc":                       "!parquet, csv or jsonl",
+		"x.orc":                       "!parquet, csv, tsv or jsonl",
 		"x.csv parquet":               "!differ",
 		"x.csv.xz":                    "!.gz or .zst",
 		"x.parquet.gz":                "!compressed within",

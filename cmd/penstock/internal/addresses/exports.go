@@ -26,14 +26,13 @@ var nearestWays = map[string]string{
 	"xlsx":   intoWorkbook,
 	"xls":    intoWorkbook,
 	"ods":    intoWorkbook,
-	"tsv":    "tab-separated files can't be written. Copy into a .csv file",
 	"sql":    "SQL scripts can't be written. Copy straight into the other database, or use pg_dump or mysqldump",
 }
 
 var (
 	formatsByExtension = map[string]string{
 		"parquet": pollspec.Parquet, "pq": pollspec.Parquet,
-		"csv":   pollspec.CSV,
+		"csv": pollspec.CSV, "tsv": pollspec.TSV,
 		"jsonl": pollspec.JSONLines, "ndjson": pollspec.JSONLines, "json": pollspec.JSONLines,
 	}
 
@@ -106,7 +105,7 @@ func (e *Export) setFile(name, extension, compression string) error {
 func (e *Export) setFormat(extension, compression string) error {
 	switch e.Format, e.Compression = formatsByExtension[extension], compression; {
 	case e.Format == "":
-		return errors.New(cmp.Or(nearestWays[extension], "files can be parquet, csv or jsonl, and a local .db is SQLite. "+
+		return errors.New(cmp.Or(nearestWays[extension], "files can be parquet, csv, tsv or jsonl, and a local .db is SQLite. "+
 			"If you mean a folder, end its name with a slash"))
 	case compression != "" && e.Format == pollspec.Parquet:
 		return fmt.Errorf("Parquet files are compressed within. Leave out .%s", compression)

@@ -37,6 +37,7 @@ type copyOptions struct {
 
 	adding       addFlags
 	reading      readFlags
+	types        typesFlag
 	targetSchema string
 }
 
@@ -68,11 +69,12 @@ With --append or --upsert, the rows go into existing tables of a SQL database, i
 	flags.BoolVar(&o.replaces, "replace", false, "replace the targets' existing tables and exported files, after all tables are loaded")
 	flags.BoolVar(&o.isConsistent, "consistent", false, "read all tables with one reader; only MySQL and MariaDB need it for one snapshot")
 	flags.StringVar(&o.targets.Schema, "schema", "", "`rows`, or full for native types, defaults, indexes and constraints (default: rows)")
-	flags.StringVar(&o.format, "format", "", "`format` of exported files: parquet, csv or jsonl, or compressed as in csv.gz "+
+	flags.StringVar(&o.format, "format", "", "`format` of exported files: parquet, csv, tsv or jsonl, or compressed as in csv.gz "+
 		"(default: as a file's name says, parquet in a folder, csv for -)")
 	flags.BoolVar(&o.escapesFormulas, "escape-formulas", false, "put ' before cells of CSV that a spreadsheet would run as formulas")
 	flags.String("data-dir", "", "`folder` in which the copy keeps its temporary files (default: $TMPDIR)")
 	flags.StringVar(&o.targetSchema, "target-schema", "", "`schema` for the tables in the targets")
+	flags.Var(&o.types, "types", "`types` of columns in the targets, as in 'zip=text,orders.total=decimal(12,2)'")
 	o.adding.addTo(flags)
 	o.reading.addTo(flags)
 	o.targets.Selection.AddTo(command)
@@ -139,6 +141,7 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 
 	file, err := r.PipelineToSync(ctx, r.options.file, args, r.options.targets)
 	if err == nil {
+		r.options.types.applyTo(file)
 		err = r.options.checkAdding(file)
 	}
 	if err == nil {
@@ -235,7 +238,7 @@ func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(r.options.targets.Selection.CheckPatterns(plan), r.checkSingleFiles(*file, plan)); err != nil {
+	if err := cmp.Or(r.options.targets.Selection.CheckPatterns(plan), r.options.types.check(plan), r.checkSingleFiles(*file, plan)); err != nil {
 		r.failure = failedSelection
 		return err
 	}

@@ -13,7 +13,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-const exportedCSVAdvice = "Exported CSV always has commas and a header. " +
+const incrementalAdvice = "To copy only what has changed, use polling: penstock sync SOURCE TARGET --changes poll --once. " +
+	"Or choose the new rows with --query, and add --upsert"
+
+const exportedCSVAdvice = "Exported CSV always has commas, UTF-8 and a header, and a .tsv file has tabs. " +
 	"For another form, export Parquet and convert it with DuckDB's COPY"
 
 // copyAdvice says how penstock copy does what the flags of similar programs do.
@@ -28,10 +31,11 @@ var copyAdvice = []struct{ flags, advice string }{
 			"To query files, first copy them into a database such as work.db",
 	},
 	{"overwrite force truncate drop clean if-exists full-refresh", "Replace existing tables and files with --replace"},
-	{"mode insert merge on-conflict update", "Choose --append, --upsert or --replace for tables that exist"},
+	{"insert merge on-conflict update", "Choose --append, --upsert or --replace for tables that exist"},
+	{"mode", "Choose --append, --upsert or --replace for tables that exist. " + incrementalAdvice},
 	{"primary-key pk unique-key", "With --upsert, name the columns with --key. " +
 		"To give a new table a key, use -f with a rule that has key"},
-	{"incremental update-key", "Use penstock sync, or choose the new rows with --query and add --upsert"},
+	{"incremental update-key", incrementalAdvice},
 	{"tgt-schema dest-schema db-schema namespace", "Name the schema in the target with --target-schema"},
 	{"sheet-name worksheet", "Choose a sheet with --sheet"},
 	{"stdout", "Give - as the target"},
@@ -47,12 +51,17 @@ var copyAdvice = []struct{ flags, advice string }{
 		"An exported table is one file. For partitions, copy into iceberg:///FOLDER with -f and a rule that has partition_by",
 	},
 	{"jobs j threads parallel workers batch-size chunk-size", "Leave it out, since a copy is parallel. A file for -f can set loads.readers"},
-	{"types column-types cast mask transforms", "Use -f with a pipeline file, whose rules have types, mask and add"},
+	{"type column-types dtype dtypes cast", "Choose types with --types, as in --types zip=text"},
+	{"mask transforms", "Use -f with a pipeline file, whose rules have mask and add"},
+	{"null-string nullstr null-value null-as na na-values", "Name the cell that stands for null with --null"},
+	{"charset", "Name the encoding of a source with --encoding"},
+	{"skip-rows skip-lines skiprows", "Leave out the lines above the header with --skip"},
+	{"query-file sql-file", "Read a query from a file with --query @report.sql"},
 	{"dry-run list l", client.ListAdvice},
 	{"delim separator sep tabs F", "Set that of a source with --delimiter. " + exportedCSVAdvice},
 	{
-		"header encoding charset null null-string nullstr quote skip skip-rows skip-lines date-format date-order decimal all-varchar",
-		"A source's form is detected, or set as in 'people.csv?charset=latin1&skip_lines=2&date_order=day-first&infer_types=false'. " +
+		"header quote date-format date-order decimal all-varchar",
+		"A source's form is detected, or set as in 'people.csv?date_order=day-first&infer_types=false'. " +
 			exportedCSVAdvice,
 	},
 	{

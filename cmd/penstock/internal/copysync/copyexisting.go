@@ -77,7 +77,7 @@ func (o copyOptions) checkAdding(p api.Pipeline) error {
 			return exit.UsageErrorf("--%s needs PostgreSQL, MySQL, MariaDB or SQLite as the target. "+
 				"To keep another target up to date, use penstock sync", mode)
 		case cmp.Or(t.Schema, tablestream.RowsSchema) != tablestream.RowsSchema || len(t.Types) > 0:
-			return exit.UsageErrorf("with --%s, tables keep their definitions: leave out --schema and types", mode)
+			return exit.UsageErrorf("with --%s, tables keep their definitions: leave out --schema, --types and types", mode)
 		case schemeOf(t.URL) == "sqlite" && isSameDatabase(p.Source.URL, t.URL):
 			return exit.UsageErrorf("the target is the source's own file. Use INSERT INTO … SELECT in SQLite")
 		}
@@ -101,10 +101,10 @@ func (o copyOptions) markExisting(p api.Pipeline) {
 	}
 }
 
-// plan returns the plan of a copy. If files go into tables that exist, a first plan finds the columns of those, and the source
-// is then told to read its cells accordingly.
+// plan returns the plan of a copy. If files go into tables that exist or have chosen types, a first plan finds the columns of
+// those, and the source is then told to read its cells accordingly.
 func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePlan, error) {
-	heedsColumns := func(t api.PipelineTarget) bool { return t.Config[pollspec.ExistingKey] != "" }
+	heedsColumns := func(t api.PipelineTarget) bool { return t.Config[pollspec.ExistingKey] != "" || len(t.Types) > 0 }
 	if !addresses.IsOfFiles(file.Source.URL) || !slices.ContainsFunc(slices.Collect(maps.Values(file.Targets)), heedsColumns) {
 		return r.PlanWithLogins(ctx, file)
 	}
@@ -120,20 +120,23 @@ func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePla
 	if err != nil || len(plan.Problems) > 0 {
 		return plan, err
 	}
-	return planWith(declaredIn(plan))
+	return planWith(declaredIn(*file, plan))
 }
 
-// declaredIn returns the kinds of the existing columns in a plan. A column that a rule changes is read as usual.
-func declaredIn(plan api.PipelinePlan) pollspec.Declared {
+// declaredIn returns the kinds of the existing and the chosen columns in a plan. A column that a rule changes is read as usual.
+func declaredIn(file api.Pipeline, plan api.PipelinePlan) pollspec.Declared {
 	declared := pollspec.Declared{Tables: map[string]map[string]pollspec.ColumnKind{}}
 	for _, t := range plan.Tables {
 		kinds := map[string]pollspec.ColumnKind{}
-		for _, target := range t.Targets {
+		for name, target := range t.Targets {
 			if target.RefusesNull && hasOneColumn(t) {
 				declared.NotNull = append(declared.NotNull, sourcesOf(t)...)
 			}
 			for _, c := range t.Columns {
 				kind := target.ColumnKinds[cmp.Or(c.To, c.Name)]
+				if isChosenAsText(file.Targets[name].Types, t, c) {
+					kind = pollspec.TextColumn
+				}
 				if suitsAll := len(t.Targets) == 1 || kind == pollspec.TextColumn; suitsAll && kind != "" && c.Rule == "" {
 					kinds[strings.ToLower(c.Name)] = kind
 				}

@@ -111,7 +111,7 @@ func (r *copyRun) nameStdin(err error) error {
 // prepareExports turns the targets of a pipeline that get plain files into those of the lake sink.
 func (r *copyRun) prepareExports(p api.Pipeline) error {
 	r.exports = map[string]export{}
-	hasCSV := false
+	hasCSV, null := false, r.options.reading.takeExportedNull(p.Source.URL)
 	for _, name := range pipelinefile.TargetNames(p) {
 		target := p.Targets[name]
 		found, err := addresses.ExportOf(target.URL, r.options.format)
@@ -124,7 +124,7 @@ func (r *copyRun) prepareExports(p api.Pipeline) error {
 		e := export{Export: found, isStdout: target.URL == addresses.Stdout}
 		e.shown, _, _ = strings.Cut(strings.TrimPrefix(pipelinefile.MaskedURL(target.URL), "file://"), "?")
 		e.Namespace, e.EscapesFormulas = usualNamespaceOf(pipelinefile.FirstSource(p).URL), r.options.escapesFormulas
-		e.KeepsOrder = addresses.IsOfFiles(p.Source.URL)
+		e.KeepsOrder, e.NullText = addresses.IsOfFiles(p.Source.URL), null.text
 		if e.isStdout {
 			e.shown, e.Folder, e.URL, r.Stdout = "standard output", r.folder, addresses.LocalURL("parquet", r.folder), r.Stderr
 		}
@@ -138,12 +138,14 @@ func (r *copyRun) prepareExports(p api.Pipeline) error {
 
 		encoded, _ := json.Marshal(e.Export.Export) // texts always can be
 		target.URL, target.Config = e.URL, pipelineclient.WithSetting(target.Config, pollspec.ExportKey, string(encoded))
-		p.Targets[name], r.exports[name], hasCSV = target, e, hasCSV || e.Format == pollspec.CSV
+		p.Targets[name], r.exports[name], hasCSV = target, e, hasCSV || e.HasCells()
 	}
 
 	switch {
 	case r.options.format != "" && len(r.exports) == 0:
 		return exit.UsageErrorf("--format is for a target that is a folder, a bucket or -. The content of a source shows its format")
+	case null.isSet && !hasCSV:
+		return exit.UsageErrorf("--null is for a source or a target in CSV. In other formats, null is a value of its own")
 	case r.options.escapesFormulas && !hasCSV:
 		return exit.UsageErrorf("--escape-formulas is for a target that gets CSV: add --format csv, or name a .csv file")
 	}

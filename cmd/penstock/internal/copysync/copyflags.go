@@ -1,6 +1,8 @@
 package copysync
 
 import (
+	"cmp"
+	"errors"
 	"maps"
 	"regexp"
 	"slices"
@@ -23,19 +25,58 @@ import (
 type readFlags struct {
 	sheet, delimiter string
 	hasNoHeader      bool
+	encoding         string
+	skippedLines     uint
+	null             nullFlag
+}
+
+// nullFlag is the cell that stands for null. An empty one means something too, and a second one would be dropped in silence.
+type nullFlag struct {
+	text  string
+	isSet bool
+}
+
+func (f *nullFlag) String() string { return f.text }
+func (f *nullFlag) Type() string   { return "string" }
+
+func (f *nullFlag) Set(text string) error {
+	if f.isSet || text != strings.TrimSpace(text) || strings.ContainsAny(text, "\",\t\r\n") {
+		return errors.New("give it once, without commas, quotes or spaces at its ends")
+	}
+	*f = nullFlag{text, true}
+	return nil
 }
 
 func (f *readFlags) addTo(flags *pflag.FlagSet) {
 	flags.StringVar(&f.sheet, "sheet", "", "`name` of the only sheet to read from a workbook")
 	flags.StringVar(&f.delimiter, "delimiter", "", "`character` between the cells of a CSV source, or tab (default: as the file shows)")
 	flags.BoolVar(&f.hasNoHeader, "no-header", false, "the first row of a CSV source is data")
+	flags.StringVar(&f.encoding, "encoding", "", "`name` of a source's encoding, such as latin1 or shift_jis (default: as the file shows)")
+	flags.UintVar(&f.skippedLines, "skip", 0, "`number` of lines above the header of a CSV source (default: a title is recognized)")
+	flags.Var(&f.null, "null", "`cell` that stands for null in a CSV source, such as NULL; with another source, in exported CSV")
 }
 
 // These match the names of files for which a flag would have no effect.
 var (
 	noWorkbookName = regexp.MustCompile(`(?i)\.([ctp]sv|txt|jsonl?|ndjson|avro|parquet)(\.\w+)?$|^stdin$`)
 	noCSVName      = regexp.MustCompile(`(?i)\.(jsonl?|ndjson|avro|parquet)(\.\w+)?$`)
+	noTextName     = regexp.MustCompile(`(?i)\.(avro|parquet|xls[xm])(\.\w+)?$`)
+	utf8Name       = regexp.MustCompile(`(?i)^utf-?8$`)
 )
+
+// mayHaveCells reports whether the source with a URL may have CSV files or sheets.
+func mayHaveCells(url string) bool {
+	u, err := pipelinefile.ParseURL(url)
+	return err == nil && addresses.IsOfFiles(url) && !noCSVName.MatchString(u.Query["entry"]) && cmp.Or(u.Query["format"], "csv") == "csv"
+}
+
+// takeExportedNull returns the value of --null if that can only be meant for the target, and then clears it.
+func (f *readFlags) takeExportedNull(sourceURL string) (null nullFlag) {
+	if !mayHaveCells(sourceURL) {
+		null, f.null = f.null, nullFlag{}
+	}
+	return null
+}
 
 // applyTo returns the URL of a source with the parameters for the flags.
 func (f readFlags) applyTo(url string) (string, error) {
@@ -45,14 +86,24 @@ func (f readFlags) applyTo(url string) (string, error) {
 
 	u, err := pipelinefile.ParseURL(url)
 	isOfFiles := err == nil && addresses.IsOfFiles(url)
-	switch {
-	case f.sheet != "" && (!isOfFiles || noWorkbookName.MatchString(u.Query["entry"])):
-		return "", exit.UsageErrorf("--sheet is for a source that is a workbook. Choose other tables with --tables")
-	case !isOfFiles || noCSVName.MatchString(u.Query["entry"]):
-		return "", exit.UsageErrorf("--delimiter and --no-header describe a source in CSV. %s", exportedCSVAdvice)
+	isText := isOfFiles && !noTextName.MatchString(u.Query["entry"])
+	if !isText && utf8Name.MatchString(f.encoding) { // as all exports are
+		f.encoding = ""
 	}
 
-	parameters := map[string]string{"sheet": f.sheet, "separator": f.delimiter}
+	switch describesCells := f.delimiter != "" || f.hasNoHeader || f.skippedLines > 0; {
+	case f.sheet != "" && (!isOfFiles || noWorkbookName.MatchString(u.Query["entry"])):
+		return "", exit.UsageErrorf("--sheet is for a source that is a workbook. Choose other tables with --tables")
+	case describesCells && (!isOfFiles || noCSVName.MatchString(u.Query["entry"])):
+		return "", exit.UsageErrorf("--delimiter, --no-header and --skip describe a source in CSV. %s", exportedCSVAdvice)
+	case f.encoding != "" && !isText:
+		return "", exit.UsageErrorf("--encoding describes a source in CSV or JSON. Exported text is always UTF-8; convert it with iconv")
+	}
+
+	parameters := map[string]string{"sheet": f.sheet, "separator": f.delimiter, "charset": f.encoding, "null": f.null.text}
+	if f.skippedLines > 0 {
+		parameters["skip_lines"] = strconv.FormatUint(uint64(f.skippedLines), 10)
+	}
 	if strings.EqualFold(f.delimiter, "tab") {
 		parameters["separator"] = `\t`
 	} else if len(f.delimiter) == 1 { // a setting would lose a space or a tab
@@ -76,6 +127,10 @@ func (r *copyRun) applyFlags(p api.Pipeline) (_ api.Pipeline, err error) {
 	o := r.options
 	if p.Source.URL, err = o.reading.applyTo(p.Source.URL); err != nil {
 		return p, err
+	}
+
+	if o.reading.null == (nullFlag{isSet: true}) { // as in PostgreSQL, "" is then an empty text
+		p.Source.Config = pipelineclient.WithSetting(p.Source.Config, "csv.null.field.indicator", "EMPTY_SEPARATORS")
 	}
 
 	takesAll := len(p.Tables) == 0 || o.file == "" && o.targets.Selection.Tables == "" // --columns makes a rule too

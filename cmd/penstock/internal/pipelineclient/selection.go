@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -59,11 +60,31 @@ func (t *requiredText) Set(text string) error {
 	return nil
 }
 
+// queryText is the value of --query. No statement begins with @, so that names a file which has the query.
+type queryText string
+
+func (t *queryText) String() string { return string(*t) }
+func (t *queryText) Type() string   { return "string" }
+
+func (t *queryText) Set(text string) error {
+	if path, isFile := strings.CutPrefix(text, "@"); isFile {
+		content, err := textfile.ReadFile(path)
+		if err := cmp.Or(err, textfile.CheckUTF8(content)); err != nil {
+			return err
+		}
+		if text = strings.TrimSpace(string(content)); text == "" {
+			return errors.New("the file is empty")
+		}
+	}
+	return (*requiredText)(t).Set(text)
+}
+
 // Selection has the flags that choose tables and columns.
 type Selection struct {
 	Tables, Excluded PatternList
 	columns          PatternList
-	query, name      requiredText
+	query            queryText
+	name             requiredText
 }
 
 // AddTo adds the flags to a command.
@@ -71,7 +92,7 @@ func (f *Selection) AddTo(command *cobra.Command) {
 	flags := command.Flags()
 	flags.VarP(&f.Tables, "tables", "t", "only these tables, as in 'orders,customer*,sales.*'")
 	flags.Var(&f.Excluded, "exclude-tables", "leave out these tables")
-	flags.Var(&f.query, "query", "take the result of this `SELECT` as a table; with sync it needs --changes poll")
+	flags.Var(&f.query, "query", "take the result of this `SELECT`, or of that in @FILE, as a table; with sync it needs --changes poll")
 	flags.Var(&f.name, "as", "`name` that the query or the only table gets in the targets")
 
 	flags.Var(&f.Tables, "table", "")
