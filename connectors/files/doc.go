@@ -15,6 +15,7 @@
 //	partitions.go          their columns that are in the names of folders
 //	spellings.go           their columns that files spell differently
 //	extents.go             what the values of their columns need
+//	absent.go              their columns that newer files lack
 //	keys.go                whether the key of a rule is unique
 //	unread.go              the files that are in no table
 //	upgrade.go             the tables that an earlier release has loaded

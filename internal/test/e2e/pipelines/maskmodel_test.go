@@ -3,6 +3,7 @@ package pipelines
 import (
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -25,9 +26,27 @@ func TestRandomMigrationsRevealNoHiddenValueInAnyTarget(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		kind := []string{postgres, mariaDB, mySQL, sqlite}[seed%4]
 		t.Run(fmt.Sprint(seed, "-", kind), func(t *testing.T) {
-			runMaskModel(t, seed, kind, sqlite+", mode: history", postgres+", mode: soft_delete", iceberg, elasticsearch, parquet)
+			runMaskModel(t, seed, kind, sqlite+", mode: history", postgres+", mode: soft_delete", iceberg, delta, elasticsearch)
 		})
 	}
+}
+
+func TestAFileThatMayRenameAHiddenOrListedColumnPausesItsTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	copied := newTarget(t, sqlite)
+	p := newPipelineOf(t, "", "files", copied)
+	const first = "id,email\n1,ann@example.com\n"
+	p.writeFiles("in/hidden/1.csv", first, "in/listed/1.csv", first, "in/wider/1.csv", first)
+	p.useFile(&database{url: p.pathOf("in")}, `{name: shop, source: {url: "SOURCE"}, targets: {t: {url: "TARGET0"}},
+  tables: [{match: listed, columns: [id, email]}, {match: hidden, mask: {email: hash}}, {match: wider, exclude: email}]}`)
+	p.once()
+
+	const renamed = "id,contact\n2,bob@example.com\n"
+	p.writeFiles("in/hidden/2.csv", renamed, "in/listed/2.csv", renamed, "in/wider/2.csv", "id,email,city\n2,bob@example.com,Oslo\n")
+
+	p.expectFailure("hidden column email in contact", "listed column email in contact")
+	expectNowhere(t, filepath.Dir(copied.folder()), "bob@example.com")
+	expectRows(t, openTarget(t, copied), "SELECT city FROM wider ORDER BY id", "NULL Oslo")
 }
 
 // runMaskModel runs each migration twice, on tables of their own: while the pipeline runs, and while it is stopped. SQLite is polled.
