@@ -181,8 +181,8 @@ func New(o Options, d Data, logger *slog.Logger, registerer prometheus.Registere
 func (m *Maintainer) SetColdLogEnd(end commitlog.Recovery) { m.relocator.end = end }
 
 // Start begins the work in the background. Compaction and everything else that relocates batches or writes snapshots
-// shares one goroutine (invariant 2). Retention has its own, so that it does not wait for a long compaction. So have
-// the reserve, scrubbing and eviction.
+// runs in Clean, one call at a time (invariant 2). Retention has its own goroutine, so that it does not wait for a long
+// compaction. So have the reserve, scrubbing and eviction.
 func (m *Maintainer) Start() {
 	ctx, interrupt := context.WithCancel(context.Background())
 	m.interrupt = interrupt

@@ -15,18 +15,30 @@ const (
 
 	// minSinkPatience is how long a copier still waits for each table after that.
 	minSinkPatience = time.Second
+
+	// overdueTime is how long a sink stays overdue although it prepares some tables. It may never prepare the others.
+	overdueTime = time.Minute
 )
 
 // lateSinks tracks the sinks for which a worker's copiers wait. It is safe for concurrent use.
 type lateSinks struct {
-	since sync.Map // by target: the time since which it has not been ready for any table
+	since     sync.Map // by target: the time since which it has not been ready for any table
+	givenUpAt sync.Map // by target: the time at which a copier has last stopped waiting for it
 }
 
 // mayAwait reports whether a copier should go on waiting for the sink of a target. It has waited since began.
 func (l *lateSinks) mayAwait(target string, began time.Time) bool {
 	since, _ := l.since.LoadOrStore(target, began)
 	isOverdue := time.Since(since.(time.Time)) >= lateSinkPatience || time.Since(began) >= lateSinkPatience
-	return !isOverdue || time.Since(began) < minSinkPatience
+	if last, exists := l.givenUpAt.Load(target); exists && time.Since(last.(time.Time)) < overdueTime {
+		isOverdue = true
+	}
+	if !isOverdue || time.Since(began) < minSinkPatience {
+		return true
+	}
+
+	l.givenUpAt.Store(target, time.Now())
+	return false
 }
 
 // noteReady is called when some targets have taken a table.

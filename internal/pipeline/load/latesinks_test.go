@@ -55,3 +55,22 @@ func TestTheOtherTargetsWaitOnlyOnceForASinkThatDoesNotRun(t *testing.T) {
 		})
 	})
 }
+
+func TestASinkThatPreparesOnlySomeTablesIsNotAwaitedWithEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tables = 10
+		var sinks lateSinks
+		start := time.Now()
+
+		for range tables {
+			for began := time.Now(); sinks.mayAwait("search", began); {
+				time.Sleep(minSinkPatience / 10)
+			}
+			sinks.noteReady([]string{"search"})
+		}
+
+		if waited := time.Since(start); waited > lateSinkPatience+tables*minSinkPatience {
+			t.Errorf("the copier has waited for %s", waited)
+		}
+	})
+}

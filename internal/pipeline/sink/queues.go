@@ -51,7 +51,8 @@ type queue struct {
 	neededBefore    tablestream.Position // what needed was before the commit listedIn
 	passed          tablestream.Position // the highest of a record that it was passed, which it has to reach again after a rewind
 	listedIn        int64                // the number of the last commit that has listed the table
-	invalidIn       int64                // the number of a commit whose Invalid the table has yet to take, or 0; see isObsolete
+	invalidIn       int64                // the number of the last commit that has listed an Invalid of the table; see isObsolete
+	invalidsUntil   int64                // the number of a commit up to which the table has taken all Invalids since its last rewind
 	isPending       bool                 // it is in transactions.pending
 	firstTaken      *connectapi.Origin   // the first record that the table has taken since the last commit, or nil
 
@@ -106,7 +107,21 @@ func later(positions ...tablestream.Position) tablestream.Position {
 
 func compareQueues(a, b *queue) int { return cmp.Compare(a.partition.Topic, b.partition.Topic) }
 
-func (q *queue) isBehind() bool { return q.reached.Compare(q.needed) < 0 || q.invalidIn != 0 }
+func (q *queue) isBehind() bool { return q.reached.Compare(q.needed) < 0 || q.awaitsInvalid() }
+
+func (q *queue) awaitsInvalid() bool { return q.invalidsUntil < q.invalidIn }
+
+// noteTaken is called when the table has taken a record, which may be ahead of the commits.
+func (q *queue) noteTaken(r queuedRecord) {
+	if r.Commit == 0 {
+		return
+	}
+
+	q.reached, q.invalidsUntil = later(q.reached, r.last), max(q.invalidsUntil, r.Commit-1)
+	if r.LosesChanges() {
+		q.invalidsUntil = max(q.invalidsUntil, r.Commit)
+	}
+}
 
 // isAwaited reports whether the commits so far are incomplete without further records of the table.
 func (q *queue) isAwaited() bool {
@@ -140,7 +155,7 @@ func (qs *queueSet) isPremature(q *queue) bool { return qs.isAhead(q) && !qs.isO
 // never repeat it. If the record waited, so would the Invalid behind it, and the other tables would commit their parts of a
 // transaction while this one still counted as consistent with them. The table skips such a record, since it gets a load anyway.
 func (qs *queueSet) isObsolete(q *queue) bool {
-	return qs.isAhead(q) && q.records[0].Commit < q.invalidIn
+	return qs.isAhead(q) && q.awaitsInvalid() && q.records[0].Commit < q.invalidIn
 }
 
 // emptied returns a record that only moves the offset of its table.
@@ -243,7 +258,7 @@ func (x *transactions) noteRewind(t *topic) {
 	q := x.queues.of(t.partition.Topic)
 	x.queues.dequeue(q, 0, len(q.records))
 	q.needed, q.neededBefore = later(q.needed, q.passed), later(q.neededBefore, q.passed)
-	q.reached, q.cutOff = tablestream.Position{}, nil
+	q.reached, q.invalidsUntil, q.cutOff = tablestream.Position{}, 0, nil
 	x.queues.notePending(q)
 }
 

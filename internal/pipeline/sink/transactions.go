@@ -296,12 +296,7 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 	err = x.dispatcher.accept(ctx, r.origin, r.Record)
 	if err == nil && len(q.records) > 0 { // without records, it was rewound
 		x.queues.dequeue(q, 0, 1)
-		if r.Commit != 0 {
-			q.reached = later(q.reached, r.last)
-		}
-		if r.Commit > q.invalidIn || r.LosesChanges() && r.Commit == q.invalidIn {
-			q.invalidIn = 0
-		}
+		q.noteTaken(r)
 		x.reviewMembership(q, r)
 		hasPassed = true
 	}
@@ -333,7 +328,7 @@ func (x *transactions) admit(t *topic, r *tablestream.Record) error {
 
 	// A table takes an Invalid for a repeat if it has later changes from an earlier task. But it may get no further ones.
 	missesInvalid := r.LosesChanges() && r.Commit != 0 && t.last >= s.Offset && r.Position.Compare(s.Position) <= 0
-	if missesInvalid && s.IsCurrent() && !q.isApart {
+	if missesInvalid && s.IsCurrent() && !q.isApart && !q.staysInStep { // on the way back, checkInStep stops all tables
 		x.enlist(q) // so that the next commit stores that it has left
 		q.isApart, q.isNewMember = true, false
 	}
@@ -471,6 +466,9 @@ func (x *transactions) commit(ctx context.Context) error {
 
 	for _, q := range x.touched {
 		q.firstTaken = nil
+		if !q.awaitsInvalid() { // no rewind goes back to it now
+			q.invalidIn = 0
+		}
 		if q.needsListing && !q.isApart && q.listedIn > x.queues.log.missed && !x.othersMayBeAhead() {
 			q.needsListing = false
 			x.status.noteChange()

@@ -155,11 +155,11 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 		header.Millis = w.commitMillis()
 	}
 
-	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
-	header.SendsOriginals = w.settings.SendsOriginals
 	if header.Kind == tablestream.Invalid && w.hasNoLog() {
 		header.IsRewrite = true
 	}
+	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
+	header.SendsOriginals = w.settings.SendsOriginals
 	if s.gapReason != "" {
 		header.FollowsGap, header.Reason, s.gapReason = true, s.gapReason, ""
 	}

@@ -36,6 +36,7 @@ type Side struct {
 	IsTransactional bool // a target keeps transactions whole, and so it reads the source's commits
 
 	IsRunning     bool                              // a task of it runs
+	IsPaused      bool                              // a user has paused or stopped it
 	IsUnreachable bool                              // a task of it waits for its server
 	Failure       string                            // why a task of it does not run
 	Tables        map[string]connectapi.TableStatus // by topic, and never changed; nil: no task has listed any

@@ -15,12 +15,12 @@ import (
 // maxSharingWait is how long a load waits for other targets that run, but are behind.
 const maxSharingWait = 20 * time.Second
 
-// hasUndecidedTarget reports whether a target may be about to get a load of a table, and is not ready for that yet. Another target
-// has needed one at the barrier. A target that is down or paused is not waited for.
+// hasUndecidedTarget reports whether a target may be about to get a load of a table, and is not ready for that yet. The barrier is
+// the one at which another target has found that it needs the load. A target that is down or paused is not waited for.
 func (s State) hasUndecidedTarget(f Flow, source connectapi.TableStatus, barrier int64) bool {
 	return slices.ContainsFunc(f.Targets, func(target Side) bool {
 		sink, isReported := target.Tables[source.Topic]
-		if isHalted(sink) || target.IsUnreachable || tablestream.NamesTarget(source.LoadsFor, target.Name) {
+		if isHalted(sink) || target.IsUnreachable || target.IsPaused || tablestream.NamesTarget(source.LoadsFor, target.Name) {
 			return false
 		}
 

@@ -16,6 +16,7 @@ func TestALoadWaitsForATargetThatIsStarting(t *testing.T) {
 		"without a task yet":   {Side{}, true},
 		"without a report yet": {Side{IsRunning: true}, true},
 		"failed":               {Side{Failure: "it has failed"}, false},
+		"paused":               {Side{IsPaused: true}, false},
 		"unreachable":          {Side{IsRunning: true, IsUnreachable: true}, false},
 		"with other tables":    {Side{IsRunning: true, Patterns: []string{"customers"}}, false},
 	} {

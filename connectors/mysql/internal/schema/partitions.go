@@ -160,8 +160,8 @@ func (s *Statement) ReplacedValues(old *Table) (all tablestream.Values, areKnown
 }
 
 // valuesBeyondNewRanges returns the values whose rows a REORGANIZE PARTITION of ranges may have discarded. A server refuses new
-// ranges that end before the old ones. But MariaDB compares the two bounds as signed numbers, so a bound from 2^63 on gets past
-// that check. Only a BIGINT UNSIGNED can have such a bound.
+// ranges that end before the old ones. But MySQL and MariaDB compare the two bounds as signed numbers, so a bound from 2^63 on
+// gets past that check. Only a BIGINT UNSIGNED can have such a bound.
 func (c *partitionClause) valuesBeyondNewRanges(old *Table) (lost tablestream.Values, areKnown bool) {
 	last, before := c.added[len(c.added)-1], old.Partitioning
 	canExceed := func(column Column) bool {

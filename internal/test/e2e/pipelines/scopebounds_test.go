@@ -153,7 +153,12 @@ func TestAForeignPartitionBringsItsRowsAndAWarning(t *testing.T) {
 
 func TestRowsThatAReorganizationDiscardsLeaveTheTargets(t *testing.T) {
 	tier.In(t, tier.Full)
-	db := newDatabase(t, mariaDB)
+	for _, kind := range []string{mySQL, mariaDB} {
+		t.Run(kind, func(t *testing.T) { reorganizeIntoLess(t, newDatabase(t, kind)) })
+	}
+}
+
+func reorganizeIntoLess(t *testing.T, db *database) {
 	p, c := newPipeline(db, sqlite), scopeCase{name: "t", setUp: `CREATE TABLE t (id BIGINT UNSIGNED PRIMARY KEY) PARTITION BY RANGE (id)
 		(PARTITION a VALUES LESS THAN (10), PARTITION z VALUES LESS THAN (18000000000000000000)); INSERT INTO t VALUES (1), (20), (30)`}
 	setUpScopeCases(db, p, []scopeCase{c})

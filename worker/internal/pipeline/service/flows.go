@@ -221,7 +221,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 
 // observeSide leaves out the tables of tasks that have ended, or that have an earlier configuration.
 func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.Side {
-	side := pipeline.Side{Connector: name}
+	side := pipeline.Side{Connector: name, IsPaused: connector.Target == runtime.TargetPaused || connector.Target == runtime.TargetStopped}
 	noteFailure := func(status topics.Status) {
 		if status.State == string(runtime.Failed) && side.Failure == "" {
 			trace := s.herder.ShownTrace(name, *cmp.Or(status.Trace, new("")), connector)
