@@ -3,6 +3,8 @@ package filereader
 import (
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 func TestExtentsTellWhichNumbersADoubleHolds(t *testing.T) {
@@ -66,6 +68,23 @@ func TestWhichCellsAreNull(t *testing.T) {
 
 		if got := readAll(t, c.text, o); strings.Join(got.rows, " ") != c.want || got.err != nil {
 			t.Errorf("%q gives %s, %v; want %s", c.text, got, got.err, c.want)
+		}
+	}
+}
+
+func TestTimesKeepOnlyASpellingThatSQLiteReads(t *testing.T) {
+	for text, want := range map[string]string{
+		"2024-01-31T10:00:00.50+01:00": "2024-01-31T10:00:00.50+01:00",
+		"2024-01-31 10:00Z":            "2024-01-31 10:00Z",
+		"2024-01-31 10:00:00+01":       "2024-01-31T09:00:00Z",
+		"2024-01-31T10:00:00+0100":     "2024-01-31T09:00:00Z",
+		"31.01.2024 10:00 UTC":         "2024-01-31T10:00:00Z",
+	} {
+		o := named("a.csv")
+		o.Declared = &Declared{Kinds: map[string]ColumnKind{"at": pollspec.TimeTextColumn}}
+
+		if got := readAll(t, "at\n"+text, o); got.String() != `{"at":"`+want+`"}` {
+			t.Errorf("%s gives %s, %v; want %s", text, got, got.err, want)
 		}
 	}
 }

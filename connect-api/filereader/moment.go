@@ -140,14 +140,21 @@ func (c *cursor) nanos() int {
 	return nanos
 }
 
-// isISO reports whether a text that is a moment is spelled as in ISO 8601 or in SQL, and so needs no conversion for a database.
+// isISO reports whether a text that is a moment is spelled like 2024-01-31 10:00:00.5+01:00, which the functions of SQLite read.
 func isISO(text []byte) bool {
 	const dateSize = len("2024-01-31")
 	if len(text) < dateSize || text[4] != '-' || text[7] != '-' {
 		return false
 	}
-	last := text[len(text)-1]
-	return (last == 'Z' || last-'0' <= 9) && (len(text) == dateSize || bytes.IndexByte(text, ':') == len("2024-01-31 10"))
+	if bytes.IndexByte(text, ':') != len("2024-01-31 10") {
+		return len(text) == dateSize
+	}
+
+	zone := text[dateSize+1:]
+	for len(zone) > 0 && (zone[0]-'0' <= 9 || zone[0] == ':' || zone[0] == '.') {
+		zone = zone[1:]
+	}
+	return len(zone) == 0 || string(zone) == "Z" || len(zone) == len("+01:00") && zone[0] != ' ' && zone[3] == ':'
 }
 
 func isMoment(text []byte) bool {

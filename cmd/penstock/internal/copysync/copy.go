@@ -238,7 +238,8 @@ func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(r.options.targets.Selection.CheckPatterns(plan), r.options.types.check(plan), r.checkSingleFiles(*file, plan)); err != nil {
+	err = cmp.Or(r.options.targets.Selection.CheckPatterns(plan), r.options.types.check(plan), r.checkSingleFiles(*file, plan))
+	if err != nil {
 		r.failure = failedSelection
 		return err
 	}

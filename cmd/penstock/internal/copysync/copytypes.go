@@ -69,7 +69,8 @@ func (f typesFlag) check(plan api.PipelinePlan) error {
 		}
 		if len(names) > 0 && !slices.ContainsFunc(plan.Tables, hasMatch) {
 			nearest, _ := connectapi.Nearest(rule.Column[strings.LastIndexByte(rule.Column, '.')+1:], names)
-			return fmt.Errorf("--types: %q matches no column. The nearest is %q", strings.TrimPrefix(rule.Column, "*."), cmp.Or(nearest, names[0]))
+			return fmt.Errorf("--types: %q matches no column. The nearest is %q",
+				strings.TrimPrefix(rule.Column, "*."), cmp.Or(nearest, names[0]))
 		}
 	}
 	return nil
@@ -77,8 +78,9 @@ func (f typesFlag) check(plan api.PipelinePlan) error {
 
 func matchesColumn(rule api.TypeRule, t api.PlannedTable, c api.PlannedColumn) bool {
 	namespace, name, _ := strings.Cut(t.Name, ".")
+	of := tablestream.Name{Namespace: namespace, Table: name}
 	matches := func(column string) bool {
-		return tablestream.TypeRule(rule).MatchesName(tablestream.ColumnName{Table: tablestream.Name{Namespace: namespace, Table: name}, Column: column})
+		return tablestream.TypeRule(rule).MatchesName(tablestream.ColumnName{Table: of, Column: column})
 	}
 	return matches(c.Name) || c.To != "" && matches(c.To)
 }

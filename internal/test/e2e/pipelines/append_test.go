@@ -140,7 +140,8 @@ func TestAddedCellsAreReadAsTheTypesOfTheirColumns(t *testing.T) {
 	p.copy(0, "3 inserted", p.pathOf("maria"), maria.url, "--append")
 	p.copy(0, "1 inserted", p.pathOf("lite"), lite.url, "--append")
 
-	expectRows(t, pg.DB, "SELECT t::text FROM t ORDER BY id", `(1,"\\x41",null,"[1,3)","","2024-03-25 00:00:00+00","{1.5,2}") (20,,,,"\\N",,{3})`)
+	expectRows(t, pg.DB, "SELECT t::text FROM t ORDER BY id",
+		`(1,"\\x41",null,"[1,3)","","2024-03-25 00:00:00+00","{1.5,2}") (20,,,,"\\N",,{3})`)
 	expectRows(t, maria.DB, "SELECT doc FROM t ORDER BY id", `"123" "s" null`)
 	lite.expectRows("SELECT epoch || ' ' || usual FROM t WHERE epoch > 1", "2 2024-01-02 10:00:00")
 }
