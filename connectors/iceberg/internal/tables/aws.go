@@ -3,7 +3,6 @@ package tables
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/url"
 	"strings"
 	"time"
@@ -16,7 +15,6 @@ import (
 )
 
 // openSigned opens a REST catalog whose requests are signed with SigV4. Only the library's options can pass credentials.
-// They must also have what its first request needs; it reads the other properties after that.
 func openSigned(ctx context.Context, name string, p iceberg.Properties) (*rest.Catalog, error) {
 	config, err := awsconfig.LoadDefaultConfig(ctx)
 	if err != nil {
@@ -29,17 +27,8 @@ func openSigned(ctx context.Context, name string, p iceberg.Properties) (*rest.C
 		config.Credentials = withFallback(config.Credentials, ofStorage.Value)
 	}
 
-	others := maps.Clone(p)
-	delete(others, "uri")
-	options := []rest.Option{
-		rest.WithAwsConfig(config), rest.WithSigV4RegionSvc(p["rest.signing-region"], p["rest.signing-name"]),
-		rest.WithAdditionalProps(others), rest.WithWarehouseLocation(p["warehouse"]),
-		rest.WithOAuthToken(p["token"]), rest.WithCredential(p["credential"]),
-		rest.WithScope(p["scope"]), rest.WithAudience(p["audience"]), rest.WithResource(p["resource"]),
-	}
-	if address, err := url.Parse(p["oauth2-server-uri"]); err == nil && address.Host != "" {
-		options = append(options, rest.WithAuthURI(address))
-	}
+	options := append(firstRequestOptions(p),
+		rest.WithAwsConfig(config), rest.WithSigV4RegionSvc(p["rest.signing-region"], p["rest.signing-name"]))
 	return rest.NewCatalog(ctx, name, p["uri"], options...)
 }
 

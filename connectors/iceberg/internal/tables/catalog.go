@@ -98,8 +98,7 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	case o.Kind == REST && strings.EqualFold(properties["rest.sigv4-enabled"], "true"):
 		c.catalog, err = openSigned(ctx, o.Name, properties)
 	case o.Kind == REST:
-		properties["type"] = REST
-		c.catalog, err = catalog.Load(ctx, o.Name, properties)
+		c.catalog, err = openREST(ctx, o.Name, properties)
 	case o.Kind == Folder && LocalFolder(properties["warehouse"]) == "":
 		var warehouse filestore.Bucket
 		if warehouse, err = openWarehouse(ctx, c.clients, properties); err == nil {

@@ -25,9 +25,22 @@ func statusOf(err error) int {
 	return 0
 }
 
+// statusTokenExpired is a status of Iceberg's protocol that HTTP lacks.
+const statusTokenExpired = 419
+
+func refusesToken(err error) bool {
+	status := statusOf(err)
+	return status == http.StatusUnauthorized || status == statusTokenExpired
+}
+
+// refusesDelegation reports whether Polaris has refused a request because that asks for credentials of the store.
+func refusesDelegation(err error) bool {
+	return statusOf(err) == http.StatusBadRequest &&
+		(strings.Contains(err.Error(), "Credential vending was requested") || strings.Contains(err.Error(), "X-Iceberg-Access-Delegation"))
+}
+
 // IsTransient reports whether a REST catalog was busy or had a failure of its own, so that the request may succeed later.
 func IsTransient(err error) bool {
-	const statusTokenExpired = 419
 	switch statusOf(err) {
 	case http.StatusRequestTimeout, statusTokenExpired, http.StatusTooManyRequests, http.StatusInternalServerError,
 		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
