@@ -201,6 +201,11 @@ func TestNamesOfReplicasFitS3Tables(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+	for source, want := range map[string]string{"createdAt": "createdat", "_Pos": "_pos_", "a b": "a b"} {
+		if got := replicas.New(l.catalog, replicas.Options{}).ColumnName(source); got != want {
+			t.Errorf("column %s is named %s, want %s", source, got, want)
+		}
+	}
 }
 
 func TestErrorOfGlueWithoutAnyLocationNamesTheSetting(t *testing.T) {

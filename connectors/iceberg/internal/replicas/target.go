@@ -106,8 +106,12 @@ func fitS3Tables(name string) string {
 var metadataColumns = strings.Fields(`_file _pos _deleted _spec_id _partition _row_id _last_updated_sequence_number
 	_change_type _change_ordinal _commit_snapshot_id`)
 
-// ColumnName returns the name, unless Iceberg has reserved it.
-func (*Target) ColumnName(source string) string {
+// ColumnName returns the name, unless Iceberg has reserved it. In Amazon S3 Tables, a capital in the name of a column hides its
+// table from Glue and Athena.
+func (t *Target) ColumnName(source string) string {
+	if t.catalog.IsS3Tables() {
+		source = strings.ToLower(source)
+	}
 	if slices.Contains(metadataColumns, source) {
 		return source + "_"
 	}
