@@ -21,7 +21,7 @@ func TestOnlyTheURLOfARequestIsLeftOut(t *testing.T) {
 	const address = "https://user:secret@lake:8181/v1/a%1Fb?token=secret"
 	const away = "the server lake:8181 is not available: "
 	proxy := &net.OpError{Op: "proxyconnect", Net: "tcp", Err: errors.New("refused")}
-	_, invalid := url.Parse("http://lake/%zz")
+	invalid := &url.Error{Op: "parse", URL: "http://lake/%zz", Err: url.EscapeError("%zz")}
 
 	for err, want := range map[error]string{
 		&url.Error{Op: "Get", URL: address, Err: context.DeadlineExceeded}: away + "context deadline exceeded",

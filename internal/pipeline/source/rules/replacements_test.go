@@ -238,7 +238,7 @@ func TestAColumnRanksAfterThoseThatHadItsNameBefore(t *testing.T) {
 func TestAPathThatNoRowHasIsReported(t *testing.T) {
 	set, _ := parseRule(city)
 	for documents, isReported := range map[string]bool{
-		`{"adress": {"city": "Oslo"}}`:         true,
+		`{"addr": {"city": "Oslo"}}`:           true,
 		`{"address": {"City": "Oslo"}}|{}`:     true,
 		`{}|{"address": {"city": "Oslo"}}|{}`:  false,
 		`{"address": {"city": null}}`:          false,
