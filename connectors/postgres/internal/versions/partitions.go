@@ -151,7 +151,7 @@ func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChang
 
 		if bounds = bounds.Union(now.BoundsOf(oid)); mark != "" {
 			bounds, isAnyRewritten = bounds.Union(before.BoundsOf(oid)), true
-		} else if isListed && !partition.IsNative { // it was written before any look, perhaps within other bounds
+		} else if isListed { // it was written before any look, perhaps within other bounds, as a default partition before a new sibling
 			mayHaveStrayed = true
 		}
 	}

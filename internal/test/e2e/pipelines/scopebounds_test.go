@@ -42,6 +42,8 @@ func TestAScopeCoversRowsThatAPartitionHadOutsideItsKnownBounds(t *testing.T) {
 			"TRUNCATE @_b; INSERT INTO @_b VALUES (11); ALTER TABLE @ ATTACH PARTITION @_b FOR VALUES FROM (10) TO (20)"},
 		{name: "nested", setUp: nested, event: widen + detach},
 		{name: "borrowed", setUp: tens + others, event: widen + "DROP TABLE @_b", has: 1},
+		{name: "crowded", setUp: tens, event: "CREATE TABLE @_others PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (35); TRUNCATE @_others;" +
+			"CREATE TABLE @_d PARTITION OF @ FOR VALUES FROM (30) TO (40)"},
 		{name: "untouched", setUp: tens + others, event: "INSERT INTO @ VALUES (2), (102); DROP TABLE @_b"},
 	}
 	setUpScopeCases(db, p, cases)
