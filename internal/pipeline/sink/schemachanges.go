@@ -43,6 +43,9 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	}
 
 	d := r.Definition
+	if d.IsProvisional && sc.table.state.MovedTo != "" { // the renamed table may still take this one over
+		return nil
+	}
 	if sc.table.state.IsDropped {
 		sc.table.state.IsDropped, sc.table.state.MovedTo = false, ""
 		sc.table.state.NeedLoad("the source has a table of this name again")

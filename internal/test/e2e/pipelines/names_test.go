@@ -110,3 +110,22 @@ func TestPollingPausesForAListedColumnAndFollowsASpelling(t *testing.T) {
 	p.once()
 	expectRows(t, copied, "SELECT full_name FROM t", "Ann")
 }
+
+func TestARenamedTableGoesOnWhileTheNewTableWithItsFormerNameIsPaused(t *testing.T) {
+	tier.In(t, tier.Full)
+	const file = `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0', mode: history}},
+  tables: [{match: t, columns: [id, name]}, {match: "*"}]}`
+	const create = "CREATE TABLE t (id INT PRIMARY KEY, name TEXT, email TEXT)"
+	db := newDatabase(t, postgres)
+	db.exec(create + "; INSERT INTO t VALUES (1, 'Ann', 'secret')")
+	p := newPipeline(db, sqlite)
+	p.useFile(db, file)
+	p.once()
+
+	for _, statement := range []string{"ALTER TABLE t RENAME email TO mail", "ALTER TABLE t RENAME TO old", create, "INSERT INTO old VALUES (2)"} {
+		db.exec(statement)
+	}
+	p.expectFailure("table public.t is paused")
+
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT group_concat(_op, '') FROM (SELECT _op FROM old ORDER BY id)", "rc")
+}
