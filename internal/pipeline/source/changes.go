@@ -39,6 +39,14 @@ type Change struct {
 	IsRepeated      bool // it was sent before a restart in the middle of its transaction
 }
 
+// fullBefore returns the old row, or nil if the log has only its identifying columns.
+func (c *Change) fullBefore() *rules.Row {
+	if c.IsBeforePartial {
+		return nil
+	}
+	return c.Before
+}
+
 // ChangeWriter applies the rules to the changes of the log, and adds them to their streams.
 type ChangeWriter struct {
 	events   EventWriter // may be nil
@@ -98,7 +106,7 @@ func (w *ChangeWriter) Add(c *Change) {
 		}
 	case !t.fits(c.Layout):
 		w.tables.MarkStale(t.Name, t.Number)
-	case t.projection != nil && w.settings.Rules.NoteCopy(&t.Table, t.projection, c.After):
+	case t.projection != nil && w.settings.Rules.NoteCopy(&t.Table, t.projection, c.fullBefore(), c.After):
 		w.tables.touch(t)
 		w.streams.settle() // which pauses the table
 	case t.stream.isSilent:

@@ -18,7 +18,8 @@ import (
 //
 //   - The hidden column is dropped, before or after the other one is added.
 //   - The hidden column is renamed, and its name is still free when the other one is added.
-//   - A changed row has the same value in both.
+//   - A changed row has the hidden column's old or new value in the other one.
+//   - The other one comes with a table that replaces the hidden column's table.
 //
 // If a source matches columns by their names, a name may also have passed to another column. That shows in their order.
 //
@@ -89,6 +90,26 @@ func (s *Set) noteVanished(t *Table, column int, next *Table, isGuessed bool) {
 	t.Vacated = addTo(t.Vacated, hidden...)
 	if mayBeReplaced {
 		t.LostListed = addTo(t.LostListed, s.entriesFor(t, column)...)
+	}
+}
+
+// noteSuccessor marks the columns that a table has beyond those of its predecessor. Its rows come with a load, and may have been
+// copied in any way.
+func (s *Set) noteSuccessor(t, predecessor *Table) {
+	if s.describeLists(t) != nil { // a list shows a new column only if a user has named it
+		return
+	}
+
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if slices.ContainsFunc(c.names(), func(name string) bool { return predecessor.Find(name) >= 0 }) {
+			continue
+		}
+		for at := range predecessor.Columns {
+			if old := &predecessor.Columns[at]; mayHoldValuesOf(c, old) {
+				c.MayReplace = addTo(c.MayReplace, s.hiddenNamesOf(predecessor, old)...)
+			}
+		}
 	}
 }
 
@@ -221,16 +242,12 @@ func (s *Set) pairsOf(t *Table) (pairs []columnPair) {
 	return pairs
 }
 
-// NoteCopy reports whether a row has the value of a hidden column in a column that was added to its table. If so, the
-// row must not be sent, and the table has a problem from now on. p is the table's projection, and the row may be nil.
-func (s *Set) NoteCopy(t *Table, p *Projection, row *Row) bool {
-	if row == nil {
-		return false
-	}
-
+// NoteCopy reports whether a change puts the value of a hidden column into a column that was added to its table. If so, the
+// change must not be sent, and the table has a problem from now on. p is the table's projection, and either row may be nil.
+func (s *Set) NoteCopy(t *Table, p *Projection, before, after *Row) bool {
 	for _, pair := range p.pairs {
-		value := t.distinctiveValue(row, pair.added)
-		if value == nil || !isSameValue(value, t.distinctiveValue(row, pair.hidden)) {
+		value := t.distinctiveValue(after, pair.added)
+		if value == nil || !t.reveals(value, after, pair.hidden) && !t.reveals(value, before, pair.hidden) {
 			continue
 		}
 
@@ -242,16 +259,21 @@ func (s *Set) NoteCopy(t *Table, p *Projection, row *Row) bool {
 	return false
 }
 
-// isSameValue ignores the case of texts, which a migration may change on the way.
-func isSameValue(a, b []byte) bool {
-	return bytes.Equal(a, b) || bytes.EqualFold(a, b) && utf8.Valid(a)
+// reveals reports whether a value is that of a hidden column in a row. A migration may change the case of a text on the way, or
+// put it into a longer text or into JSON.
+func (t *Table) reveals(value []byte, row *Row, hidden int) bool {
+	const minContainedBytes = 8 // shorter texts are often parts of others by chance
+	secret := t.distinctiveValue(row, hidden)
+	isText := t.Columns[hidden].Schema.Type() == connectapi.TypeString
+	return bytes.Equal(value, secret) || bytes.EqualFold(value, secret) && utf8.Valid(value) ||
+		isText && len(secret) >= minContainedBytes && bytes.Contains(value, secret)
 }
 
 // distinctiveValue returns the encoded value of a column without its padding. It returns nil for null, and for a value
 // that is so short that two columns often have it by chance.
 func (t *Table) distinctiveValue(row *Row, column int) []byte {
 	const minBytes = 3
-	if slices.Contains(row.Unavailable, column) {
+	if row == nil || slices.Contains(row.Unavailable, column) {
 		return nil
 	}
 

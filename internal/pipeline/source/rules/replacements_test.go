@@ -78,7 +78,7 @@ func (m *migratedTable) look() {
 
 	m.set.Alter(m.known, textColumns(names...), m.isGuessed)
 	if result := m.set.ApplyAlone(m.known); result.Problem == nil {
-		m.set.NoteCopy(m.known, result.Projections[0], rowOf(values...))
+		m.set.NoteCopy(m.known, result.Projections[0], nil, rowOf(values...))
 	}
 }
 
@@ -176,6 +176,66 @@ func TestTheCopyAndTheSuccessorOfATableInDoubtPauseToo(t *testing.T) {
 	expectPause(t, m.set, copied, "may be a copy")
 	expectPause(t, m.set, successor, "may have its values in contact")
 	expectPause(t, m.set, undefined, "lacks the column email")
+}
+
+func TestAChangeThatMovesOrWrapsAHiddenValuePausesItsTable(t *testing.T) {
+	const email = "ann@example.com"
+	for _, c := range []struct {
+		before, after, added string
+		isCopy               bool
+	}{
+		{email, "", email, true},
+		{email, email, `{"email": "` + email + `"}`, true},
+		{email, "bob@example.com", "cat@example.com", false},
+		{"Ann", "Ann", "Announcement", false},
+	} {
+		m := newMigratedTable(maskRule, false)
+		m.run("add contact")
+		m.look()
+		before, after := rowOf("1", "Ann", c.before, "", ""), rowOf("1", "Ann", c.after, "", c.added)
+
+		if got := m.set.NoteCopy(m.known, m.set.ApplyAlone(m.known).Projections[0], before, after); got != c.isCopy {
+			t.Errorf("%+v counts as a copy: %t", c, got)
+		}
+	}
+}
+
+func TestASuccessorWithAnotherColumnPauses(t *testing.T) {
+	m := newMigratedTable(maskRule, false)
+	same, wider := tableWith("t", "id", "email", "name"), tableWith("t", "id", "name", "email", "note", "mail")
+
+	m.set.Succeed(same, m.known)
+	m.set.Succeed(wider, m.known)
+
+	expectPause(t, m.set, same, "<nil>")
+	expectPause(t, m.set, wider, "hidden column email in mail")
+}
+
+func TestARenameInOneTableChangesNothingInTheSuccessorOfAnother(t *testing.T) {
+	m := newMigratedTable(maskRule, false)
+	m.run("rename email login")
+	m.look()
+	staff := tableWith("t", "id", "login", "email")
+	same, renamed := tableWith("n", "id", "login", "email"), tableWith("n", "id", "login", "mail")
+
+	earlier := tableWith("n", "id", "login", "email") // an earlier migration has used the same name for its copy
+	earlier.MayBeCopy = true
+	m.set.NoteOriginal(earlier, m.known)
+
+	for _, successor := range []*Table{same, renamed} {
+		successor.MayBeCopy = true
+		m.set.Succeed(successor, earlier)
+		m.set.NoteOriginal(successor, m.known)
+		expectPause(t, m.set, successor, "it has the column login, and a hidden column email has got that name")
+		m.set.Rename(successor, staff.Name)
+		m.set.Succeed(successor, staff)
+	}
+
+	expectPause(t, m.set, renamed, "lacks the column email")
+	expectPause(t, m.set, same, "<nil>")
+	if m.set.Hides(same, 1) {
+		t.Error("login is hidden in a table that has always shown it")
+	}
 }
 
 func TestANewColumnMayReplaceOneThatItsRowsLack(t *testing.T) {

@@ -37,6 +37,7 @@ type Table struct {
 type Column struct {
 	tablestream.Column
 	FormerNames []string `json:"former_names,omitempty"`
+	CopiedNames []string `json:"copied_names,omitempty"` // those former names that only a column of another table has had
 	WasUnlisted bool     `json:"was_unlisted,omitempty"` // see lists.go
 
 	// These are explained in replacements.go.
@@ -77,6 +78,10 @@ func addTo[T comparable](set []T, added ...T) []T {
 		}
 	}
 	return set
+}
+
+func without(set []string, removed ...string) []string {
+	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return slices.Contains(removed, name) })
 }
 
 // rulesOf returns the rule for a table's name, and then those for its former names.
@@ -157,6 +162,7 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 			t.Dropped = addTo(t.Dropped, s.hiddenNamesOf(t, &old)...)
 		default:
 			columns[i].IsBackfilled, columns[i].FormerNames = old.IsBackfilled, old.FormerNames
+			columns[i].CopiedNames = without(old.CopiedNames, old.Name)
 			if columns[i].Fill = ""; old.Fill != "" && columns[i].Schema.Equal(old.Schema.Schema) {
 				columns[i].Fill = old.Fill
 			}
@@ -185,7 +191,11 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	t.Columns = slices.Clone(t.Columns)
 	isWatched := len(predecessor.Columns) > 0 && s.hasHidingRule(t)
 	for i := range t.Columns {
-		t.Columns[i].IsAdded = isWatched
+		c := &t.Columns[i]
+		c.IsAdded = isWatched
+		if slices.ContainsFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name }) { // so it is that column
+			c.FormerNames, c.CopiedNames = without(c.FormerNames, c.CopiedNames...), nil
+		}
 	}
 
 	for at, old := range predecessor.Columns {
@@ -197,9 +207,11 @@ func (s *Set) Succeed(t, predecessor *Table) {
 		}
 
 		c := &t.Columns[i]
+		c.CopiedNames = addTo(c.CopiedNames, without(old.CopiedNames, c.FormerNames...)...)
 		c.FormerNames, c.MayReplace = addTo(c.FormerNames, old.FormerNames...), addTo(c.MayReplace, old.MayReplace...)
 		c.WasUnlisted, c.IsAdded = old.WasUnlisted, old.IsAdded
 	}
+	s.noteSuccessor(t, predecessor)
 	rankNames(t.Columns, predecessor, func(c Column) int {
 		return slices.IndexFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name })
 	})
@@ -227,7 +239,9 @@ func (s *Set) NoteOriginal(t, original *Table) {
 		}
 		if j := t.Find(old.Name); j >= 0 {
 			c := &t.Columns[j]
-			c.FormerNames, c.MayReplace = addTo(c.FormerNames, s.hiddenNamesOf(original, old)...), addTo(c.MayReplace, old.MayReplace...)
+			copied := without(s.hiddenNamesOf(original, old), c.FormerNames...)
+			c.FormerNames, c.CopiedNames = addTo(c.FormerNames, copied...), addTo(c.CopiedNames, copied...)
+			c.MayReplace = addTo(c.MayReplace, old.MayReplace...)
 		}
 	}
 }
@@ -281,12 +295,17 @@ func (s *Set) checkMasks(t *Table) error {
 
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		hides := func(r *rule) bool {
-			return slices.ContainsFunc(addTo(c.names(), c.MayReplace...), func(name string) bool { return containsFold(r.hiddenNames(), name) })
-		}
-		if j := slices.IndexFunc(s.rules, hides); j >= 0 && !s.Hides(t, i) {
-			return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
-				t.Name, c.Name, s.rules[j].Match, advice)
+		for _, name := range addTo(c.names(), c.MayReplace...) {
+			j := slices.IndexFunc(s.rules, func(r *rule) bool { return containsFold(r.hiddenNames(), name) })
+			switch {
+			case j < 0 || s.Hides(t, i):
+			case name == c.Name:
+				return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
+					t.Name, name, s.rules[j].Match, advice)
+			default:
+				return fmt.Errorf("the new table %s may be a copy, since it has the column %s, and a hidden column %s has got that "+
+					"name. %s", t.Name, c.Name, name, advice)
+			}
 		}
 	}
 	return nil
