@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -17,25 +21,28 @@ type polarisFront struct {
 	isRestarted   atomic.Bool  // it has forgotten that one too
 	refusalStatus int
 	lacksSTS      bool
+	hasTable      atomic.Bool
 	refusals      atomic.Int32
 }
 
 func (p *polarisFront) newLake(t *testing.T) *lake {
 	service := newAWSCatalog(t, "lake", "lake")
-	service.namespaceLocation = "s3://lake/shop.db"
+	service.chosenLocation = "s3://lake/fruit"
 	service.server.fault.Store(new(p.intercept))
 	delete(service.config, "iceberg.catalog.rest.sigv4-enabled")
 	service.config["iceberg.catalog.credential"] = "client:secret"
 	return newLake(t, service.config)
 }
 
-func (p *polarisFront) intercept(w http.ResponseWriter, r *http.Request, _ http.Handler) (isHandled bool) {
+func (p *polarisFront) intercept(w http.ResponseWriter, r *http.Request, next http.Handler) (isHandled bool) {
 	refuse := func(status int, message string) {
 		p.refusals.Add(1)
 		w.WriteHeader(status)
 		fmt.Fprintf(w, `{"error": {"message": %q, "code": %d}}`, message, status)
 	}
 
+	r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=key/day/region/service") // which the stand-in wants
+	isCreation := r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/tables")
 	_, asksForCredentials := r.Header["X-Iceberg-Access-Delegation"]
 	switch {
 	case r.URL.Path == "/v1/oauth/tokens":
@@ -45,10 +52,14 @@ func (p *polarisFront) intercept(w http.ResponseWriter, r *http.Request, _ http.
 		fmt.Fprintf(w, `{"access_token": "%d", "token_type": "bearer", "expires_in": 3600}`, p.tokens.Add(1))
 	case p.isRestarted.Load() && p.refusalStatus != 0:
 		refuse(p.refusalStatus, "the token is not valid")
-	case p.lacksSTS && asksForCredentials && strings.Contains(r.URL.Path, "/tables"):
+	case isCreation && p.hasTable.Swap(true):
+		refuse(http.StatusConflict, "the table exists")
+	case p.lacksSTS && asksForCredentials && strings.Contains(r.URL.Path, "/tables") && p.hasTable.Load():
+		if isCreation {
+			next.ServeHTTP(httptest.NewRecorder(), r)
+		}
 		refuse(http.StatusBadRequest, "Credential vending was requested for table shop.fruit, but no credentials are available")
 	default:
-		r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=key/day/region/service")
 		return false
 	}
 	return true
@@ -95,6 +106,8 @@ func TestARefusedRequestIsRepeatedOnlyOnce(t *testing.T) {
 func TestACatalogWithoutSTSIsAskedForCredentialsOnlyOnce(t *testing.T) {
 	polaris := &polarisFront{lacksSTS: true, refusalStatus: http.StatusUnauthorized}
 	l := polaris.newLake(t)
+	schema := iceberg.NewSchema(0, iceberg.NestedField{ID: 1, Name: "n", Type: iceberg.PrimitiveTypes.Int64})
+	must(t, l.reopened().catalog.CreateNew(t.Context(), tableName, tables.Definition{Schema: schema, Order: table.UnsortedSortOrder}))
 	task := l.start()
 
 	task.commit(numbers(0, 1)...)

@@ -25,6 +25,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	columntype "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -205,6 +206,27 @@ func TestNamesOfReplicasFitS3Tables(t *testing.T) {
 		if got := replicas.New(l.catalog, replicas.Options{}).ColumnName(source); got != want {
 			t.Errorf("column %s is named %s, want %s", source, got, want)
 		}
+	}
+}
+
+func TestASettingForPartitionsInS3TablesMaySpellAColumnAsTheSourceDoes(t *testing.T) {
+	s3Tables := newAWSCatalog(t, "lake", "arn:aws:s3tables:eu-west-1:123456789012:bucket/lake")
+	s3Tables.chosenLocation = "s3://lake"
+	l := newLake(t, s3Tables.config)
+	target := replicas.New(l.catalog, replicas.Options{Properties: config{}, PartitionBy: func(string) string { return "shopId" }})
+	column := replica.Column{Name: target.ColumnName("shopId"), Type: columntype.TypeOf(connectapi.Int32Schema)}
+	of := &replica.Table{Name: replica.Name{Namespace: "shop", Table: "fruit"}, Columns: []replica.Column{column}}
+	var sent []byte
+	s3Tables.server.onRequests(http.MethodPost, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		body := must1(io.ReadAll(r.Body))
+		sent, r.Body = append(sent, body...), io.NopCloser(bytes.NewReader(body))
+		next.ServeHTTP(w, r)
+	})
+
+	must(t, target.Create(t.Context(), &replica.Step{Table: of, State: replica.State{Revision: 1, Data: []byte("{}")}}))
+
+	if !bytes.Contains(sent, []byte(`"name":"shopid","transform":"identity"`)) {
+		t.Errorf("the table was created with %s", sent)
 	}
 }
 

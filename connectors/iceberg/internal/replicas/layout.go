@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/iceberg-go"
@@ -44,7 +45,14 @@ func (t *Target) partitionFields(of *replica.Table) (fields []rows.PartitionFiel
 	if fields != nil {
 		return fields, nil
 	}
-	return rows.ParsePartitionFields(t.options.PartitionBy(of.Name.String()))
+
+	fields, err := rows.ParsePartitionFields(t.options.PartitionBy(of.Name.String()))
+	for i, f := range fields { // in Amazon S3 Tables, the column has another case than in the source
+		if name := t.ColumnName(f.Column); slices.ContainsFunc(of.Columns, func(c replica.Column) bool { return c.Name == name }) {
+			fields[i].Column, fields[i].Name = name, t.ColumnName(f.Name)
+		}
+	}
+	return fields, err
 }
 
 // firstLayout returns the partition spec and the sort order of a new table. A table that is renamed brings its partition fields,

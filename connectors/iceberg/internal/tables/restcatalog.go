@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"iter"
 	"maps"
 	"net/http"
@@ -146,8 +147,12 @@ func (c *restCatalog) CommitTable(
 func (c *restCatalog) CreateTable(
 	ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt,
 ) (created *table.Table, err error) {
+	mayBeCreated := false // Polaris creates the table before it finds that it has no credentials
 	err = c.call(ctx, func(s *rest.Catalog) (err error) {
-		created, err = s.CreateTable(ctx, id, schema, options...)
+		if created, err = s.CreateTable(ctx, id, schema, options...); mayBeCreated && errors.Is(err, catalog.ErrTableAlreadyExists) {
+			created, err = s.LoadTable(ctx, id)
+		}
+		mayBeCreated = refusesDelegation(err)
 		return err
 	})
 	return created, err
