@@ -23,22 +23,19 @@ const (
 // lateSinks tracks the sinks for which a worker's copiers wait. It is safe for concurrent use.
 type lateSinks struct {
 	since     sync.Map // by target: the time since which it has not been ready for any table
-	givenUpAt sync.Map // by target: the time at which a copier has last stopped waiting for it
+	overdueAt sync.Map // by target: the last time at which it had used up lateSinkPatience
 }
 
 // mayAwait reports whether a copier should go on waiting for the sink of a target. It has waited since began.
 func (l *lateSinks) mayAwait(target string, began time.Time) bool {
 	since, _ := l.since.LoadOrStore(target, began)
 	isOverdue := time.Since(since.(time.Time)) >= lateSinkPatience || time.Since(began) >= lateSinkPatience
-	if last, exists := l.givenUpAt.Load(target); exists && time.Since(last.(time.Time)) < overdueTime {
-		isOverdue = true
-	}
-	if !isOverdue || time.Since(began) < minSinkPatience {
-		return true
+	if isOverdue {
+		l.overdueAt.Store(target, time.Now())
 	}
 
-	l.givenUpAt.Store(target, time.Now())
-	return false
+	last, wasOverdue := l.overdueAt.Load(target)
+	return !wasOverdue || time.Since(last.(time.Time)) >= overdueTime || time.Since(began) < minSinkPatience
 }
 
 // noteReady is called when some targets have taken a table.

@@ -74,3 +74,21 @@ func TestASinkThatPreparesOnlySomeTablesIsNotAwaitedWithEachOther(t *testing.T) 
 		}
 	})
 }
+
+func TestASinkThatWasOverdueIsAwaitedAgainLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var sinks lateSinks
+		sinks.mayAwait("search", time.Now().Add(-lateSinkPatience))
+
+		isAwaited := false
+		for end := time.Now().Add(overdueTime + lateSinkPatience); time.Now().Before(end); {
+			sinks.noteReady([]string{"search"})
+			time.Sleep(2 * minSinkPatience)
+			isAwaited = sinks.mayAwait("search", time.Now().Add(-2*minSinkPatience))
+		}
+
+		if !isAwaited {
+			t.Error("a sink that needs two seconds for each table is given up for good")
+		}
+	})
+}
