@@ -2895,7 +2895,7 @@ components:
         needs_approval: {type: boolean}
         retry: {type: string, enum: [due, none], description: Whether a failed or paused table is tried again; absent if that is unknown}
         failed_attempts: {type: integer, description: How often in a row a table with a due retry was tried in vain}
-        starting: {type: boolean, description: "With the state loading: the target has only not reported the table yet, as after a restart"}
+        starting: {type: boolean, description: "With the state loading: the target has not reported the table yet, as after a restart"}
         visible_rows: {type: string, enum: [complete, incomplete], description: Whether readers still see the old rows of a failed or paused table; absent if that is unknown}
         remedy: {type: string, enum: [resume, resync, skip_waiting], description: The request that can help a failed or paused table; absent if none can}
         failure: {type: string, description: Why a table that is being loaded has failed before}

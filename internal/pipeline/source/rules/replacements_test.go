@@ -226,7 +226,7 @@ func TestARenameInOneTableChangesNothingInTheSuccessorOfAnother(t *testing.T) {
 		successor.MayBeCopy = true
 		m.set.Succeed(successor, earlier)
 		m.set.NoteOriginal(successor, m.known)
-		expectPause(t, m.set, successor, "it has the column login, and a hidden column email has got that name")
+		expectPause(t, m.set, successor, "its column login may have the values of a hidden column email")
 		m.set.Rename(successor, staff.Name)
 		m.set.Succeed(successor, staff)
 	}
@@ -235,6 +235,20 @@ func TestARenameInOneTableChangesNothingInTheSuccessorOfAnother(t *testing.T) {
 	expectPause(t, m.set, same, "<nil>")
 	if m.set.Hides(same, 1) {
 		t.Error("login is hidden in a table that has always shown it")
+	}
+}
+
+func TestACopyThatWasSentWithAMaskKeepsItWhenItReplacesAnotherTable(t *testing.T) {
+	m := newMigratedTable(maskRule, false)
+	m.run("rename email login")
+	m.look()
+	copied := tableWith("t", "id", "login")
+	m.set.NoteOriginal(copied, m.known)
+
+	m.set.Succeed(copied, tableWith("t", "id", "login"))
+
+	if !m.set.Hides(copied, 1) {
+		t.Error("login is no longer hidden")
 	}
 }
 

@@ -185,6 +185,7 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 func (s *Set) Succeed(t, predecessor *Table) {
 	t.FormerNames = addTo(t.FormerNames, predecessor.FormerNames...)
 	t.Dropped, t.Lost = addTo(t.Dropped, predecessor.Dropped...), addTo(t.Lost, predecessor.Lost...)
+	isUnsent := t.MayBeCopy
 	t.MayBeCopy = t.MayBeCopy && predecessor.MayBeCopy
 	t.Vacated, t.LostListed = addTo(t.Vacated, predecessor.Vacated...), addTo(t.LostListed, predecessor.LostListed...)
 
@@ -193,7 +194,9 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		c.IsAdded = isWatched
-		if slices.ContainsFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name }) { // so it is that column
+
+		// A migration's copy has rather got a column from its predecessor than from another table that has the same name for one.
+		if isUnsent && slices.ContainsFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name }) {
 			c.FormerNames, c.CopiedNames = without(c.FormerNames, c.CopiedNames...), nil
 		}
 	}
@@ -303,8 +306,8 @@ func (s *Set) checkMasks(t *Table) error {
 				return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
 					t.Name, name, s.rules[j].Match, advice)
 			default:
-				return fmt.Errorf("the new table %s may be a copy, since it has the column %s, and a hidden column %s has got that "+
-					"name. %s", t.Name, c.Name, name, advice)
+				return fmt.Errorf("the new table %s may be a copy, since its column %s may have the values of a hidden "+
+					"column %s. %s", t.Name, c.Name, name, advice)
 			}
 		}
 	}
