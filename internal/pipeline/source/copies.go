@@ -40,14 +40,14 @@ func (x *copyIndex) remove(t *rules.Table) {
 	}
 }
 
-// affectsCopies reports whether a table may have a list of columns, or has a hidden column that was lost, renamed or replaced.
+// affectsCopies reports whether a table may have a list of columns or siblings, or has a hidden column that was lost, renamed or replaced.
 func (x *copyIndex) affectsCopies(t *rules.Table) bool {
 	for i := range t.Columns {
 		if c := &t.Columns[i]; len(c.MayReplace) > 0 || len(c.FormerNames) > 0 && x.rules.HidesByName(t, i) {
 			return true
 		}
 	}
-	return len(t.Lost) > 0 || len(t.FormerNames) > 0 || len(x.rules.RuleOf(t.Name).Columns) > 0
+	return len(t.Lost) > 0 || len(t.FormerNames) > 0 || len(x.rules.RuleOf(t.Name).Columns) > 0 || x.rules.HasSiblings(t)
 }
 
 // keyOf returns a digest of all that NoteOriginal reads of an original.
@@ -60,6 +60,16 @@ func (x *copyIndex) keyOf(t *rules.Table) string {
 		parts = append(parts, c.Name, c.FormerNames, c.WasUnlisted, c.MayReplace)
 	}
 	return rules.Digest(parts...)
+}
+
+// reviewCopies compares the new tables with the others once more, since those may have changed later in the same look at the source.
+func (c *Catalog) reviewCopies() {
+	for _, t := range c.changed {
+		if t.MayBeCopy && !t.IsGone {
+			c.copies.noteOriginals(&t.Table)
+			c.touch(t)
+		}
+	}
 }
 
 // noteOriginals tells a new table which hidden columns it may have copied from the other tables.

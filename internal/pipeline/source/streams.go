@@ -155,6 +155,8 @@ func (set *Streams) settle() {
 		return
 	}
 
+	set.tables.reviewCopies()
+
 	hasGoneTables := false
 	origins := map[*sourceTable]*tableStream{}
 	for _, t := range set.tables.changed {

@@ -19,7 +19,7 @@ import (
 //   - The hidden column is dropped, before or after the other one is added.
 //   - The hidden column is renamed, and its name is still free when the other one is added.
 //   - A changed row has the hidden column's old or new value in the other one.
-//   - The other one comes with a table that replaces the hidden column's table.
+//   - The other one comes with a table that replaces the hidden column's table, or with a new table of the same pattern.
 //
 // If a source matches columns by their names, a name may also have passed to another column. That shows in their order.
 //
@@ -100,17 +100,53 @@ func (s *Set) noteSuccessor(t, predecessor *Table) {
 		return
 	}
 
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		if slices.ContainsFunc(c.names(), func(name string) bool { return predecessor.Find(name) >= 0 }) {
+	for at := range predecessor.Columns {
+		s.noteNewColumns(t, predecessor, at)
+	}
+}
+
+// HasSiblings reports whether a table has hidden columns by a pattern for tables of one kind, such as shards and tenants.
+func (s *Set) HasSiblings(t *Table) bool {
+	r := s.ruleFor(t.Name)
+	return len(r.hiddenNames()) > 0 && hasWildcard(r.Match) && (!r.isCatchAll() || r.merges())
+}
+
+// noteSibling marks the columns that a new table has in the place of a sibling's hidden ones, if it has all its other columns.
+func (s *Set) noteSibling(t, sibling *Table) {
+	var lacking []int
+	for at := range sibling.Columns {
+		if t.hasNameOf(&sibling.Columns[at]) {
 			continue
 		}
-		for at := range predecessor.Columns {
-			if old := &predecessor.Columns[at]; mayHoldValuesOf(c, old) {
-				c.MayReplace = addTo(c.MayReplace, s.hiddenNamesOf(predecessor, old)...)
-			}
+		if !s.HidesByName(sibling, at) {
+			return
+		}
+		lacking = append(lacking, at)
+	}
+
+	for _, at := range lacking {
+		s.noteNewColumns(t, sibling, at)
+	}
+}
+
+// noteNewColumns marks the columns that only one of two tables has, and that could hold the hidden values of a column of the other.
+func (s *Set) noteNewColumns(t, other *Table, column int) {
+	old := &other.Columns[column]
+	hidden := s.hiddenNamesOf(other, old)
+	if len(hidden) == 0 {
+		return
+	}
+
+	for i := range t.Columns {
+		if c := &t.Columns[i]; !other.hasNameOf(c) && mayHoldValuesOf(c, old) {
+			c.MayReplace = addTo(c.MayReplace, hidden...)
 		}
 	}
+}
+
+// hasNameOf reports whether a column of the table shares a present or former name with a column of another table.
+func (t *Table) hasNameOf(c *Column) bool {
+	return slices.ContainsFunc(c.names(), func(name string) bool { return t.Find(name) >= 0 })
 }
 
 // noteMoved marks the columns that may have got the values of a hidden one, which has the index from in a table, and to in

@@ -218,7 +218,7 @@ func TestARenameInOneTableChangesNothingInTheSuccessorOfAnother(t *testing.T) {
 	staff := tableWith("t", "id", "login", "email")
 	same, renamed := tableWith("n", "id", "login", "email"), tableWith("n", "id", "login", "mail")
 
-	earlier := tableWith("n", "id", "login", "email") // an earlier migration has used the same name for its copy
+	earlier := tableWith("n", "id", "login") // an earlier migration has used the same name for its copy
 	earlier.MayBeCopy = true
 	m.set.NoteOriginal(earlier, m.known)
 
@@ -249,6 +249,37 @@ func TestACopyThatWasSentWithAMaskKeepsItWhenItReplacesAnotherTable(t *testing.T
 
 	if !m.set.Hides(copied, 1) {
 		t.Error("login is no longer hidden")
+	}
+}
+
+func TestANewTableOfAPatternPausesIfItHasAnotherColumnForAHiddenOne(t *testing.T) {
+	for _, c := range []struct{ rule, columns, want string }{
+		{`"match": "a_*", "to": "a"`, "id name mobile", "lacks the column phone, which a rule hides, and may have its values in mobile"},
+		{`"match": "a_*"`, "id name mobile", "may have its values in mobile"},
+		{`"match": "*", "to": "a"`, "id name mobile", "may have its values in mobile"},
+		{`"match": "a_*"`, "id name phone other", "<nil>"},
+		{`"match": "a_*"`, "id name", "<nil>"},
+		{`"match": "a_*"`, "id title", "<nil>"},
+		{`"match": "*"`, "id name title", "<nil>"},
+	} {
+		set, _ := Parse(`[{`+c.rule+`, "mask": {"phone": "hash"}}]`, "secret")
+		added := tableWith("a_2", strings.Fields(c.columns)...)
+
+		set.NoteOriginal(added, tableWith("a_1", "id", "name", "phone"))
+
+		expectPause(t, set, added, c.want)
+	}
+}
+
+func TestANewTableOfAnotherRuleKeepsAColumnThatOnlySharesTheNameOfARenamedOne(t *testing.T) {
+	set, _ := Parse(`[{"match": "t", "exclude": ["email"]}, {"match": "a_*", "exclude": ["email"]}]`, "secret")
+	original, added := tableWith("t", "id", "email"), tableWith("a_2", "id", "login", "email")
+	set.Alter(original, textColumns("id", "email:login"), false)
+
+	set.NoteOriginal(added, original)
+
+	if set.Hides(added, 1) || !set.Hides(added, 2) {
+		t.Errorf("the new table has the columns %+v", added.Columns)
 	}
 }
 

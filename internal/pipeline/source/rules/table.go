@@ -65,6 +65,10 @@ func (t *Table) Find(name string) int {
 	return -1
 }
 
+func (t *Table) hasName(name string) bool {
+	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Name == name })
+}
+
 func (t *Table) indexOfID(id string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.ID == id })
 }
@@ -196,7 +200,7 @@ func (s *Set) Succeed(t, predecessor *Table) {
 		c.IsAdded = isWatched
 
 		// A migration's copy has rather got a column from its predecessor than from another table that has the same name for one.
-		if isUnsent && slices.ContainsFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name }) {
+		if isUnsent && predecessor.hasName(c.Name) {
 			c.FormerNames, c.CopiedNames = without(c.FormerNames, c.CopiedNames...), nil
 		}
 	}
@@ -235,6 +239,13 @@ func (s *Set) NoteOriginal(t, original *Table) {
 		t.Lost = addTo(t.Lost, original.Lost...)
 	}
 
+	isOfSameRule := s.ruleFor(t.Name) == s.ruleFor(original.Name)
+	if isOfSameRule && s.HasSiblings(original) {
+		s.noteSibling(t, original)
+	}
+
+	// A table of another rule that has both the old and the new name of a column is no copy of this one.
+	isOwn := func(name string) bool { return !isOfSameRule && t.hasName(name) && !original.hasName(name) }
 	for i := range original.Columns {
 		old := &original.Columns[i]
 		if len(old.FormerNames)+len(old.MayReplace) == 0 {
@@ -243,6 +254,7 @@ func (s *Set) NoteOriginal(t, original *Table) {
 		if j := t.Find(old.Name); j >= 0 {
 			c := &t.Columns[j]
 			copied := without(s.hiddenNamesOf(original, old), c.FormerNames...)
+			copied = slices.DeleteFunc(copied, func(name string) bool { return name != c.Name && isOwn(name) })
 			c.FormerNames, c.CopiedNames = addTo(c.FormerNames, copied...), addTo(c.CopiedNames, copied...)
 			c.MayReplace = addTo(c.MayReplace, old.MayReplace...)
 		}
