@@ -110,7 +110,7 @@ func (r *Target) comparedInPostgreSQL(t *replica.Table, c replica.Column, presen
 		return tablestream.PostgreSQLValue
 	case kind == table.Array && present.Kind != table.Array:
 		return ""
-	case kind == table.Array && c.Type.Elem.Kind == table.JSON && c.IsKey: // it has become jsonb[]
+	case c.IsKey && c.Type.SourceType() == "_JSON": // json[] has become jsonb[]
 		return ""
 	case kind == table.JSON && present.Type != "json" && c.Type.SourceType() != "JSONB":
 		return ""
