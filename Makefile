@@ -25,7 +25,7 @@ export PART
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
 
-.PHONY: help console console-check console-test build build-core build-server build-iceberg java-libraries java-host demo-iceberg test test-full compile compile-race lint chaos clients oracle bench demo demo-search run fmt proto deps clean
+.PHONY: help console console-check console-test build build-core build-server build-iceberg java-libraries java-host demo-iceberg test test-full race compile compile-race lint chaos clients oracle bench demo demo-search run fmt proto deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -106,7 +106,10 @@ test: compile ## unit tests, and the main job against real servers
 	@tools/deps.sh quick-tests
 	@$(SUITE) $(SUITE_FLAGS) $@
 
-test-full: deps compile compile-race ## the other tests that CI runs, and the most concurrent packages with the race detector
+test-full: deps compile ## the other tests that CI runs
+	@$(SUITE) $(SUITE_FLAGS) $@
+
+race: deps compile compile-race ## the most concurrent packages with the race detector
 	@$(SUITE) $(SUITE_FLAGS) $@
 
 chaos: deps compile ## the tests that kill processes, at full length; it continues an unfinished run
@@ -132,7 +135,7 @@ compile: tools/bin/gotestsum
 # Packages of other modules, such as the examples, are left to go test.
 compile-race:
 	@echo "compiling with the race detector"
-	@packages=$$($(SUITE) -list test-full | sed -n 's|^race \(.*\)/.*|./\1|p' | sort -u) && \
+	@packages=$$($(SUITE) -list race | sed -n 's|^race \(.*\)/.*|./\1|p' | sort -u) && \
 		packages=$$($(GO) list -e -f '{{if not .Error}}{{.ImportPath}}{{end}}' $$packages) && \
 		CGO_ENABLED=1 $(GO) build -race -trimpath -tags nomsgpack $$(CGO_ENABLED=1 $(GO) list -tags nomsgpack -test -deps -f $(NOT_FOR_TEST) $$packages)
 

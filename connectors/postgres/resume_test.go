@@ -23,6 +23,7 @@ const keyedTable = "CREATE TABLE t (id int PRIMARY KEY)"
 
 var testPartition = connectapi.NewPartition("server", "test")
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSlotThatDoesNotFitTheOffset(t *testing.T) {
 	const (
 		drop    = "SELECT pg_drop_replication_slot('SLOT')"
@@ -81,6 +82,7 @@ func TestSlotThatDoesNotFitTheOffset(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSnapshotsWhenNeededAreLimited(t *testing.T) {
 	c := runningConnector(t, settings{"snapshot.mode": "when_needed"}, keyedTable)
 
@@ -97,6 +99,7 @@ func TestSnapshotsWhenNeededAreLimited(t *testing.T) {
 	wantError(t, err, "4 times within an hour")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSlotOfAnotherConnectorIsRefusedAtOnce(t *testing.T) {
 	first := runningConnector(t, settings{"name": "first"}, keyedTable)
 	second := pgtest.NewConnector(t, postgres.Source, first.Database, settings{"name": "second", "slot.name": first.Slot()})
@@ -107,6 +110,7 @@ func TestSlotOfAnotherConnectorIsRefusedAtOnce(t *testing.T) {
 	wantError(t, second.CatchUp(), "connector first reads slot another slot.name")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOffsetBeyondTheLogIsRefused(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 	c.Stop()
@@ -119,6 +123,7 @@ func TestOffsetBeyondTheLogIsRefused(t *testing.T) {
 	wantError(t, c.Await(func() bool { return false }), "ends before the offset restored")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestUserCanMoveTheOffsetForwardOnly(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 	c.Stop()
@@ -135,6 +140,8 @@ func TestUserCanMoveTheOffsetForwardOnly(t *testing.T) {
 }
 
 // A copy of the disk has the same system identifier, the same timeline and the slot. Only its log differs.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestServerRestoredFromACopyIsRecognized(t *testing.T) {
 	t.Run("it lacks a change", func(t *testing.T) {
 		restoreAfter(t, "INSERT INTO t VALUES (1)", "does not have the last transaction restored")
@@ -145,6 +152,8 @@ func TestServerRestoredFromACopyIsRecognized(t *testing.T) {
 }
 
 // The restored server gives the id of that transaction to another one.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestServerRestoredWhileATransactionIsHalfSentIsRecognized(t *testing.T) {
 	for name, rows := range map[string]int{"its log is shorter": 100, "its log is longer": 30_000} {
 		t.Run(name, func(t *testing.T) {
@@ -193,6 +202,7 @@ func restoreAfter(t *testing.T, statement, wantWords string) {
 	wantError(t, c.CatchUp(), wantWords)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestStartWithoutTheOffsetOfAnEarlierRunHasAWarning(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 	if strings.Contains(c.Activity(), "no offset") {
@@ -205,6 +215,7 @@ func TestStartWithoutTheOffsetOfAnEarlierRunHasAWarning(t *testing.T) {
 	awaitActivity(t, c, "no offset reset or lost deleted")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestLogThatWasRemovedByHandIsExplained(t *testing.T) {
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable)
 	c.Start()
@@ -219,6 +230,7 @@ func TestLogThatWasRemovedByHandIsExplained(t *testing.T) {
 	wantError(t, c.Await(func() bool { return false }), "no longer has To go on")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestOffsetOfALostLogDoesNotMoveTheSlot(t *testing.T) {
 	c := runningConnector(t, settings{"snapshot.mode": "when_needed"}, keyedTable)
 	c.Stop()
@@ -237,6 +249,7 @@ func TestOffsetOfALostLogDoesNotMoveTheSlot(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestSlotThatACrashHasMovedBackRepeatsNothing(t *testing.T) {
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable)
 	c.Start()
@@ -327,6 +340,7 @@ func TestUpgradeNeedsTrustInTheSlotOnce(t *testing.T) {
 	c.WantEvents("r log n=1", "c t id=1", "c t id=2", "c log n=2", "c t id=3")
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDeletionDropsOnlyWhatTheConnectorHasMade(t *testing.T) {
 	const ownSlot = "SELECT pg_create_logical_replication_slot('SLOT', 'pgoutput')"
 

@@ -36,6 +36,8 @@ func wantFinding(t *testing.T, texts []string, words string) {
 }
 
 // Each user lacks exactly one right. The statement in the error must give it.
+//
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateNamesEachMissingRight(t *testing.T) {
 	const byOwner = "CREATE PUBLICATION dbz_publication FOR TABLE s.t; ALTER TABLE s.t OWNER TO postgres; "
 
@@ -74,6 +76,7 @@ func TestValidateNamesEachMissingRight(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateRefuses(t *testing.T) {
 	for words, config := range map[string]settings{
 		"password authentication failed database.user":            {"database.password": "wrong"},
@@ -98,6 +101,7 @@ func TestValidateRefuses(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateWarnsOfTables(t *testing.T) {
 	c := connectorFor(t, settings{
 		"table.include.list":     `public\..*,orders`,
@@ -148,6 +152,7 @@ func TestValidateWarnsOfTables(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestValidateWarnsOfThePublication(t *testing.T) {
 	c := connectorFor(t, settings{"publish.via.partition.root": "true"},
 		"CREATE TABLE a (id int PRIMARY KEY, n int); CREATE TABLE b (id int PRIMARY KEY, n int); CREATE TABLE left_out (id int PRIMARY KEY)",
@@ -194,6 +199,7 @@ func TestValidateChecksTheServer(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestTLS(t *testing.T) {
 	tier.In(t, tier.Full)
 	testenv.SkipBehindPgBouncer(t, "the connector does not meet the server's certificate")

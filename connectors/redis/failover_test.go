@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run hand-written connectors with real servers.
+
 // startFailover returns the address of a primary. After failOver, that server is read-only and keeps its connections, and new
 // ones go to the other server, as with a name in DNS.
 func startFailover(t *testing.T) (address string, next *server, failOver func()) {

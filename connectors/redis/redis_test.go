@@ -95,6 +95,7 @@ func TestPagesListTheKeys(t *testing.T) {
 	keypage.CompareConnector(t, StreamSource, updatePages)
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestDifferentRowsGetDifferentKeys(t *testing.T) {
 	r := newRow(connectapi.NewStruct("").Field("a", connectapi.StringSchema).Field("b", connectapi.StringSchema).MustBuild())
 	for parts, want := range map[[2]string]string{
@@ -175,6 +176,7 @@ func runAcceptance(t *testing.T, s *server) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestALargeBatchKeepsItsOrderAndFailsOnlyTheRefusedRecords(t *testing.T) {
 	tier.In(t, tier.Full)
 	const count = 3*aheadCommands + 10
@@ -195,6 +197,7 @@ func TestALargeBatchKeepsItsOrderAndFailsOnlyTheRefusedRecords(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysThatAreNoRowsStay(t *testing.T) {
 	tier.In(t, tier.Full)
 	s, ctx := startServer(t, "redis"), t.Context()
@@ -215,6 +218,7 @@ func TestKeysThatAreNoRowsStay(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestRangesThatTheServerHasLostAreNoticed(t *testing.T) {
 	tier.In(t, tier.Full)
 	s, ctx := startServer(t, "redis"), t.Context()
@@ -237,6 +241,7 @@ func TestRangesThatTheServerHasLostAreNoticed(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestReplicasEqualTheirSources(t *testing.T) {
 	tier.In(t, tier.Full, tier.Seeds)
 	runReplicaModel(t, startServer(t, "redis"))

@@ -20,6 +20,7 @@ import (
 
 // The tests in this file make the calls of other projects' clients for schema registries.
 
+//tier:long It runs the schema registry on a real server.
 func TestRegistryAnswersPythonsClient(t *testing.T) {
 	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
@@ -27,6 +28,7 @@ func TestRegistryAnswersPythonsClient(t *testing.T) {
 	runPython(t, "registrycalls.py", s.REST)
 }
 
+//tier:long It runs the schema registry on a real server.
 func TestRegistryAnswersJavaScriptsClient(t *testing.T) {
 	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
@@ -194,6 +196,8 @@ func checkAnswersToFranzGo(t *testing.T, url string) {
 }
 
 // TestRegistryRefusesLikeConfluents checks the error codes by which users of franz-go's client know what was wrong.
+//
+//tier:long It runs the schema registry on a real server.
 func TestRegistryRefusesLikeConfluents(t *testing.T) {
 	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
@@ -234,6 +238,8 @@ func TestRegistryRefusesLikeConfluents(t *testing.T) {
 
 // TestContextInTheAddressOfTheRegistry is about contexts as most clients use them: below /contexts/NAME, all calls are about
 // that context.
+//
+//tier:long It runs the schema registry on a real server.
 func TestContextInTheAddressOfTheRegistry(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -18,6 +18,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run the schema registry on a real server.
+
 // registered is what the registry has answered for a schema.
 type registered struct {
 	ID      int `json:"id"`

@@ -125,6 +125,7 @@ func TestOtherClientsReadWhatASourceWrites(t *testing.T) {
 	}
 }
 
+//tier:long It runs the schema registry on a real server.
 func TestASinkReadsWhatOtherClientsWrite(t *testing.T) {
 	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()

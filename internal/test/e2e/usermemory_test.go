@@ -219,6 +219,7 @@ func TestUserAtAllLimitsLeavesOthersRunning(t *testing.T) {
 	})
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestAllClientsOfATaskCountForItsOwner(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
@@ -254,6 +255,7 @@ func TestAllClientsOfATaskCountForItsOwner(t *testing.T) {
 	}
 }
 
+//tier:long It runs a hand-written connector with real servers.
 func TestARuleCanDenyASinkItsOwnGroup(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

@@ -14,7 +14,7 @@
 // The comment //tier:long, followed by its reason, moves tests of the tiers Quick and Full out of CI, and into make oracle. It holds
 // for a test if it is part of its doc comment, and otherwise for its file. Plain go test and make matrix still run such tests.
 //
-// make chaos runs the tiers Quick and Full with the race detector. For a package with the comment //tier:race, make test-full does.
+// make chaos runs the tiers Quick and Full with the race detector. For a package with the comment //tier:race, make race does.
 // Two comments, each followed by its reason, exempt a test if they are part of its doc comment, and otherwise its package:
 //
 //	//tier:slowrace   only make chaos runs it with the race detector

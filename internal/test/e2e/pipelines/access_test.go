@@ -97,6 +97,7 @@ func TestMongoDBIsReadAndWrittenThroughABastion(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestEachConnectionLogsInWithANewIAMToken(t *testing.T) {
 	tier.In(t, tier.Full)
 	for sourceKind, targetKind := range map[string]string{mariaDB: postgres, postgres: mariaDB} {

@@ -139,6 +139,7 @@ func TestAdoptionKeepsDeletedRowsInOtherTargets(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestPreparedTablesKeepTheirTypesAndConstraints(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -175,6 +176,7 @@ func TestPreparedTablesKeepTheirTypesAndConstraints(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAPreparedTableThatDoesNotFitPauses(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -263,6 +265,7 @@ func TestPreparedIndicesAndCollectionsKeepTheirDefinitions(t *testing.T) {
 	p.expectFailure("in copy0: paused: a row does not fit", "in copy1: paused: a row does not fit")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAPreparedColumnRefusesAValueThatItWouldRewrite(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -280,6 +283,7 @@ func TestAPreparedColumnRefusesAValueThatItWouldRewrite(t *testing.T) {
 	p.expectVerified()
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAPreparedTableThatRefusesALoadKeepsItsRows(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -300,6 +304,7 @@ func TestAPreparedTableThatRefusesALoadKeepsItsRows(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestALoadKeepsTheValuesOfAUsersOwnColumns(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -327,6 +332,7 @@ func TestALoadKeepsTheValuesOfAUsersOwnColumns(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAPreparedTableTakesSoftDeletes(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -346,6 +352,7 @@ func TestAPreparedTableTakesSoftDeletes(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestForeignKeysInATargetRemoveNoRows(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)

@@ -24,6 +24,7 @@ func expectNumberInDuckDB(t *testing.T, statement, want string) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnswerExportsThreeTablesFromAReplicaEveryNight(t *testing.T) {
 	tier.In(t, tier.Full)
 	g, server, db := newGuideWithShop(t, "lake")
@@ -43,6 +44,7 @@ func TestAnswerExportsThreeTablesFromAReplicaEveryNight(t *testing.T) {
 	expectNumberInDuckDB(t, "SELECT sum(total) FROM read_parquet('"+bucket+"/nightly/orders.parquet')", "35")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnswerUpgradesPostgreSQLAndGoesBack(t *testing.T) {
 	tier.In(t, tier.Full)
 	g, oldServer, old := newGuideWithShop(t, "jdbc")

@@ -77,6 +77,7 @@ func testCopyAddsRows(t *testing.T, kind string) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAddedRowsGetDefaultsInTheTimeZoneOfTheirUser(t *testing.T) {
 	tier.In(t, tier.Full)
 	for _, kind := range []string{postgres, mariaDB} {
@@ -103,6 +104,7 @@ func TestAddedRowsGetDefaultsInTheTimeZoneOfTheirUser(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCopyRefusesToAddRowsToSomeTables(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newDatabase(t, mariaDB), newCopies(t, "mysql")
@@ -124,6 +126,7 @@ func TestCopyRefusesToAddRowsToSomeTables(t *testing.T) {
 	add(1, "belongs to a pipeline", p.pathOf("a.db"))
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAddedCellsAreReadAsTheTypesOfTheirColumns(t *testing.T) {
 	tier.In(t, tier.Full)
 	pg, maria, lite := newDatabase(t, postgres), newDatabase(t, mariaDB), newSQLTarget(&database{t: t}, sqlite)
@@ -181,6 +184,7 @@ func TestUpsertsKeepAnIdentityOutsideTheKey(t *testing.T) {
 	})
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestWritesIntoMariaDBWaitForTheApplicationDespiteSnapshotIsolation(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabaseAt(t, mariaDB, startMySQLOfKind(t, mariaDB, "--innodb-snapshot-isolation=ON"), "shop")

@@ -7,6 +7,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestPollingKeepsARowWhoseNewKeyTheTargetTakesForTheOldOne(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, into := newDatabase(t, mariaDB), newDatabase(t, mariaDB)

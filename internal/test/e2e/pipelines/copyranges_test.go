@@ -6,6 +6,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 // refuseOneRow makes each new table with a column note refuse the row with the id 6000, but only once.
 const refuseOneRow = `CREATE SEQUENCE public.attempts;
 	CREATE FUNCTION public.add_check() RETURNS event_trigger LANGUAGE plpgsql AS $$

@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 const cursorFile = `{name: shop, source: {url: "SOURCE", changes: poll}, tables: [{match: "*", cursor: changed}],
 	targets: {copy: {url: "TARGET0"}}}`
 

@@ -89,6 +89,7 @@ func TestPgbenchRunsOnItsCopyAfterACutover(t *testing.T) {
 	expectRows(t, copied.DB, "SELECT count(*) FROM notes", "3")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCutoverFromMariaDBSetsCountersAndRemovesOurColumns(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -125,6 +126,7 @@ func (s *server) awaitCutover(what string, isThere func(api.Cutover) bool) (repo
 
 func hasFailed(c api.Cutover) bool { return c.State == api.CutoverFailed }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCutoverStopsForANewTableAndForARefusedIndex(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)

@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 func TestNoPipelineOverwritesTheTablesOfACutover(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

@@ -20,6 +20,8 @@ import (
 
 // TestAwkwardDefinitionsAreReplicated generates tables with awkward names, keys, widths and types. Whatever the source accepts must
 // arrive in each relational target, as psql, mariadb and sqlite3 read it: after the first load, and after changes and a resync.
+//
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAwkwardDefinitionsAreReplicated(t *testing.T) {
 	tier.In(t, tier.Full, tier.Seeds)
 	seed := testenv.Seed(t)

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 func TestAValueThatIsNoLabelOfAChosenEnumNamesItsRow(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, into := newDatabase(t, postgres), newDatabase(t, postgres)

@@ -47,6 +47,7 @@ func TestEventsDeleteNoKeysIfTheRegistryRefusesTheNewKey(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestEventsHaveAllColumnsWhoseFieldNamesWouldCollide(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -70,6 +71,7 @@ func TestEventsHaveAllColumnsWhoseFieldNamesWouldCollide(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestEventsShowNoUnchangedValueAsNull(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, hook := newDatabase(t, postgres), startHook(t)
@@ -94,6 +96,7 @@ func TestEventsShowNoUnchangedValueAsNull(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestEventsFillADeletedTopicAgain(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

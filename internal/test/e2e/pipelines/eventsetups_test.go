@@ -24,6 +24,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestEventsReachAClusterWithSASLAndItsRegistry(t *testing.T) {
 	tier.In(t, tier.Full)
 	const password = "admin-password"

@@ -90,6 +90,7 @@ func expectNowhere(t *testing.T, folder, text string) {
 	}))
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestVerifySeesWhatFieldsDoNotHold(t *testing.T) {
 	tier.In(t, tier.Full)
 	for kind, c := range map[string]struct{ table, damage string }{
@@ -145,6 +146,7 @@ func TestKeysThatATargetWouldMergePauseTheTable(t *testing.T) {
 	p.expectVerified()
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCharactersWithTwoCodesStayApart(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -165,6 +167,7 @@ func TestCharactersWithTwoCodesStayApart(t *testing.T) {
 	targets[0].expectRows("SELECT HEX(s), HEX(unknown) FROM @keyless", "81E0,81")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnInvalidEnumValueLetsNoOtherColumnBeCut(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -184,6 +187,7 @@ func TestAnInvalidEnumValueLetsNoOtherColumnBeCut(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestFullSchemaKeepsZeroDatesWithTheirDefaults(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mySQL)
@@ -228,6 +232,7 @@ func TestAnUpgradeResyncsOnlyTablesThatAreSurelyWrong(t *testing.T) {
 	copied.expectRows("SELECT n::text FROM @unsure", "NaN")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestOrdinaryDDLOfPostgreSQLEndsWithEqualTables(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -261,6 +266,7 @@ func TestOrdinaryDDLOfPostgreSQLEndsWithEqualTables(t *testing.T) {
 	p.expectExact()
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestOrdinaryDDLOfMariaDBEndsWithEqualTables(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -280,6 +286,7 @@ func TestOrdinaryDDLOfMariaDBEndsWithEqualTables(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestTextsInTheSchemaAreExact(t *testing.T) {
 	tier.In(t, tier.Full)
 	for _, kind := range []string{mySQL, mariaDB} {
@@ -302,6 +309,7 @@ func TestTextsInTheSchemaAreExact(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestWhatPostgreSQLHasAndMySQLLacksIsNamed(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

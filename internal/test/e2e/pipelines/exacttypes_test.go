@@ -225,6 +225,8 @@ var typesOfMySQL = []exactType{
 
 // TestGeneratedTablesArriveExactly gives each type a column outside a key, and some types a key. The full schema must bring all
 // values to a server of the same kind, as that prints them: by a load, and through inserts, updates and deletes.
+//
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestGeneratedTablesArriveExactly(t *testing.T) {
 	tier.In(t, tier.Full, tier.Seeds)
 	seed := testenv.Seed(t)

@@ -87,6 +87,7 @@ func TestExportsReplaceOnlyTheirOwnFiles(t *testing.T) {
 	expectFile("a.csv", "mine")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCopyReadsOneFileOfAFolder(t *testing.T) {
 	tier.In(t, tier.Full)
 	p := newCopies(t, "files")
@@ -116,6 +117,7 @@ func TestSyncKeepsItsSelection(t *testing.T) {
 	expectRows(t, openTarget(t, p.targets[0]), "SELECT name FROM sqlite_schema WHERE type = 'table' AND name >= 'a' ORDER BY 1", "a1 query")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestDuckDBReadsExportsBack(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newDatabase(t, postgres), newCopies(t, postgres)
@@ -194,6 +196,7 @@ func TestExportsIntoABucket(t *testing.T) {
 	p.expectStdout("n\r\n2\r\n", at("nightly/a.parquet"), "-")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCopyReadsMongoDB(t *testing.T) {
 	tier.In(t, tier.Full)
 	s := newMongoSource(t, mongotest.Options{})
@@ -206,6 +209,7 @@ func TestCopyReadsMongoDB(t *testing.T) {
 	s.expectEqual()
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestPasswordsOfTheClientAreUsedAndNotStored(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newDatabase(t, postgres), newCopies(t, postgres)

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCopyKeepsTheOrderOfALargeFile(t *testing.T) {
 	tier.In(t, tier.Full)
 	p := newCopies(t, "files")
@@ -102,6 +103,7 @@ func TestCopyTakesTableForAsAndAnUnquotedPattern(t *testing.T) {
 	p.copy(2, "another folder", a, p.pathOf("other/d.csv"), g.url)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAFolderOfPartitionsCanBeOneTable(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, g := newCopies(t, "files"), newTarget(t, sqlite)
@@ -113,6 +115,7 @@ func TestAFolderOfPartitionsCanBeOneTable(t *testing.T) {
 	p.expectStdout("n,year\r\n1,2023\r\n2,2024\r\n", p.pathOf("in"), "-")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestReplacingKeepsTheEmptyLinesThatATableTakesAsNull(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, g := newCopies(t, "files"), newSQLTarget(&database{t: t}, sqlite)

@@ -35,6 +35,7 @@ func TestExampleFilesBecomeTables(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
 	tier.In(t, tier.Full)
 	bin, err := testenv.Build("files", "jdbc")
@@ -58,6 +59,7 @@ func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestANewFileAddsItsRowsToTheTableThatTheTargetHas(t *testing.T) {
 	tier.In(t, tier.Full)
 	bin, err := testenv.Build("files", "jdbc")

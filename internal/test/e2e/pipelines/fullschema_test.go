@@ -278,6 +278,8 @@ func TestFullSchemaOutlastsAResyncAndASwitchToRows(t *testing.T) {
 }
 
 // The long text is a TOAST value, which the WAL leaves out of the updates.
+//
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestRowsSwapAUniqueValueWithoutARebuildOfItsIndex(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -304,6 +306,7 @@ func TestRowsSwapAUniqueValueWithoutARebuildOfItsIndex(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestForeignKeysOfTheTargetStopNoTable(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

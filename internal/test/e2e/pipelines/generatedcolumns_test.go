@@ -10,6 +10,7 @@ import (
 const generatedQuery = `SELECT table_name, column_name FROM information_schema.columns
 	WHERE table_schema = DATABASE() AND generation_expression <> '' ORDER BY 1, 2`
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAColumnBecomesGenerated(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, mySQL, "full", "CREATE TABLE items (id int PRIMARY KEY, net int, gross int); INSERT INTO items VALUES (1, 10, 20)")
@@ -20,6 +21,7 @@ func TestAColumnBecomesGenerated(t *testing.T) {
 	expectRows(t, copied.DB, generatedQuery, "items,gross")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAGeneratedColumnKeepsTheValueOfAnotherTimeZone(t *testing.T) {
 	tier.In(t, tier.Full)
 	const insert = "SET time_zone = '+09:00'; INSERT INTO sales (id, at) VALUES (%d, '2024-01-01 03:00:00'); SET time_zone = '+00:00'"
@@ -34,6 +36,7 @@ func TestAGeneratedColumnKeepsTheValueOfAnotherTimeZone(t *testing.T) {
 	expectRows(t, copied.DB, generatedQuery, "in_utc,day")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnExpressionThatFailsInTheTargetDoesNotFailItsTable(t *testing.T) {
 	tier.In(t, tier.Full)
 	const lenient, strict = "SET sql_mode = 'NO_UNSIGNED_SUBTRACTION'; ", "; SET sql_mode = DEFAULT"

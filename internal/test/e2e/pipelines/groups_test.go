@@ -29,6 +29,7 @@ func newGroupedPipeline(t *testing.T, options string) (*database, *pipeline, *sq
 	return db, p, targets[0]
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAGroupGoesOnWithoutALockedTableAndARefusedRow(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p, target := newGroupedPipeline(t, "mode: mirror")
@@ -51,6 +52,7 @@ func TestAGroupGoesOnWithoutALockedTableAndARefusedRow(t *testing.T) {
 	target.expectRows("SELECT n FROM t0", "0")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAGroupWhoseConnectionBreaksInItsCommitIsWrittenOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	for _, options := range []string{"mode: history", "mode: history, consistency: transactional"} {
@@ -71,6 +73,8 @@ func TestAGroupWhoseConnectionBreaksInItsCommitIsWrittenOnce(t *testing.T) {
 }
 
 // The tables are too different for one way: some are loaded in the group, and some are left out of it by either side.
+//
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestTinyTablesOfAllKindsAreLoadedAndChangedInGroups(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -103,6 +107,7 @@ func TestTinyTablesOfAllKindsAreLoadedAndChangedInGroups(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestALockedTableInMySQLGetsItsChangesWhenItIsFree(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

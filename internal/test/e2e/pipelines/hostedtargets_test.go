@@ -11,6 +11,7 @@ import (
 
 // An ordinary server stands in for each hosted database. It has the settings by which that service differs.
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestCopiesInSupabaseKeepTheirRowSecurityAndGetAWarning(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)

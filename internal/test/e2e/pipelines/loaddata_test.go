@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 // countOf returns how many statements of a kind a server of MySQL has run.
 func (g *sqlTarget) countOf(kind string) (count int) {
 	must(g.t, g.QueryRow("SHOW GLOBAL STATUS LIKE 'Com_"+kind+"'").Scan(new(string), &count))

@@ -6,6 +6,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAMassUpdateReachesMariaDBExactly(t *testing.T) {
 	tier.In(t, tier.Full)
 	testMassUpdate(t, mariaDB)
@@ -16,6 +17,7 @@ func TestAMassUpdateReachesMySQLExactly(t *testing.T) {
 	testMassUpdate(t, mySQL)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAMassUpdateFiresTheTriggersOfAnUpsert(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)

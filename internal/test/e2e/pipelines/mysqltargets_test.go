@@ -60,6 +60,7 @@ func TestWideTablesGoIntoTheServerThatHoldsThem(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestManyColumnsOfUnlimitedTextGoIntoMySQL(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied, user := newDatabase(t, postgres), newDatabase(t, mySQL), newName()
@@ -77,6 +78,7 @@ func TestManyColumnsOfUnlimitedTextGoIntoMySQL(t *testing.T) {
 	expectEqual(db, g)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestLongKeysGoIntoMySQL(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -118,6 +120,7 @@ func TestNamesThatCollideInTheTargetGetAHash(t *testing.T) {
 	expectRows(t, folding.DB, "SELECT id FROM user ORDER BY id", "1 3")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestNumbersThatMySQLRoundsInJSONAreReported(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, random := newDatabase(t, postgres), rand.New(rand.NewPCG(testenv.Seed(t), 0))

@@ -185,6 +185,7 @@ func (c *exportCase) expectPrinted(format string, want [][][]string) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestExportsCanBeAddedToTablesOfTheSameDefinition(t *testing.T) {
 	tier.In(t, tier.Full)
 	for kind, plugin := range map[string]string{postgres: postgres, mySQL: mySQL, mariaDB: mySQL, sqlite: "jdbc"} {

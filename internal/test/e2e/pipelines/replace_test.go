@@ -68,6 +68,7 @@ func testReplaceKeepsConstraints(t *testing.T, kinds ...string) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestReplaceFromSeveralServersKeepsConstraints(t *testing.T) {
 	tier.In(t, tier.Full, tier.Oracle)
 	eu, us := newDatabase(t, postgres), newDatabase(t, postgres)

@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 // behindProxy returns the URL of a proxy for a server's URL.
 func behindProxy(t *testing.T, address string) (string, *delayproxy.Proxy) {
 	u, err := url.Parse(address)

@@ -29,6 +29,7 @@ func (p *pipeline) expectNoDifference(flags ...string) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestACutoverGivesTablesTheSourcesOwnKeysAndTypes(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, postgres, "database", `
@@ -42,6 +43,7 @@ func TestACutoverGivesTablesTheSourcesOwnKeysAndTypes(t *testing.T) {
 	expectSameDump(db, copied)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestViewsAndRulesMayUseTheWholeRowOfATableWithoutAKey(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, postgres, "database", `
@@ -56,6 +58,7 @@ func TestViewsAndRulesMayUseTheWholeRowOfATableWithoutAKey(t *testing.T) {
 	expectSameDump(db, copied)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestATableThatDiffersIsRebuiltUnlessThatLosesSomething(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, postgres, "database", `
@@ -86,6 +89,7 @@ func TestNoRebuildMovesAColumnThatWasInheritedLater(t *testing.T) {
 	expectSameRows(db, copied, "cat")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAPartitionKeepsItsDefaultWithTheFullSchema(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, postgres, "full", `
@@ -104,6 +108,7 @@ const reprintedInPostgres = `CREATE DOMAIN state AS varchar(9) CHECK (VALUE IN (
 		is_open boolean GENERATED ALWAYS AS (status IN ('a', 'b')) STORED, CHECK (n BETWEEN 1 AND 5 AND id > 0));
 	CREATE UNIQUE INDEX open_tasks ON tasks (n) WHERE status IN ('a', 'b')`
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestOnlyRealDifferencesOfTheSchemaAreNamed(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, _, copied := loadedMove(t, postgres, "full", reprintedInPostgres,
@@ -156,6 +161,7 @@ func TestThePrintedStatementsForARoleAreEnoughWithoutASuperuser(t *testing.T) {
 	expectRows(t, copied.DB, "SELECT tableowner FROM pg_tables WHERE tablename = 't'", owner)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestACutoverComparesTablesWithShowCreate(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, _, copied := loadedMove(t, mySQL, "database",
@@ -188,6 +194,7 @@ func TestMySQLAndMariaDBRaiseNoFalseAlarm(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnIndexMayRelyOnTheSearchPathOfItsDatabase(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)

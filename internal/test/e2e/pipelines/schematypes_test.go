@@ -7,6 +7,8 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
+//tier:long These tests run pipelines or copies into other targets than search and lakes.
+
 func TestAKeyMayHaveTheTypeOfAnExtensionInAnotherSchema(t *testing.T) {
 	tier.In(t, tier.Full)
 	p, db, copied := loadedMove(t, postgres, "full", `CREATE SCHEMA ext; CREATE EXTENSION ltree SCHEMA ext;

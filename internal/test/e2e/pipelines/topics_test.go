@@ -193,6 +193,7 @@ func TestEventsInEachEncodingBecomeTablesInEachMode(t *testing.T) {
 	}
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnOutsideTopicNeitherReplacesOlderRowsNorUsesOurSchemas(t *testing.T) {
 	tier.In(t, tier.Full)
 	s := startTopicServer(t, api.PipelineSource{})

@@ -177,6 +177,7 @@ func startBankServer(t *testing.T, variables ...string) (s *server, db, copied *
 	return s, db, copied
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestATransactionMayBeLargerThanTheBacklogLimit(t *testing.T) {
 	tier.In(t, tier.Full)
 	s, db, copied := startBankServer(t, fmt.Sprint("PENSTOCK_PIPELINE_BACKLOG_MAX_BYTES=", 4<<20))
@@ -241,6 +242,7 @@ func TestAFailedTableHoldsTheOthersBackUntilItIsFixedOrResynced(t *testing.T) {
 	expectEqual(db, targetIn(copied))
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestTheIndexesOfALoadedTableHoldNoOtherBack(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)

@@ -74,6 +74,7 @@ func TestChosenTypesConvertValuesAndForeignKeysFollow(t *testing.T) {
 	p.expectOutput(`in the row with token = "`+plainToken+`"`, "it is no JSON")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestChosenTypesWorkInEverySQLTargetAndCanBeEdited(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
@@ -101,6 +102,7 @@ func TestChosenTypesWorkInEverySQLTargetAndCanBeEdited(t *testing.T) {
 	p.expectVerified()
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestPreparedTablesGetConversionsWithoutAnEntry(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)

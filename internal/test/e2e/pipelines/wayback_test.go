@@ -97,6 +97,7 @@ func TestTheWayBackWritesTheOldTablesAsTheyAre(t *testing.T) {
 	expectRows(t, moved.DB, "SELECT count(*) FROM _penstock_cutover", "0")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestMovingBackAdvancesAllSequencesAndNamesWhatIsOutdated(t *testing.T) {
 	tier.In(t, tier.Full)
 	old, moved := newDatabase(t, postgres), newDatabase(t, postgres)

@@ -68,6 +68,7 @@ func (p *pipeline) printPlan() string {
 	return printed
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAWholeDatabaseHasTheSameDumpAfterItsCutover(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
@@ -131,6 +132,7 @@ func TestRulesAndMissingRolesLeaveObjectsOutByName(t *testing.T) {
 	expectRows(t, copied.DB, "SELECT oid FROM pg_largeobject_metadata", "9001")
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestACutoverWithTheFullSchemaNamesWhatIsMissingAndHandsOverNames(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
@@ -163,6 +165,7 @@ func TestACutoverWithTheFullSchemaNamesWhatIsMissingAndHandsOverNames(t *testing
 	expectSameDump(db, copied)
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestViewsRoutinesTriggersAndEventsWorkInACopyOfMySQL(t *testing.T) {
 	tier.In(t, tier.Full)
 	moveMySQL(t, mySQL, mySQL)

@@ -1,6 +1,6 @@
 // Command suite runs one of the project's test suites. The Makefile calls it in the top folder of the project.
 //
-//	suite [-part REGEXP] [-fresh] [-list] test|test-full|chaos|oracle|clients|console-test
+//	suite [-part REGEXP] [-fresh] [-list] test|test-full|race|chaos|oracle|clients|console-test
 //
 // It reads from the source which tests belong to the suite (see package tier), runs them with go test, and has gotestsum
 // print the results. The long suites record each result, so that a run that was interrupted or had failures continues

@@ -30,9 +30,9 @@ var suites = map[string]suite{
 		{name: "quick", tier: tier.Quick, includes: func(t test) bool { return t.isIn(tier.Quick) && !t.isLong }},
 	}},
 	"test-full": {jobsAtOnce: 3, passes: []pass{
-		{name: "full", tier: tier.Full, includes: func(t test) bool { return t.isIn(tier.Full) && t.race != raceInFull && !t.isLong }},
-		racePass(raceInFull),
+		{name: "full", tier: tier.Full, includes: func(t test) bool { return t.isIn(tier.Full) && !t.isLong }},
 	}},
+	"race": {jobsAtOnce: 3, passes: []pass{racePass(raceInOwnSuite)}},
 	"chaos": {jobsAtOnce: 1, isLong: true, passes: []pass{
 		passOf(tier.Chaos),
 		{name: "seeds", tier: tier.Seeds, includes: func(t test) bool { return t.isIn(tier.Seeds) }, count: 20},

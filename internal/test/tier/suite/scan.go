@@ -18,7 +18,7 @@ import (
 type raceMode int
 
 const (
-	raceInFull raceMode = iota
+	raceInOwnSuite raceMode = iota
 	raceInChaos
 	raceNever
 )
@@ -35,12 +35,12 @@ type test struct {
 
 // A testPackage is a folder with tests.
 type testPackage struct {
-	folder      string
-	race        raceMode // for the tests that don't have a stricter one
-	hasRaceInCI bool     // make test-full runs its tests with the race detector
-	isFull      bool     // its tests of the tier Quick are in the tier Full instead
-	isSplit     bool     // its tests are shared out among several processes
-	tests       []test
+	folder          string
+	race            raceMode // for the tests that don't have a stricter one
+	isMarkedForRace bool     // make race runs its tests with the race detector
+	isFull          bool     // its tests of the tier Quick are in the tier Full instead
+	isSplit         bool     // its tests are shared out among several processes
+	tests           []test
 }
 
 // scan returns the tests of all packages of the project.
@@ -110,7 +110,7 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 			p.race = max(p.race, declaredRaceMode(comments))
 			p.isFull = p.isFull || slices.ContainsFunc(comments.List, isDirective("//tier:full"))
 			p.isSplit = p.isSplit || slices.ContainsFunc(comments.List, isDirective("//tier:split"))
-			p.hasRaceInCI = p.hasRaceInCI || slices.ContainsFunc(comments.List, isDirective("//tier:race"))
+			p.isMarkedForRace = p.isMarkedForRace || slices.ContainsFunc(comments.List, isDirective("//tier:race"))
 			for i := first; i < len(p.tests) && declaresLong(comments); i++ {
 				p.tests[i].isLong = true
 			}
@@ -129,7 +129,7 @@ func isDirective(name string) func(*ast.Comment) bool {
 
 // applyDirectives returns a test with what the package declares for all its tests.
 func (p *testPackage) applyDirectives(t test) test {
-	if t.race = max(t.race, p.race); !p.hasRaceInCI || t.isLong {
+	if t.race = max(t.race, p.race); !p.isMarkedForRace || t.isLong {
 		t.race = max(t.race, raceInChaos)
 	}
 	if i := slices.Index(t.tiers, tier.Quick); i >= 0 && p.isFull {
@@ -190,7 +190,7 @@ func nameInPackageTier(expression ast.Expr) string {
 }
 
 func declaredRaceMode(comments *ast.CommentGroup) raceMode {
-	mode := raceInFull
+	mode := raceInOwnSuite
 	if comments != nil {
 		for _, comment := range comments.List {
 			directive, _, _ := strings.Cut(comment.Text, " ")

@@ -68,7 +68,8 @@ func describe(jobs []job) string {
 func TestSuitesHaveTheTestsThatDeclareThem(t *testing.T) {
 	for suite, want := range map[string]string{
 		"test":      "quick a TestPlain ExampleA TestModel TestLong; quick e2e TestMainJob",
-		"test-full": "full slow TestPlain TestPeer; full e2e TestServers; race a TestPlain ExampleA TestKills TestModel",
+		"test-full": "full slow TestPlain TestPeer; full a TestKills; full e2e TestServers",
+		"race":      "race a TestPlain ExampleA TestKills TestModel",
 		"chaos":     "chaos a TestKills; seeds a TestModel; race a TestLong TestMoved; race slow TestMoved TestPlain",
 		"oracle":    "oracle a TestPeer; oracle slow TestPeer; long a TestMoved; long slow TestMoved",
 	} {
