@@ -115,7 +115,10 @@ func (s *Set) HasSiblings(t *Table) bool {
 func (s *Set) noteSibling(t, sibling *Table) {
 	var lacking []int
 	for at := range sibling.Columns {
-		if t.hasNameOf(&sibling.Columns[at]) {
+		isRespelled := func(c Column) bool {
+			return s.hidesSpellingOf(t, c.Name) && looksAlike(c.Name, sibling.Columns[at].Name)
+		}
+		if t.hasNameOf(&sibling.Columns[at]) || slices.ContainsFunc(t.Columns, isRespelled) { // CheckSpelling has a better message
 			continue
 		}
 		if !s.HidesByName(sibling, at) {
@@ -127,6 +130,11 @@ func (s *Set) noteSibling(t, sibling *Table) {
 	for _, at := range lacking {
 		s.noteNewColumns(t, sibling, at)
 	}
+}
+
+// hidesSpellingOf reports whether a table's rule hides a name with the same letters as another.
+func (s *Set) hidesSpellingOf(t *Table, name string) bool {
+	return slices.ContainsFunc(s.ruleFor(t.Name).hiddenNames(), func(hidden string) bool { return lettersOf(hidden) == lettersOf(name) })
 }
 
 // noteNewColumns marks the columns that only one of two tables has, and that could hold the hidden values of a column of the other.
