@@ -416,7 +416,7 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	awaitBarrier(t, follower, 4)
 	shop.expect("a", "SELECT sum(note) + (SELECT count(*) FROM notes) FROM orders", "22")
 	shop.expect("b", "SELECT sum(note) FROM orders", "21")
-	sh.expect(0, "pipeline status shop", "public.notes a streaming", "4 streaming")
+	sh.await("pipeline status shop", "is streaming: 4 streaming") // a table may still move to the task that the leader had
 
 	shop.write(sh.path("shop.yaml"), file)
 	sh.expect(0, "pipeline apply -f shop.yaml", "updated")

@@ -89,6 +89,8 @@ func TestADetachThatWaitsResyncsItsBoundsOnceAndCostsAHistoryNothing(t *testing.
 		testenv.Eventually(t, patience, what, func() bool { return mirror.QueryRow("SELECT 1 WHERE "+condition).Scan(new(int)) == nil })
 	}
 	p.start()
+	db.exec("UPDATE t SET v = -1 WHERE id = 101") // until sync has the data directory, pipeline status would take it
+	awaitMirror("sync runs", "EXISTS (SELECT 1 FROM t WHERE v = -1)")
 
 	// The detach waits for both transactions. The writer's row reaches the WAL only after the detach has begun.
 	reader, writer := db.beginWith("SELECT count(*) FROM t"), db.beginWith("INSERT INTO t VALUES (2)")
@@ -119,7 +121,7 @@ func TestADetachThatWaitsResyncsItsBoundsOnceAndCostsAHistoryNothing(t *testing.
 
 	expectScopeCase(db, c, p.targets...)
 	_, rows := query(t, openTargetFile(t, p.targets[2]), "SELECT sum(_op = 'u') AS u, sum(_op = 'r') AS r, sum(_op = 't') AS t FROM t")
-	if want := (row{"u": strconv.Itoa(versions), "r": "3", "t": "0"}); !maps.Equal(rows[0], want) {
+	if want := (row{"u": strconv.Itoa(versions + 1), "r": "3", "t": "0"}); !maps.Equal(rows[0], want) {
 		t.Errorf("the history has the operations %v, and not %v", rows[0], want)
 	}
 	if loads := strings.Count(p.output.String()[earlier:], "a table is loaded"); loads != 1 {
