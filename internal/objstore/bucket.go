@@ -48,6 +48,10 @@ type PutOptions struct {
 	IsNew    bool   // the error is fs.ErrExist if the name is taken
 	Replaces string // a version; the error is ErrChanged if the object has another, or is gone
 
+	// Version, unless it is nil, gets the version of the stored object. That is empty if the store does not tell it, and after an
+	// upload in parts.
+	Version *string
+
 	ContentType string
 	Label       string            // ASCII text that is kept in the object's metadata
 	Tags        map[string]string // only S3 keeps them
@@ -63,6 +67,13 @@ type PutOptions struct {
 
 // IsConditional reports whether the write depends on the object that is there.
 func (o PutOptions) IsConditional() bool { return o.IsNew || o.Replaces != "" }
+
+// NoteVersion is called by a [Bucket] when it has stored the object.
+func (o PutOptions) NoteVersion(version string) {
+	if o.Version != nil {
+		*o.Version = version
+	}
+}
 
 // Range selects bytes of an object. The zero value selects all.
 type Range struct {

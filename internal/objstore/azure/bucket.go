@@ -77,7 +77,10 @@ func (b *Bucket) Put(ctx context.Context, name string, content *io.SectionReader
 	if parts := o.Parts(content); parts != nil {
 		return o.Explain(explain(ctx, b.putBlocks(ctx, name, parts, options)))
 	}
-	_, err := b.client.NewBlockBlobClient(name).Upload(ctx, streaming.NopCloser(o.Body(content)), options)
+	stored, err := b.client.NewBlockBlobClient(name).Upload(ctx, streaming.NopCloser(o.Body(content)), options)
+	if err == nil {
+		o.NoteVersion(versionOf(stored.ETag))
+	}
 	return o.Explain(explain(ctx, err))
 }
 

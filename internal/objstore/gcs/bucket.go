@@ -105,7 +105,10 @@ func (b *Bucket) Put(ctx context.Context, name string, content *io.SectionReader
 		} else if o.Replaces != "" {
 			call.IfGenerationMatch(generationOf(o.Replaces))
 		}
-		_, err := call.Do()
+		stored, err := call.Do()
+		if err == nil {
+			o.NoteVersion(strconv.FormatInt(stored.Generation, 10))
+		}
 		return err
 	}))
 }

@@ -67,6 +67,9 @@ func (b *Bucket) put(ctx context.Context, name string, content *io.SectionReader
 	if crc != "" && err == nil && stored.ChecksumCRC32C != crc {
 		b.needsMD5.Store(true)
 	}
+	if err == nil {
+		o.NoteVersion(strings.Trim(stored.ETag, `"`))
+	}
 	return err
 }
 

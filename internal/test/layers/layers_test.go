@@ -88,6 +88,7 @@ var everywhere = []string{
 	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",
 	"internal/pipeline/columntypes", "internal/pipeline/namestyle", "internal/pipeline/scopes", "internal/pipeline/tablelimit",
 	"internal/pipeline/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
+	"internal/objstore/traffic",
 	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",
 }
 

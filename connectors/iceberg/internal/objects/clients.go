@@ -25,6 +25,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
+	"github.com/penstockio/penstock/internal/objstore/traffic"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -40,10 +41,12 @@ func (p Properties) isTrue(name string) bool { return strings.EqualFold(p[name],
 type Clients struct {
 	keyPrefix string
 	opened    *lru.Cache[string, *buckets.Connection]
+	traffic   traffic.Counter
 
 	mu        sync.Mutex
 	aws       *aws.Config // nil until it is needed
 	transport *http.Transport
+	counted   *traffic.Transport // sends through transport
 }
 
 // NewClients returns clients whose errors name the properties as settings with a prefix.
@@ -52,6 +55,9 @@ func NewClients(keyPrefix string) *Clients {
 	opened, _ := lru.New[string, *buckets.Connection](maxClients) // fails only for a size below 1
 	return &Clients{keyPrefix: keyPrefix, opened: opened}
 }
+
+// Traffic returns the counter of the requests to all buckets.
+func (c *Clients) Traffic() *traffic.Counter { return &c.traffic }
 
 // Close closes idle connections.
 func (c *Clients) Close() {
@@ -84,10 +90,10 @@ func (c *Clients) Open(ctx context.Context, l objstore.Location, p Properties) (
 		if err != nil {
 			return filestore.Bucket{}, err
 		}
-		c.transport = transport
+		c.transport, c.counted = transport, traffic.NewTransport(transport, &c.traffic)
 	}
 
-	o.Transport = c.transport
+	o.Transport = c.counted
 	connection, err := buckets.Open(o)
 	if err == nil {
 		c.opened.Add(key, connection)

@@ -38,6 +38,7 @@ type Target struct {
 	Indexer        contract.Indexer
 	InPlaceStager  InPlaceStager
 	Loader         contract.Loader
+	Maintainer     contract.Maintainer
 	RangeCommitter contract.RangeCommitter
 	Spooler        contract.Spooler
 	Transactor     contract.Transactor
@@ -82,6 +83,7 @@ func Of(target contract.Target) *Target {
 	t.Indexer, _ = target.(contract.Indexer)
 	t.InPlaceStager, _ = target.(InPlaceStager)
 	t.Loader, _ = target.(contract.Loader)
+	t.Maintainer, _ = target.(contract.Maintainer)
 	t.RangeCommitter, _ = target.(contract.RangeCommitter)
 	t.Spooler, _ = target.(contract.Spooler)
 	t.Transactor, _ = target.(contract.Transactor)

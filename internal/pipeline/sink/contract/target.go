@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/objstore/traffic"
 )
 
 // Name names a table in a target. Its namespace is empty if the target has none.
@@ -131,6 +132,10 @@ type Traits struct {
 
 	// CheckInterval is how often tables without changes are inspected, since somebody may have dropped or restored them; 0: 30 s.
 	CheckInterval time.Duration
+
+	// Traffic counts the target's requests to an object store, including those in the background. The target passes the context
+	// of a call to Add, so that the task knows what the call has cost. It is nil if the target never uses such a store.
+	Traffic *traffic.Counter
 
 	Layouts *Layouts // nil: the target neither partitions nor sorts its tables
 }

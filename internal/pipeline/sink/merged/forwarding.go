@@ -38,6 +38,7 @@ type declined interface {
 	contract.Transactor
 
 	// These would remove or tag the rows of other servers too. See [Target.Erasable].
+	contract.Maintainer
 	contract.Purger
 	contract.Remover
 	contract.Rewriter
