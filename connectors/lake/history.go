@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/history"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
+	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/objstore/traffic"
 )
 
 // historyTarget returns the target for the histories of a table stream, and the function that validates it. It connects to nothing.
@@ -40,7 +42,8 @@ func historyTarget(cfg Config) (_ replica.Target, check func(context.Context) er
 		}
 	}
 
-	remote, err := cloud.New(c, l)
+	options.Traffic = &traffic.Counter{}
+	remote, err := cloud.NewWithTransport(c, l, traffic.NewTransport(objstore.NewTransport(), options.Traffic))
 	if err := errors.Join(c.CheckCredentials(), err); err != nil {
 		return nil, nil, err
 	}

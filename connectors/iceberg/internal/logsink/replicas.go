@@ -39,7 +39,15 @@ func (r *Replicas) Traits() replica.Traits {
 		Concurrency: 8, // a small commit mostly waits for its files
 		HasScopes:   true,
 		BatchBytes:  r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
+		Traffic: r.Warehouse.Traffic,
 	}
+}
+
+var _ replica.Maintainer = (*Replicas)(nil)
+
+// Maintenance implements [replica.Maintainer].
+func (r *Replicas) Maintenance(name replica.Name) (replica.Maintenance, bool) {
+	return r.Warehouse.Maintenance(path.Join(name.Namespace, name.Table))
 }
 
 var notInNames = regexp.MustCompile(`[^\w$-]`)

@@ -139,19 +139,23 @@ func Endpoints(scheme, locationKey string, settings map[string]string) []connect
 }
 
 func (o Options) openWarehouse(ctx context.Context, log *slog.Logger) (*logtables.Warehouse, error) {
-	root, err := o.openStore(ctx)
+	clients := objects.NewClients("")
+	root, err := o.openStore(ctx, clients)
 	if err != nil {
 		return nil, err
 	}
 	if o.IndexFolder == "" {
 		o.IndexFolder = keyindex.DefaultFolder()
 	}
-	return logtables.Open(logtables.Options{
-		Format: o.Format, Root: root, Log: log, IndexFolder: o.IndexFolder, Connector: o.Raw["name"],
-	}), nil
+
+	options := logtables.Options{Format: o.Format, Root: root, Log: log, IndexFolder: o.IndexFolder, Connector: o.Raw["name"]}
+	if _, isBucket := root.(filestore.Bucket); isBucket {
+		options.Traffic = clients.Traffic()
+	}
+	return logtables.Open(options), nil
 }
 
-func (o Options) openStore(ctx context.Context) (filestore.Store, error) {
+func (o Options) openStore(ctx context.Context, clients *objects.Clients) (filestore.Store, error) {
 	if path := strings.TrimPrefix(o.Location, "file://"); filepath.IsAbs(path) {
 		return filestore.Local(path), nil
 	}
@@ -165,7 +169,7 @@ func (o Options) openStore(ctx context.Context) (filestore.Store, error) {
 	}
 
 	clouds := cmp.Or(o.Clouds, &buckets.Config{})
-	return objects.NewClients("").Open(ctx, location, objects.Properties{
+	return clients.Open(ctx, location, objects.Properties{
 		"s3.endpoint":          o.Endpoint,
 		"s3.region":            o.Region,
 		"s3.access-key-id":     o.AccessKey,

@@ -3,6 +3,8 @@ package logtables
 import (
 	"context"
 	"time"
+
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // A compaction merges small files when there are enough of them. Sizes are those after compression. A file that is small only
@@ -64,4 +66,39 @@ func (e *Edit) compact(ctx context.Context) error {
 		delete(e.Files, path)
 	}
 	return e.Copy(ctx, &e.Contents, e.table, files, e.withOrigin(e.Columns))
+}
+
+// describeFiles returns nil if there is no table. Each deletion vector counts as a delete file.
+func describeFiles(v *Version) *replica.Maintenance {
+	if !v.Exists() {
+		return nil
+	}
+
+	m := &replica.Maintenance{DataFiles: int64(len(v.Files))}
+	for _, f := range v.Files {
+		m.Rows += f.Rows
+		if f.Deleted != nil {
+			m.DeleteFiles++
+			m.DeletedRows += int64(f.deletedRows())
+		}
+	}
+	return m
+}
+
+// Maintenance describes the files that a table had when it was loaded or committed last. It may be called at any time.
+func (w *Warehouse) Maintenance(folder string) (_ replica.Maintenance, isKnown bool) {
+	t, isCached := w.tables.Peek(folder)
+	if !isCached {
+		return replica.Maintenance{}, false
+	}
+	files := t.files.Load()
+	if files == nil {
+		return replica.Maintenance{}, false
+	}
+
+	m := *files
+	if at := t.maintainedAt.Load(); at != nil {
+		m.MaintainedAt = *at
+	}
+	return m, true
 }

@@ -16,6 +16,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
@@ -33,6 +34,8 @@ type Options struct {
 	Format Format
 	Root   filestore.Store
 	Log    *slog.Logger
+
+	Traffic *replica.Traffic // counts the requests of Root; nil for a local folder
 
 	IndexFolder, Connector string // see keyindex.Open
 }
@@ -76,19 +79,25 @@ type Table struct {
 	folder    filestore.Store
 	cleanAt   time.Time
 
-	shape atomic.Pointer[Contents] // see Shape
+	shape        atomic.Pointer[Contents] // see Shape
+	files        atomic.Pointer[replica.Maintenance]
+	maintainedAt atomic.Pointer[time.Time]
 }
 
 // Load returns the newest version, see [Log].
 func (t *Table) Load(ctx context.Context) (*Version, error) {
 	v, err := t.Log.Load(ctx)
 	if err == nil {
-		t.noteShape(v)
+		t.note(v)
 	}
 	return v, err
 }
 
-func (t *Table) noteShape(v *Version) { t.shape.Store(&Contents{Columns: v.Columns, Key: v.Key}) }
+// note keeps what may be asked of the newest version at any time.
+func (t *Table) note(v *Version) {
+	t.shape.Store(&Contents{Columns: v.Columns, Key: v.Key})
+	t.files.Store(describeFiles(v))
+}
 
 // Shape returns the columns and the key that the table had when it was loaded or committed last, or nil. It may be called at any time.
 func (t *Table) Shape() *Contents { return t.shape.Load() }
@@ -124,7 +133,9 @@ func (t *Table) Change(ctx context.Context, change func(*Edit) error) error {
 		return err
 	}
 
-	if err := t.maintain(ctx, committed); err != nil && ctx.Err() == nil {
+	if err := t.maintain(ctx, committed); err == nil {
+		t.maintainedAt.Store(new(time.Now()))
+	} else if ctx.Err() == nil {
 		t.warehouse.Log.Warn("table maintenance has failed, and will be tried again", "table", t.folder.URL(), "error", err)
 	}
 	return nil
@@ -152,7 +163,7 @@ func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version,
 		}
 
 		if err := t.Commit(ctx, e.Version, e.Op); err == nil {
-			t.noteShape(e.Version)
+			t.note(e.Version)
 			return e.Version, nil
 		} else if !errors.Is(err, fs.ErrExist) {
 			return nil, err

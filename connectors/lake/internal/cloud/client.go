@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -23,7 +24,13 @@ var cannedACLs = []string{
 
 // New returns the store for a bucket. It connects to nothing.
 func New(c *config.Settings, l config.Destination) (*Store, error) {
+	return NewWithTransport(c, l, nil)
+}
+
+// NewWithTransport is like [New] for a store that sends its requests through a transport, unless that is nil.
+func NewWithTransport(c *config.Settings, l config.Destination, transport http.RoundTripper) (*Store, error) {
 	options := optionsOf(c, l)
+	options.Transport = transport
 	var encryptionErr error
 	options.S3.Encryption, encryptionErr = serverSideEncryption(c)
 	connection, connectionErr := buckets.Open(options)

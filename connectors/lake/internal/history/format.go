@@ -18,6 +18,8 @@ import (
 type Options struct {
 	Version   string        // of the connector, which the files name
 	Freshness time.Duration // how long a change waits for its file; 0: 10 seconds
+
+	Traffic *replica.Traffic // counts the requests to the bucket; nil for a folder
 }
 
 // format has what the targets for a folder and for a bucket have in common.
@@ -27,7 +29,7 @@ type format struct{ Options }
 func (f format) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 255, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true,
-		BatchBytes: 64 << 20, Linger: cmp.Or(f.Freshness, 10*time.Second),
+		BatchBytes: 64 << 20, Linger: cmp.Or(f.Freshness, 10*time.Second), Traffic: f.Traffic,
 	}
 }
 
