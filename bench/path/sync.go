@@ -35,6 +35,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sftp-sink":         sftpSinkSection,
 	"sync-lakes":        loadIntoOtherLakes,
 	"sync-queries":      lakeQueriesSection,
+	"sync-bucket":       bucketSection,
 	"sync-copy":         copySection,
 	"sync-poll":         pollingSection,
 	"sync-start":        startSection,

@@ -22,17 +22,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/penstockio/penstock/bench/lakeproxy"
 	"github.com/penstockio/penstock/bench/process"
 	"github.com/penstockio/penstock/bench/stats"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
-const (
-	lakeBatchRows, lakeBatchInterval = 200, 100 * time.Millisecond
-
-	// These are the list prices of S3 Standard in us-east-1. A listing costs as much as a write, and a deletion nothing.
-	dollarsPerWrite, dollarsPerRead = 0.005 / 1000, 0.0004 / 1000
-)
+const lakeBatchRows, lakeBatchInterval = 200, 100 * time.Millisecond
 
 // lakeQueriesSection keeps two Iceberg tables in MinIO equal to one table whose rows are updated at random. One has the
 // default layout, and one has sort_by. Both pipelines follow the updates at once, and everything else is measured alone.
@@ -54,7 +50,7 @@ func lakeQueriesSection(rows, _ int) (err error) {
 	defer store.Remove()
 	readers := newCountingProxy(store)
 	defer readers.Close()
-	if err := connectDuckDB(store, readers); err != nil {
+	if err := connectDuckDB(store, readers.URL); err != nil {
 		return err
 	}
 	if err := createPostgresTable(source, rows); err != nil {
@@ -123,7 +119,7 @@ func newCountingProxy(store *testenv.MinIO) *countingProxy {
 	return p
 }
 
-func connectDuckDB(store *testenv.MinIO, through *countingProxy) error {
+func connectDuckDB(store *testenv.MinIO, endpoint string) error {
 	if output, err := exec.Command(filepath.Join(testenv.Root(), "tools/deps.sh"), "duckdb-s3").CombinedOutput(); err != nil {
 		return fmt.Errorf("installing DuckDB's extension for S3: %w: %s", err, output)
 	}
@@ -131,9 +127,9 @@ func connectDuckDB(store *testenv.MinIO, through *countingProxy) error {
 
 	err := os.Setenv("AWS_EC2_METADATA_DISABLED", "true") // for pyarrow
 	if err == nil {
-		_, err = testenv.DuckDB(fmt.Sprintf("LOAD '%s'; SET enable_external_file_cache = false; CREATE SECRET (TYPE s3, KEY_ID '%s', "+
-			"SECRET '%s', REGION 'us-east-1', ENDPOINT '%s', URL_STYLE 'path', USE_SSL false)",
-			strings.Join(extensions, ""), store.AccessKey, store.SecretKey, through.Listener.Addr()))
+		_, err = testenv.DuckDB(fmt.Sprintf("LOAD '%s'; SET enable_external_file_cache = false; CREATE OR REPLACE SECRET (TYPE s3, "+
+			"KEY_ID '%s', SECRET '%s', REGION 'us-east-1', ENDPOINT '%s', URL_STYLE 'path', USE_SSL false)",
+			strings.Join(extensions, ""), store.AccessKey, store.SecretKey, strings.TrimPrefix(endpoint, "http://")))
 	}
 	return err
 }
@@ -400,7 +396,7 @@ func (f *lakeFollower) print(committed []time.Time) {
 	writes, reads := float64(w.writes.Load()), float64(w.reads.Load())
 	fmt.Printf("  %s, for each changed row: %.0f bytes written and %.5f requests; the requests of a month cost $%.2f\n",
 		f.name, float64(w.bytesWritten.Load())/changed, (writes+reads)/changed,
-		(writes*dollarsPerWrite+reads*dollarsPerRead)*30*24/hours)
+		(writes*lakeproxy.DollarsPerWrite+reads*lakeproxy.DollarsPerRead)*30*24/hours)
 }
 
 const copyWithPyIceberg = `

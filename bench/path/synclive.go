@@ -19,7 +19,8 @@ import (
 	"github.com/penstockio/penstock/bench/process"
 )
 
-var cpuWindow = flag.Duration("window", time.Minute, "for how long the sections sync-tenants and sync-steady measure CPU")
+var cpuWindow = flag.Duration("window", time.Minute, "for how long the sections sync-tenants and sync-steady measure CPU. "+
+	"In sync-bucket it is the last part of -length that counts, by default all of it")
 
 // settlingTime passes between the start of a pipeline and a measurement of its CPU.
 const settlingTime = 8 * time.Second

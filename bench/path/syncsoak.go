@@ -25,7 +25,8 @@ const (
 )
 
 var soakLength = flag.Duration("length", fullSoakLength,
-	"for how long the section sync-soak writes. A shorter run is a trial, which growth does not fail")
+	"for how long the section sync-soak writes. A shorter run is a trial, which growth does not fail. "+
+		"It also sets the length of sync-bucket, by default 10 minutes")
 
 // The age of orphans is the lowest that the sink allows.
 const soakPipeline = `name: shop
