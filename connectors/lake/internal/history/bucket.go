@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/internal/buckets"
+	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/connectors/internal/inflight"
 	"github.com/penstockio/penstock/internal/objstore"
 )
@@ -23,11 +26,22 @@ import (
 type BucketTarget struct {
 	format
 	bucket *buckets.Connection
+
+	// published has, by replica.Name, the first file of the last state whose files are known to have their names. A state is still
+	// read for each step, and such a file has a random name, so this can't be stale.
+	published sync.Map
 }
 
 // NewInBucket returns the target for the location of a connection.
 func NewInBucket(bucket *buckets.Connection, o Options) *BucketTarget {
 	return &BucketTarget{format: format{o}, bucket: bucket}
+}
+
+// Traits lets the steps of several tables overlap, since they mostly wait for the store.
+func (t *BucketTarget) Traits() replica.Traits {
+	traits := t.format.Traits()
+	traits.Concurrency = 16
+	return traits
 }
 
 // bucketState is the content of a state's object.
@@ -90,7 +104,7 @@ func (t *BucketTarget) readState(ctx context.Context, name replica.Name) (bucket
 	case s.MovedFrom != nil:
 		return s, t.completeRename(ctx, *s.MovedFrom, name)
 	}
-	return s, t.publish(ctx, name, s.storedState)
+	return s, t.publish(ctx, name, s.storedState, t.bucket.Stat)
 }
 
 // writeState stores a state in the place of the version that it has.
@@ -128,18 +142,31 @@ func (t *BucketTarget) move(ctx context.Context, from objstore.Object, to string
 	return t.bucket.Delete(ctx, from.Name)
 }
 
-// publish shows readers the files that a state has committed, as far as that is not done.
-func (t *BucketTarget) publish(ctx context.Context, name replica.Name, s storedState) error {
-	for i, file := range s.Loaded {
-		object, err := t.bucket.Stat(ctx, t.loadFolder(name)+path.Base(file))
+// statFunc describes an object.
+type statFunc func(ctx context.Context, name string) (objstore.Object, error)
+
+// publish shows readers the files that a state has committed, as far as that is not done. It copies only those that stat finds,
+// since a copy is charged like a write even if it fails.
+func (t *BucketTarget) publish(ctx context.Context, name replica.Name, s storedState, stat statFunc) error {
+	if first, _ := t.published.Load(name); len(s.Loaded) == 0 || first == s.Loaded[0] {
+		return nil
+	}
+
+	indexes := make([]int, len(s.Loaded))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	err := filestore.ForEach(indexes, func(i int) error {
+		object, err := stat(ctx, t.loadFolder(name)+path.Base(s.Loaded[i]))
 		if err == nil {
 			err = t.move(ctx, object, t.folder(name)+loadedName(s.Revision, i))
 		}
-		if objstore.UnlessMissing(err) != nil {
-			return err
-		}
+		return objstore.UnlessMissing(err)
+	})
+	if err == nil {
+		t.published.Store(name, s.Loaded[0])
 	}
-	return nil
+	return err
 }
 
 // Inspect takes a folder without objects for none.
@@ -185,14 +212,15 @@ func (t *BucketTarget) commit(ctx context.Context, s *replica.Step, plan func() 
 	if err := t.writeState(ctx, name, after); err != nil {
 		return err
 	}
-	if err := t.publish(ctx, name, after.storedState); err != nil {
+	isThere := func(_ context.Context, name string) (objstore.Object, error) { return objstore.Object{Name: name}, nil }
+	if err := t.publish(ctx, name, after.storedState, isThere); err != nil {
 		return err
 	}
 
-	for _, object := range leftOver {
+	return filestore.ForEach(leftOver, func(object objstore.Object) error {
 		_ = t.bucket.Delete(ctx, object.Name) // or else it stays until the next load has ended
-	}
-	return nil
+		return nil
+	})
 }
 
 // commitFile commits a step with one file.
@@ -284,12 +312,12 @@ func (t *BucketTarget) completeRename(ctx context.Context, from, to replica.Name
 	if err != nil && !errors.Is(err, replica.ErrConflict) {
 		return err
 	}
-	for _, object := range objects {
-		if object.Name != t.stateObject(from) {
-			if err := t.move(ctx, object, t.folder(to)+path.Base(object.Name)); err != nil {
-				return err
-			}
-		}
+	objects = slices.DeleteFunc(objects, func(object objstore.Object) bool { return object.Name == t.stateObject(from) })
+	err = filestore.ForEach(objects, func(object objstore.Object) error {
+		return t.move(ctx, object, t.folder(to)+path.Base(object.Name))
+	})
+	if err != nil {
+		return err
 	}
 
 	request, cancel := inflight.WithGrace(ctx) // a new table may get the former name at once

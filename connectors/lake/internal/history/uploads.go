@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/internal/objstore"
 )
@@ -124,13 +125,12 @@ func (t *BucketTarget) CommitRanges(ctx context.Context, s *replica.Step, receip
 	}
 
 	return t.commit(ctx, s, func() ([]string, error) {
-		for _, name := range files {
-			if _, err := t.bucket.Stat(ctx, t.loadFolder(s.Table.Name)+path.Base(name)); errors.Is(err, objstore.ErrNotExist) {
-				return nil, errLostFile
-			} else if err != nil {
-				return nil, err
+		return files, filestore.ForEach(files, func(name string) error {
+			_, err := t.bucket.Stat(ctx, t.loadFolder(s.Table.Name)+path.Base(name))
+			if errors.Is(err, objstore.ErrNotExist) {
+				return errLostFile
 			}
-		}
-		return files, nil
+			return err
+		})
 	})
 }
