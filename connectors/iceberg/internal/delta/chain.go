@@ -25,6 +25,7 @@ const (
 type chain struct {
 	isBroken bool
 
+	grewAt    time.Time // when the last commit was written or first read
 	checkedAt time.Time
 	atCheck   int64 // the number of commits at that time
 	settled   int64 // the commits before this one were old enough when they were checked
@@ -36,7 +37,7 @@ func (l *tableLog) checkChainIfDue(ctx context.Context) error {
 	if c.isBroken || time.Since(c.checkedAt) < checkInterval {
 		return nil
 	}
-	first := c.settled
+	first, isLastOld := c.settled, time.Since(c.grewAt) >= 2*checkInterval // with a margin, since Load has read it a moment ago
 	if c.checkedAt.IsZero() || first > l.commits {
 		first = max(l.commits-checkedAtStart, 0)
 	}
@@ -63,6 +64,9 @@ func (l *tableLog) checkChainIfDue(ctx context.Context) error {
 	}
 
 	c.checkedAt, c.atCheck, c.settled = time.Now(), l.commits, max(c.atCheck-1, first)
+	if isLastOld { // so a table that commits seldom reads no commit again
+		c.settled = l.commits
+	}
 	return nil
 }
 

@@ -3,8 +3,11 @@ package delta
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"regexp"
 	"strconv"
 	"strings"
@@ -102,7 +105,15 @@ func (l *tableLog) checkpointIfDue(ctx context.Context) error {
 	if l.commits-max(l.checkpointed, 1) < interval && !l.needsCheckpoint {
 		return nil
 	}
-	return l.checkpoint(ctx)
+	if err := l.checkpoint(ctx); err != nil || l.lastHash == sha256.Sum256(nil) {
+		return err
+	}
+
+	// If the table was dropped meanwhile, the checkpoint alone would bring it back.
+	if _, err := l.log.Read(ctx, commitName(l.commits-1)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errors.Join(l.log.Remove(ctx, lastCheckpointName), l.log.Remove(ctx, checkpointName(l.commits-1)))
 }
 
 // checkpoint writes the snapshot as one Parquet file.

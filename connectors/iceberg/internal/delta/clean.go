@@ -35,18 +35,27 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 	}
 
 	expiry := now.Add(-max(retention, logtables.MinOrphanAge))
-	err = filestore.RemoveFiles(ctx, l.folder, "", func(e filestore.Entry) bool {
+	entries, err := l.folder.List(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	var unneeded []string
+	for _, e := range entries {
 		isOurs := strings.HasSuffix(e.Name, dataSuffix) || strings.HasPrefix(e.Name, vectorPrefix) || e.IsUnfinished()
 		isAwaited := v.IsLoading() && strings.HasSuffix(e.Name, loadSuffix)
-		return isOurs && !isNeeded[e.Name] && !isAwaited && e.Modified.Before(expiry)
-	})
+		if isOurs && !isNeeded[e.Name] && !isAwaited && e.Modified.Before(expiry) {
+			unneeded = append(unneeded, e.Name)
+		}
+	}
+
+	err = filestore.RemoveEach(ctx, l.folder, unneeded)
 	if err != nil || strings.EqualFold(l.metadata.Configuration["delta.enableExpiredLogCleanup"], "false") {
 		return err
 	}
 	return l.cleanLog(ctx, now.Add(-max(l.metadata.retention(logRetentionProperty, 30*day), logtables.MinOrphanAge)))
 }
 
-// cleanLog removes what comes before the last checkpoint that is older than a time.
+// cleanLog removes what comes before the last checkpoint that is older than a time. The order matters, see logtables.NextEntry.
 func (l *tableLog) cleanLog(ctx context.Context, expiry time.Time) error {
 	entries, err := l.log.List(ctx, "", "")
 	if err != nil {
@@ -91,12 +100,14 @@ func (l *tableLog) DropHistory(ctx context.Context) error {
 	for _, a := range l.files {
 		isNeeded[a.file.Path] = true
 	}
+	var unneeded []string
 	for _, r := range l.tombstones {
 		if path, err := localPath(r.Path); err == nil && !isNeeded[path] {
-			if err := l.folder.Remove(ctx, path); err != nil {
-				return err
-			}
+			unneeded = append(unneeded, path)
 		}
+	}
+	if err := filestore.RemoveEach(ctx, l.folder, unneeded); err != nil {
+		return err
 	}
 
 	if err := l.checkpoint(ctx); err != nil {

@@ -2,16 +2,17 @@ package delta
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	parquetmetadata "github.com/apache/arrow-go/v18/parquet/metadata"
@@ -42,7 +43,11 @@ func (*tableLog) NewFile(c *logtables.Contents, _ time.Time, _ *logtables.File) 
 // Commit writes the differences between two versions as the next file of the log.
 func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logtables.Operation) error {
 	now := time.Now().UnixMilli()
-	ofFiles, err := l.fileActions(ctx, next, op, now)
+	vectors := newVectorFile()
+	ofFiles, err := l.fileActions(next, op, now, vectors)
+	if err == nil && !vectors.isEmpty() {
+		err = filestore.Write(ctx, l.folder, vectors.path(), vectors.contents)
+	}
 	if err != nil {
 		return err
 	}
@@ -57,13 +62,16 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 		}
 	}
 	if err := l.writeNext(ctx, text.Bytes()); err != nil {
+		if errors.Is(err, fs.ErrExist) && !vectors.isEmpty() {
+			_ = l.folder.Remove(ctx, vectors.path()) // or else Clean finds it
+		}
 		return fmt.Errorf("committing version %d of %s: %w", l.commits, l.folder.URL(), err)
 	}
 
 	for _, a := range actions {
 		l.apply(a)
 	}
-	l.commits, l.lastHash = l.commits+1, sha256.Sum256(text.Bytes())
+	l.noteCommit(text.Bytes())
 	if isReset {
 		l.chain.isBroken = false
 	}
@@ -73,15 +81,22 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 
 // writeNext writes the next commit. A log that has lost the last one since it was loaded counts as changed by another writer.
 func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
-	check := func() error {
-		if hadLastCommit := l.commits > 0 && l.lastHash != sha256.Sum256(nil); hadLastCommit {
-			if isIntact, _, err := l.hasLastCommit(ctx); !isIntact {
-				return cmp.Or(err, fs.ErrExist)
-			}
+	next := logtables.NextEntry{Log: l.log, Name: commitName(l.commits), Text: text}
+	next.HasBase = func() (bool, error) {
+		if l.commits == 0 || l.lastHash == sha256.Sum256(nil) {
+			return true, nil
 		}
-		return nil
+		isIntact, _, err := l.hasLastCommit(ctx)
+		return isIntact, err
 	}
-	return logtables.CheckedWrite(check, func() error { return filestore.WriteNew(ctx, l.log, commitName(l.commits), text) })
+	next.MayCount = func() (bool, error) { // the base was overwritten, or a checkpoint stands for it
+		entries, err := l.log.List(ctx, "", fmt.Sprintf("%020d", l.commits-1))
+		return slices.ContainsFunc(entries, func(e filestore.Entry) bool {
+			_, rest, isNumbered := splitName(e.Name)
+			return e.Name == commitName(l.commits-1) || isNumbered && strings.HasPrefix(rest, "checkpoint.")
+		}), err
+	}
+	return next.Write(ctx)
 }
 
 func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {
@@ -153,8 +168,8 @@ func textOf(value any) string {
 	return string(text)
 }
 
-// fileActions returns what removes and adds the files of a version. It writes their deletion vectors.
-func (l *tableLog) fileActions(ctx context.Context, next *logtables.Version, op logtables.Operation, now int64) ([]*action, error) {
+// fileActions returns what removes and adds the files of a version. It adds their deletion vectors to a file.
+func (l *tableLog) fileActions(next *logtables.Version, op logtables.Operation, now int64, vectors *vectorFile) ([]*action, error) {
 	var actions []*action
 	changesData, none, removed := op != logtables.Compact, map[string]string{}, map[string]*add{}
 	for _, a := range l.files {
@@ -171,7 +186,6 @@ func (l *tableLog) fileActions(ctx context.Context, next *logtables.Version, op 
 		}})
 	}
 
-	vectors := newVectorFile()
 	for _, path := range slices.Sorted(maps.Keys(next.Files)) {
 		f := next.Files[path]
 		if l.version.Files[path] == f {
@@ -191,5 +205,5 @@ func (l *tableLog) fileActions(ctx context.Context, next *logtables.Version, op 
 		}
 		actions = append(actions, &action{Add: a})
 	}
-	return actions, vectors.write(ctx, l.folder)
+	return actions, nil
 }

@@ -104,13 +104,9 @@ func (f *vectorFile) add(positions *roaring.Bitmap) *vector {
 	return v
 }
 
-// write writes the file, unless it has no vector.
-func (f *vectorFile) write(ctx context.Context, folder filestore.Store) error {
-	if len(f.contents) == 1 {
-		return nil
-	}
-	return filestore.Write(ctx, folder, (&vector{Storage: inFile, Location: f.location}).path(), f.contents)
-}
+func (f *vectorFile) isEmpty() bool { return len(f.contents) == 1 }
+
+func (f *vectorFile) path() string { return (&vector{Storage: inFile, Location: f.location}).path() }
 
 // Z85 has five of these digits for four bytes.
 const z85Digits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#"

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
@@ -89,6 +90,18 @@ func (s *snapshot) apply(a *action) {
 	}
 }
 
+// MemoryBytes counts the files and the tombstones.
+func (s *snapshot) MemoryBytes() int64 {
+	const bytesPerFile, bytesPerTombstone = 1 << 10, 400 // without statistics and vectors
+	size := int64(len(s.tombstones)) * bytesPerTombstone
+	for _, a := range s.files {
+		if size += bytesPerFile + int64(len(a.Stats)); a.Vector != nil {
+			size += int64(a.Vector.Size)
+		}
+	}
+	return size
+}
+
 // Load reads the commits since the last call, or else the whole log.
 func (l *tableLog) Load(ctx context.Context) (_ *logtables.Version, err error) {
 	if err = l.catchUp(ctx); err != nil {
@@ -123,7 +136,7 @@ func (l *tableLog) catchUp(ctx context.Context) error {
 	if isSameTable := before != nil && l.metadata != nil && before.ID == l.metadata.ID; isSameTable {
 		l.chain.isBroken = l.chain.isBroken || isOther
 	} else if before != nil {
-		l.chain = chain{}
+		l.chain = chain{grewAt: l.chain.grewAt}
 	}
 	return nil
 }
@@ -144,8 +157,13 @@ func (l *tableLog) readCommits(ctx context.Context, listed int64) error {
 		if err := parseCommit(text, l.apply); err != nil {
 			return fmt.Errorf("version %d is damaged: %w. Restore that file, or remove the table's folder", l.commits, err)
 		}
-		l.commits, l.lastHash = l.commits+1, sha256.Sum256(text)
+		l.noteCommit(text)
 	}
+}
+
+// noteCommit counts a commit whose actions are applied.
+func (l *tableLog) noteCommit(text []byte) {
+	l.commits, l.lastHash, l.chain.grewAt = l.commits+1, sha256.Sum256(text), time.Now()
 }
 
 func parseCommit(text []byte, visit func(*action)) error {
@@ -175,7 +193,7 @@ func (l *tableLog) hasLastCommit(ctx context.Context) (isIntact, isOther bool, e
 
 // startOver reads the newest checkpoint, if there is one. It returns how many commits the log has had.
 func (l *tableLog) startOver(ctx context.Context) (commits int64, err error) {
-	l.snapshot = newSnapshot()
+	l.snapshot, l.chain.grewAt = newSnapshot(), time.Now()
 	entries, err := l.log.List(ctx, "", "")
 	if err != nil {
 		return 0, err
@@ -243,13 +261,22 @@ func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err er
 	}
 	v.AllowsVectors = l.metadata.isTrue(vectorsProperty) && slices.Contains(l.protocol.WriterFeatures, vectorsFeature)
 
-	v.Files = make(map[string]*logtables.File, len(l.files))
+	var unread []*add
 	for _, a := range l.files {
 		if a.file == nil {
-			if a.file, err = l.fileOf(ctx, a, v.Columns); err != nil {
-				return nil, err
-			}
+			unread = append(unread, a)
 		}
+	}
+	err = filestore.ForEach(unread, func(a *add) (err error) {
+		a.file, err = l.fileOf(ctx, a, v.Columns)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	v.Files = make(map[string]*logtables.File, len(l.files))
+	for _, a := range l.files {
 		v.Files[a.file.Path] = a.file
 	}
 	return v, nil

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
 
+const cleanSuffix = ".clean"
+
 const cleanSchema = `{"type":"record","name":"HoodieCleanMetadata","namespace":"org.apache.hudi.avro.model","fields":[` +
 	`{"name":"startCleanTime","type":"string"},{"name":"timeTakenInMillis","type":"long"},{"name":"totalFilesDeleted","type":"int"},` +
 	`{"name":"earliestCommitToRetain","type":"string"},` +
@@ -26,5 +28,5 @@ func (l *tableLog) announceClean(ctx context.Context, earliest string) error {
 
 	file := number(text(text(number([]byte("Obj\x01"), 1), "avro.schema"), cleanSchema), 0)
 	file = append(text(number(append(file, marker...), 1), string(record)), marker...)
-	return filestore.Write(ctx, l.folder, path.Join(timelineFolder, earliest+".clean"), file)
+	return filestore.Write(ctx, l.folder, path.Join(timelineFolder, earliest+cleanSuffix), file)
 }

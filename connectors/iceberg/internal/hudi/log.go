@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 const (
@@ -49,7 +50,13 @@ type tableLog struct {
 	number int64 // of the last entry; the first has 1
 	text   []byte
 	last   *entry // nil if there is none
+
+	isPublished bool   // the last entry, and nothing else was seen on the timeline after it
+	properties  []byte // as they are stored; nil if that is not known
 }
+
+// MemoryBytes counts the last entry, as text and parsed.
+func (l *tableLog) MemoryBytes() int64 { return 3 * int64(len(l.text)) }
 
 // Load reads the last entry, and publishes it if that is not done (I2).
 func (l *tableLog) Load(ctx context.Context) (*logtables.Version, error) {
@@ -63,12 +70,13 @@ func (l *tableLog) Load(ctx context.Context) (*logtables.Version, error) {
 }
 
 func (l *tableLog) catchUp(ctx context.Context) error {
-	// The timeline is listed first. So each instant of another task in it is in the log too.
-	var known string
-	if l.last != nil {
-		known = l.last.Instant
+	if isCurrent, err := l.isCurrent(ctx); err != nil || isCurrent {
+		return err
 	}
-	timeline, err := l.folder.List(ctx, timelineFolder, known)
+	l.isPublished, l.properties = false, nil
+
+	// The timeline is listed first. So each instant of another task in it is in the log too.
+	timeline, err := l.listTimeline(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,19 +84,56 @@ func (l *tableLog) catchUp(ctx context.Context) error {
 		return err
 	}
 
-	isPublished := l.last == nil || l.last.Commit == nil
-	for _, e := range timeline {
-		instant, isInstant := instantIn(e.Name)
-		if l.last == nil && (isInstant || e.Name == propertiesName) || isInstant && instant > l.last.Instant {
-			return fmt.Errorf("another program has written %s/%s, but the sink must be the table's only writer. "+
-				"Remove the table's folder, or write into another one", timelineFolder, e.Name)
-		}
-		isPublished = isPublished || e.Name == l.last.Instant+"."+l.last.Commit.Action
+	if name := l.unknownIn(timeline); name != "" {
+		return fmt.Errorf("another program has written %s/%s, but the sink must be the table's only writer. "+
+			"Remove the table's folder, or write into another one", timelineFolder, name)
 	}
-	if isPublished {
+	if l.isPublished = l.isCompleteIn(timeline); l.isPublished {
 		return nil
 	}
 	return l.publish(ctx)
+}
+
+// isCurrent reports whether the log still ends with the entry that was published last. It lists nothing.
+func (l *tableLog) isCurrent(ctx context.Context) (bool, error) {
+	if l.last == nil || !l.isPublished {
+		return false, nil
+	}
+	if _, err := l.log.Read(ctx, entryName(l.number+1)); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	return l.hasLast(ctx) // if the next entry has expired, this one has done so before
+}
+
+// hasLast reports whether the log still has the entry that was read or written last.
+func (l *tableLog) hasLast(ctx context.Context) (bool, error) {
+	text, err := l.log.Read(ctx, entryName(l.number))
+	return err == nil && bytes.Equal(text, l.text), objstore.UnlessMissing(err)
+}
+
+// listTimeline returns the files of the timeline from the last instant on.
+func (l *tableLog) listTimeline(ctx context.Context) ([]filestore.Entry, error) {
+	return l.folder.List(ctx, timelineFolder, cmp.Or(l.last, &entry{}).Instant)
+}
+
+// unknownIn returns a file of the timeline that the last entry does not account for, or "".
+func (l *tableLog) unknownIn(timeline []filestore.Entry) string {
+	for _, e := range timeline {
+		instant, isInstant := instantIn(e.Name)
+		if l.last == nil && (isInstant || e.Name == propertiesName) || isInstant && instant > l.last.Instant {
+			return e.Name
+		}
+	}
+	return ""
+}
+
+// isCompleteIn reports whether the timeline shows readers all that the last entry changes for them.
+func (l *tableLog) isCompleteIn(timeline []filestore.Entry) bool {
+	return l.last == nil || l.last.Commit == nil || hasFile(timeline, l.last.Instant+"."+l.last.Commit.Action)
+}
+
+func hasFile(entries []filestore.Entry, name string) bool {
+	return slices.ContainsFunc(entries, func(e filestore.Entry) bool { return e.Name == name })
 }
 
 // instantIn returns the instant in the name of a file of the timeline.
@@ -171,27 +216,52 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 
 // writeNext writes the next entry. A log that has lost the last one since it was loaded counts as changed by another writer.
 func (l *tableLog) writeNext(ctx context.Context, text []byte) error {
-	check := func() error {
-		if l.number > 0 {
-			if entries, err := l.listLog(ctx, entryName(l.number-1)); len(entries) == 0 || entries[0].Name != entryName(l.number) {
-				return cmp.Or(err, fs.ErrExist)
-			}
-		}
-		return nil
+	next := logtables.NextEntry{Log: l.log, Name: entryName(l.number + 1), Text: text}
+	if l.last == nil {
+		return filestore.WriteNew(ctx, l.log, next.Name, text)
 	}
-	return logtables.CheckedWrite(check, func() error { return filestore.WriteNew(ctx, l.log, entryName(l.number+1), text) })
+	if err := l.checkTimeline(ctx); err != nil {
+		return err
+	}
+
+	next.HasBase = func() (bool, error) { return l.hasLast(ctx) }
+	next.MayCount = func() (bool, error) { // an entry expires only after a cleaning has been announced
+		timeline, err := l.listTimeline(ctx)
+		return slices.ContainsFunc(timeline, func(e filestore.Entry) bool { return path.Ext(e.Name) == cleanSuffix }), err
+	}
+	return next.Write(ctx)
+}
+
+// checkTimeline returns fs.ErrExist unless the timeline is as the last entry has left it. The next load then finds out why.
+//
+// Hudi's own writers leave no trace under a name that is known beforehand, so this takes a listing. It can't be put off either:
+// the next instant would hide theirs, and might replace their files.
+func (l *tableLog) checkTimeline(ctx context.Context) error {
+	timeline, err := l.listTimeline(ctx)
+	if err != nil {
+		return err
+	}
+	if !hasFile(timeline, propertiesName) {
+		l.properties = nil
+	}
+	if l.isPublished = l.unknownIn(timeline) == "" && l.isCompleteIn(timeline); !l.isPublished {
+		return fs.ErrExist
+	}
+	return nil
 }
 
 // Clean removes the entries that are older than the retention, with their instants and the files that they have replaced.
 func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
+	l.isPublished = false // so that the load looks at the timeline
 	v, err := l.Load(ctx)
 	if err != nil || !v.Exists() {
 		return err
 	}
-	entries, err := l.listLog(ctx, "")
+	inLog, err := l.log.List(ctx, "", "")
 	if err != nil {
 		return err
 	}
+	entries := slices.DeleteFunc(slices.Clone(inLog), filestore.Entry.IsUnfinished)
 
 	expired := slices.IndexFunc(entries, func(file filestore.Entry) bool {
 		return file.Name >= entryName(l.number) || file.Modified.After(now.Add(-l.retention))
@@ -213,7 +283,12 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 		filestore.RemoveFiles(ctx, l.folder, pendingFolder, func(e filestore.Entry) bool {
 			return isOrphan(e) && !v.IsLoading() // which it is while it has staged files
 		}),
-		filestore.RemoveFiles(ctx, l.log, "", isLeftOver),
+		filestore.ForEach(inLog, func(e filestore.Entry) error {
+			if !isLeftOver(e) {
+				return nil
+			}
+			return l.log.Remove(ctx, e.Name)
+		}),
 	)
 }
 
@@ -230,16 +305,18 @@ func (l *tableLog) expire(ctx context.Context, files []filestore.Entry) (instant
 		return "", err
 	}
 
-	for _, file := range files {
+	err = filestore.ForEach(files, func(file filestore.Entry) error {
 		e, err := l.readEntry(ctx, file.Name)
-		if err != nil {
-			return "", err
+		if err != nil || e.Commit == nil {
+			return err
 		}
-		for _, removed := range cmp.Or(e.Commit, &commit{}).Removed {
-			if err := l.folder.Remove(ctx, path.Base(removed)); err != nil {
-				return "", err
-			}
-		}
+		return filestore.ForEach(e.Commit.Removed, func(name string) error { return l.folder.Remove(ctx, path.Base(name)) })
+	})
+	if err != nil {
+		return "", err
+	}
+
+	for _, file := range files { // in their order, see logtables.NextEntry
 		if err := l.log.Remove(ctx, file.Name); err != nil {
 			return "", err
 		}

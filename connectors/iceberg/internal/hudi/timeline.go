@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
@@ -79,10 +80,32 @@ func (c *commit) replacedGroups() (groups []string) {
 
 // publish shows the last entry to readers.
 func (l *tableLog) publish(ctx context.Context) error {
-	if err := l.writeInstant(ctx); err != nil {
+	err := l.writeInstant(ctx)
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = cmp.Or(l.undoIfDropped(ctx), err)
+	}
+	if l.isPublished = err == nil; err != nil {
 		return fmt.Errorf("publishing instant %s of %s: %w", l.last.Instant, l.folder.URL(), err)
 	}
 	return nil
+}
+
+// undoIfDropped removes what was published after a drop of the table. It would pass for the work of another program.
+func (l *tableLog) undoIfDropped(ctx context.Context) error {
+	if hasLast, err := l.hasLast(ctx); err != nil || hasLast {
+		return err
+	}
+	if entries, err := l.listLog(ctx, ""); err != nil || len(entries) > 0 { // it has only expired
+		return err
+	}
+
+	err := filestore.RemoveFiles(ctx, l.folder, timelineFolder, func(e filestore.Entry) bool {
+		return strings.HasPrefix(e.Name, l.last.Instant+".") || e.Name == propertiesName
+	})
+	if err == nil {
+		err = filestore.RemoveEach(ctx, l.folder, append(slices.Collect(maps.Keys(l.last.Commit.Added)), partitionName))
+	}
+	return cmp.Or(err, connectapi.Retry(errors.New("somebody has dropped the table"), 0))
 }
 
 func (l *tableLog) writeInstant(ctx context.Context) error {
@@ -93,15 +116,17 @@ func (l *tableLog) writeInstant(ctx context.Context) error {
 
 	prefix := path.Join(timelineFolder, e.Instant)
 	inflight := strings.TrimPrefix("."+c.Action+".inflight", "."+commitAction) // that of a commit does not name its action
-	for _, suffix := range []string{"." + c.Action + ".requested", inflight} {
-		if err := filestore.Write(ctx, l.folder, prefix+suffix, nil); err != nil {
-			return err
-		}
+	err := filestore.ForEach([]string{"." + c.Action + ".requested", inflight}, func(suffix string) error {
+		return filestore.Write(ctx, l.folder, prefix+suffix, nil)
+	})
+	if err != nil {
+		return err
 	}
-	for name, written := range c.Added {
-		if err := l.folder.Move(ctx, written, name); err != nil {
-			return err
-		}
+	err = filestore.ForEach(slices.Collect(maps.Keys(c.Added)), func(name string) error {
+		return l.folder.Move(ctx, c.Added[name], name)
+	})
+	if err != nil {
+		return err
 	}
 
 	text, err := json.Marshal(l.commitMetadata())
@@ -159,13 +184,20 @@ hoodie.datasource.write.drop.partition.columns=false
 		text = fmt.Appendf(text, "hoodie.table.recordkey.fields=%s\n", strings.Join(key, ","))
 	}
 
+	if bytes.Equal(text, l.properties) {
+		return nil
+	}
+
 	location := path.Join(timelineFolder, propertiesName)
 	stored, err := l.folder.Read(ctx, location)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = filestore.Write(ctx, l.folder, partitionName, fmt.Appendf(nil, "commitTime=%s\npartitionDepth=0\n", l.last.Instant))
 	}
-	if err != nil || bytes.Equal(stored, text) {
-		return err
+	if err == nil && !bytes.Equal(stored, text) {
+		err = filestore.Write(ctx, l.folder, location, text)
 	}
-	return filestore.Write(ctx, l.folder, location, text)
+	if err == nil {
+		l.properties = text
+	}
+	return err
 }

@@ -67,6 +67,8 @@ type lake struct {
 	variant
 	folder string
 	root   filestore.Store // the folder, or a bucket in its place
+
+	tableCacheBytes, fileCacheBytes int64
 }
 
 func newLake(t testing.TB, v variant, more ...config) *lake {
@@ -91,6 +93,7 @@ func forEachVariant(t *testing.T, test func(l *lake)) {
 func (l *lake) warehouse() *logtables.Warehouse {
 	return logtables.Open(logtables.Options{
 		Format: l.format, Root: l.root, Log: slog.Default(), IndexFolder: l.config["index.dir"],
+		TableCacheBytes: l.tableCacheBytes, FileCacheBytes: l.fileCacheBytes,
 	})
 }
 

@@ -24,23 +24,24 @@ var zonedTimestamp = connectapi.NewSchema(connectapi.TypeString).Name("io.debezi
 type deltaReplica struct {
 	*lake
 	target *logsink.Replicas
+	table  *replica.Table
 }
 
 func (l *lake) openReplica() deltaReplica {
-	r := deltaReplica{l, &logsink.Replicas{Warehouse: l.warehouse()}}
+	r := deltaReplica{l, &logsink.Replicas{Warehouse: l.warehouse()}, orders.Table()}
 	l.Cleanup(func() { must(l, r.target.Warehouse.Close()) })
 	return r
 }
 
 func (r deltaReplica) inspect() replica.State {
-	_, state, err := r.target.Inspect(r.Context(), orders.Table().Name)
+	_, state, err := r.target.Inspect(r.Context(), r.table.Name)
 	must(r, err)
 	return state
 }
 
 // write commits the revision with a number, and with rows that have some ids.
 func (r deltaReplica) write(revision int64, ids ...int64) error {
-	s := &replica.Step{Table: orders.Table(), State: replica.State{Revision: revision, Data: []byte("{}")}}
+	s := &replica.Step{Table: r.table, State: replica.State{Revision: revision, Data: []byte("{}")}}
 	if revision == 1 {
 		return r.target.Create(r.Context(), s)
 	}

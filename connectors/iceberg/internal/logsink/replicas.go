@@ -36,7 +36,7 @@ func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Stamping:    replica.StampsNulls,
-		Concurrency: 8, // a small commit mostly waits for its files
+		Concurrency: 16, // a small commit mostly waits for its files
 		HasScopes:   true,
 		BatchBytes:  r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
 		Traffic: r.Warehouse.Traffic,

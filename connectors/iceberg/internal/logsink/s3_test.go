@@ -43,8 +43,12 @@ func (s *fakeS3) respondWith(status int) {
 }
 
 func forEachFormatInS3(t *testing.T, test func(*lake, *fakeS3)) {
+	forEachInS3(t, []variant{plainDelta, plainHudi}, test)
+}
+
+func forEachInS3(t *testing.T, some []variant, test func(*lake, *fakeS3)) {
 	t.Setenv("AWS_MAX_ATTEMPTS", "1")
-	for _, v := range []variant{plainDelta, plainHudi} {
+	for _, v := range some {
 		t.Run(v.name, func(t *testing.T) {
 			store := &fakeS3{}
 			store.empty(t)
@@ -55,6 +59,7 @@ func forEachFormatInS3(t *testing.T, test func(*lake, *fakeS3)) {
 				v.locationKey: "s3://lake/tables", "s3.endpoint": server.URL, "s3.access-key-id": "id", "s3.secret-access-key": "hunter2",
 			})
 			l.openBucket()
+			l.fileCacheBytes = 1 << 20
 			test(l, store)
 		})
 	}

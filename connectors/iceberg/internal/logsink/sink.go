@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"math"
 	"path/filepath"
@@ -67,6 +66,9 @@ type Options struct {
 	KeyFields   []string // of the values, in place of the records' keys
 }
 
+// fileCacheBytes bounds the data files that a task keeps. A scanner keeps none, since it must see what the store has.
+const fileCacheBytes = 64 << 20
+
 // Sink returns a connector. It completes the info.
 func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) connectapi.Sink[C] {
 	info.Version, info.Metrics, info.Capabilities.LoadsRanges = "1.0.0", table.TargetMetrics(), true
@@ -78,32 +80,32 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 		}
 	}
 
-	open := func(ctx context.Context, cfg C, log *slog.Logger) (Options, *logtables.Warehouse, error) {
+	open := func(ctx context.Context, cfg C, base logtables.Options) (Options, *logtables.Warehouse, error) {
 		o, err := optionsOf(cfg)
 		if err := errors.Join(err, o.UseTypes(o.Types, columntypes.LakeDigits)); err != nil {
 			return o, nil, err
 		}
-		w, err := o.openWarehouse(ctx, log)
+		w, err := o.openWarehouse(ctx, base)
 		return o, w, err
 	}
 	return connectapi.Sink[C]{
 		Info: info,
 		Validate: func(ctx context.Context, cfg C) error {
-			o, w, err := open(ctx, cfg, nil)
+			o, w, err := open(ctx, cfg, logtables.Options{})
 			if err != nil {
 				return err
 			}
 			return errors.Join(o.checkStore(ctx, w.Root), warnOfIdleKeys[C](o))
 		},
 		Open: func(ctx context.Context, cfg C, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-			o, w, err := open(ctx, cfg, host.Log())
+			o, w, err := open(ctx, cfg, logtables.Options{Log: host.Log(), FileCacheBytes: fileCacheBytes})
 			if err != nil {
 				return nil, err
 			}
 			return o.openTask(ctx, w, host)
 		},
 		OpenScanner: func(ctx context.Context, cfg C) (connectapi.Scanner, error) {
-			o, w, err := open(ctx, cfg, nil)
+			o, w, err := open(ctx, cfg, logtables.Options{})
 			if err != nil {
 				return nil, err
 			}
@@ -138,7 +140,8 @@ func Endpoints(scheme, locationKey string, settings map[string]string) []connect
 	return []connectapi.Endpoint{local, inS3}
 }
 
-func (o Options) openWarehouse(ctx context.Context, log *slog.Logger) (*logtables.Warehouse, error) {
+// openWarehouse completes some options with the settings.
+func (o Options) openWarehouse(ctx context.Context, options logtables.Options) (*logtables.Warehouse, error) {
 	clients := objects.NewClients("")
 	root, err := o.openStore(ctx, clients)
 	if err != nil {
@@ -148,7 +151,7 @@ func (o Options) openWarehouse(ctx context.Context, log *slog.Logger) (*logtable
 		o.IndexFolder = keyindex.DefaultFolder()
 	}
 
-	options := logtables.Options{Format: o.Format, Root: root, Log: log, IndexFolder: o.IndexFolder, Connector: o.Raw["name"]}
+	options.Format, options.Root, options.IndexFolder, options.Connector = o.Format, root, o.IndexFolder, o.Raw["name"]
 	if _, isBucket := root.(filestore.Bucket); isBucket {
 		options.Traffic = clients.Traffic()
 	}

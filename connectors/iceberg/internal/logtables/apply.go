@@ -2,6 +2,7 @@ package logtables
 
 import (
 	"context"
+	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
 
@@ -26,17 +27,15 @@ func (e *Edit) Apply(ctx context.Context, c *Contents, changes *Changes) error {
 	}
 
 	a := application{e, c, changes, make([]bool, changes.Len()), map[int]rows.Row{}}
-	for _, f := range inOrder(c.Files) {
-		switch found := byFile[f]; {
-		case found == nil:
-		case e.AllowsVectors && c == &e.Contents && isMostlyAlive(f, len(found)):
-			err = a.markDeleted(ctx, f, found)
-		default:
-			err = a.replaceRows(ctx, f, found)
+	changed := slices.DeleteFunc(inOrder(c.Files), func(f *File) bool { return byFile[f] == nil })
+	err = e.table.eachFile(ctx, changed, func(f *File) error {
+		if e.AllowsVectors && c == &e.Contents && isMostlyAlive(f, len(byFile[f])) {
+			return a.markDeleted(ctx, f, byFile[f])
 		}
-		if err != nil {
-			return err
-		}
+		return a.replaceRows(ctx, f, byFile[f])
+	})
+	if err != nil {
+		return err
 	}
 	return a.addOtherRows(ctx)
 }

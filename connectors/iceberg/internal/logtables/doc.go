@@ -6,6 +6,9 @@
 // if those are large beside the batch. A file with a changed row is written again (copy-on-write), or gets a deletion vector if the
 // table allows those.
 //
+// A warehouse keeps the newest versions of its tables, and in a bucket their small files. Each load asks the store whether its
+// version is still the newest one, and each commit whether its base still exists, see [NextEntry].
+//
 // # Invariants
 //
 //	I1. A version is committed only on top of the one that it was made from.

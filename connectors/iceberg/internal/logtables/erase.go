@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,27 +18,9 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// PurgeDelay is how long a purge leaves the earlier entries of a log after its own commit. A writer checks that the
-// last entry it knows still exists, and then creates the next one. If a purge removed that next one in between, the
-// writer would take its place unnoticed. So a writer that has needed this long checks again, see [CheckedWrite].
+// PurgeDelay is how long a purge leaves the earlier entries of a log after its own commit. A writer that is about to commit
+// then finds its number taken and tries again. It could not tell otherwise whether its commit counts, see [NextEntry].
 const PurgeDelay = 2 * time.Second
-
-// CheckedWrite calls write if check returns nil. After an error of the second check, the entry may or may not count.
-func CheckedWrite(check, write func() error) error {
-	began := time.Now()
-	if err := check(); err != nil {
-		return err
-	}
-	if err := write(); err != nil || time.Since(began) < PurgeDelay {
-		return err
-	}
-
-	err := check()
-	if errors.Is(err, fs.ErrExist) {
-		return errors.New("the earlier versions of the table were removed during the commit")
-	}
-	return err
-}
 
 // missesPurgedFile reports whether the error of an edit is about a file that a later version has replaced. The edit
 // can then begin again.
@@ -112,6 +95,9 @@ func (t *Table) rewriteFileWithout(ctx context.Context, f *File, s Selection) (i
 		}
 		return row
 	})
+	if err == nil {
+		err = ahead.publish(ctx)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -268,15 +254,8 @@ func (t *Table) Purge(ctx context.Context, s Selection) error {
 			return err
 		}
 	}
-	for _, path := range append(r.files, r.unfinished...) {
-		if v.Files[path] != nil { // it was committed after the listing
-			continue
-		}
-		if err := t.folder.Remove(ctx, path); err != nil {
-			return err
-		}
-	}
-	return nil
+	wasCommitted := func(path string) bool { return v.Files[path] != nil } // after the listing
+	return filestore.RemoveEach(ctx, t.folder, slices.DeleteFunc(append(r.files, r.unfinished...), wasCommitted))
 }
 
 // IsAbandoned reports whether a file of a log is an upload that has begun before the commit of a purge.

@@ -101,6 +101,7 @@ func (w *FileWriter) beginFile() error {
 	}
 
 	w.upload, w.counter, w.rowBytes = upload, countingWriter{out: upload}, 0
+	w.counter.keeps = w.edit.table.warehouse.FileCacheBytes > 0
 	w.buffered = bufio.NewWriterSize(&w.counter, 64<<10)
 	w.parquet, err = rows.NewWriter(w.buffered, w.plan.Columns.Layout(), parquetwrite.Zstd)
 	if err == nil && w.orderID != "" {
@@ -118,19 +119,28 @@ func (w *FileWriter) Flush(ctx context.Context) error {
 	return w.endFile(ctx)
 }
 
-// endFile ends the present file, if there is one, and adds it to the contents.
+// endFile ends the present file, if there is one, and adds it to the contents. In a bucket, a file that replaces another waits
+// for more, so that their uploads overlap.
 func (w *FileWriter) endFile(ctx context.Context) error {
-	if w.upload == nil {
-		return nil
+	if w.upload != nil {
+		if err := w.finishFile(); err != nil {
+			return err
+		}
 	}
+
+	if e := w.edit; w.replaces == nil || !e.table.warehouse.isInBucket || len(e.uploads) >= filestore.MaxOverlap {
+		return e.publish(ctx)
+	}
+	return nil
+}
+
+// finishFile hands the present file over to the edit.
+func (w *FileWriter) finishFile() error {
 	defer w.closeFile()
 
 	footer, err := w.parquet.Finish()
 	if err == nil {
 		err = w.buffered.Flush()
-	}
-	if err == nil {
-		err = w.upload.Publish(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", w.plan.Path, err)
@@ -144,7 +154,36 @@ func (w *FileWriter) endFile(ctx context.Context) error {
 		w.edit.table.warehouse.keyRanges.Add(path.Base(f.Path), w.keyRange)
 	}
 	w.contents.Files[f.Path], w.edit.written = f, append(w.edit.written, f.Path)
+	if w.counter.keeps {
+		w.edit.table.keep(f, w.counter.kept)
+	}
+	w.edit.uploads = append(w.edit.uploads, upload{w.upload, f.Path})
+	w.upload = nil
 	return nil
+}
+
+// upload is a complete file that is not in the store yet.
+type upload struct {
+	filestore.Upload
+	path string
+}
+
+// publish stores the files that wait for it.
+func (e *Edit) publish(ctx context.Context) error {
+	defer e.closeUploads()
+	return filestore.ForEach(e.uploads, func(u upload) error {
+		if err := u.Publish(ctx); err != nil {
+			return fmt.Errorf("writing %s: %w", u.path, err)
+		}
+		return nil
+	})
+}
+
+func (e *Edit) closeUploads() {
+	for _, u := range e.uploads {
+		u.Close()
+	}
+	e.uploads = nil
 }
 
 // Close discards the rows since the last file.
@@ -156,18 +195,26 @@ func (w *FileWriter) Close() {
 func (w *FileWriter) closeFile() {
 	if w.upload != nil {
 		w.upload.Close()
-		w.upload, w.parquet = nil, nil
 	}
+	w.upload, w.parquet, w.counter = nil, nil, countingWriter{}
 }
 
 type countingWriter struct {
 	out  io.Writer
 	size int64
+
+	keeps bool // a copy, until the file is too large for the cache
+	kept  []byte
 }
 
 func (w *countingWriter) Write(b []byte) (int, error) {
 	n, err := w.out.Write(b)
 	w.size += int64(n)
+	if w.keeps = w.keeps && w.size < smallFileBytes; w.keeps {
+		w.kept = append(w.kept, b[:n]...)
+	} else {
+		w.kept = nil
+	}
 	return n, err
 }
 
@@ -188,6 +235,7 @@ func (e *Edit) Copy(ctx context.Context, to *Contents, from *Table, files map[st
 }
 
 // rewrite replaces a file by one with what change returns for its rows, which are read with some columns. Nil deletes a row.
+// The new file can't be read before [Edit.publish].
 func (e *Edit) rewrite(ctx context.Context, c *Contents, f *File, columns Columns, change func(uint32, rows.Row) rows.Row) error {
 	w := &FileWriter{edit: e, contents: c, replaces: f, orderID: f.Order}
 	defer w.Close()
@@ -231,12 +279,9 @@ func (e *Edit) Alter(ctx context.Context, c *Contents, columns Columns, former [
 		fill = func(row rows.Row) rows.Row { return row }
 	}
 
-	for _, f := range inOrder(c.Files) { // I3
-		if err := e.rewrite(ctx, c, f, read, func(_ uint32, row rows.Row) rows.Row { return fill(row) }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.table.eachFile(ctx, inOrder(c.Files), func(f *File) error { // I3
+		return e.rewrite(ctx, c, f, read, func(_ uint32, row rows.Row) rows.Row { return fill(row) })
+	})
 }
 
 // Update replaces each row by what change returns for it, unless that is nil. It is called twice for some rows.
@@ -252,23 +297,19 @@ func (e *Edit) Update(ctx context.Context, c *Contents, change func(rows.Row) ro
 		return err
 	}
 
-	for _, f := range inOrder(changed) {
-		err := e.rewrite(ctx, c, f, c.Columns, func(_ uint32, row rows.Row) rows.Row {
+	return e.table.eachFile(ctx, inOrder(changed), func(f *File) error {
+		return e.rewrite(ctx, c, f, c.Columns, func(_ uint32, row rows.Row) rows.Row {
 			if updated := change(row); updated != nil {
 				return updated
 			}
 			return row
 		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	})
 }
 
 // Delete removes the rows that a function selects by some of their columns.
 func (e *Edit) Delete(ctx context.Context, c *Contents, deciding Columns, selects func(rows.Row) bool) error {
-	for _, f := range inOrder(c.Files) {
+	return e.table.eachFile(ctx, inOrder(c.Files), func(f *File) error {
 		found := roaring.New()
 		err := e.table.Scan(ctx, map[string]*File{f.Path: f}, deciding, func(_ *File, position uint32, row rows.Row) error {
 			if selects(row) {
@@ -291,11 +332,8 @@ func (e *Edit) Delete(ctx context.Context, c *Contents, deciding Columns, select
 				return row
 			})
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 // Swap replaces the table's columns and files by those of its staging table.

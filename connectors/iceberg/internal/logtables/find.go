@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -85,6 +86,13 @@ func (e *Edit) find(ctx context.Context, c *Contents, changes *Changes) (map[*Fi
 }
 
 func (e *Edit) findInIndex(ctx context.Context, c *Contents, changes *Changes) (_ map[*File]hits, err error) {
+	// All tables share the index, so they should not wait for the store while they have it.
+	added := slices.DeleteFunc(inOrder(c.Files), func(f *File) bool { return e.table.indexed[f.Path] != nil })
+	if _, err := e.table.prefetch(ctx, added); err != nil {
+		return nil, err
+	}
+	e.table.indexed = maps.Clone(c.Files)
+
 	w := e.table.warehouse
 	w.indexing.Lock()
 	defer w.indexing.Unlock()

@@ -34,6 +34,9 @@ type Log interface {
 	// Load returns the newest version, which must not be changed. It has no columns if there is no table.
 	Load(ctx context.Context) (*Version, error)
 
+	// MemoryBytes estimates what the log keeps in memory.
+	MemoryBytes() int64
+
 	// NewFile plans a data file for the commit with a time. It takes the place of another, unless that is nil.
 	NewFile(c *Contents, commit time.Time, replaces *File) FilePlan
 
@@ -41,7 +44,7 @@ type Log interface {
 	// any other error the version may be stored.
 	Commit(ctx context.Context, next *Version, op Operation) error
 
-	// Clean removes what only old versions need, and what failed commits have left.
+	// Clean loads the table, and removes what only old versions need, and what failed commits have left.
 	Clean(ctx context.Context, now time.Time) error
 
 	// DropHistory removes the versions before the one that was committed last, and the data files that only they have. That commit

@@ -3,10 +3,13 @@ package logtables
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
 
 // NewLoadWriter returns a writer for files that [Edit.AddLoaded] takes in another process. They have only the table's columns.
@@ -82,13 +85,11 @@ func (e *Edit) AddLoaded(ctx context.Context, c *Contents, files map[string]*Fil
 		return true, e.Copy(ctx, c, e.table, files, c.Columns)
 	}
 
-	for _, f := range inOrder(files) {
-		if err := e.table.checkFile(ctx, f); err != nil { // a VACUUM knows nothing of loads
-			return false, err
-		}
+	for _, f := range files {
 		c.Files[f.Path] = f
 	}
-	return false, nil
+	// A VACUUM knows nothing of loads.
+	return false, filestore.ForEach(inOrder(files), func(f *File) error { return e.table.checkFile(ctx, f) })
 }
 
 // upsertFiles takes one file at a time, which bounds the memory.
@@ -124,11 +125,7 @@ func (t *Table) checkFile(ctx context.Context, f *File) error {
 
 // RemoveFiles removes files that no version has. It leaves those to [Log.Clean] that it can't remove.
 func (t *Table) RemoveFiles(ctx context.Context, files map[string]*File) {
-	for path := range files {
-		if t.folder.Remove(ctx, path) != nil {
-			return
-		}
-	}
+	_ = filestore.RemoveEach(ctx, t.folder, slices.Collect(maps.Keys(files)))
 }
 
 // IsLoading reports whether the writers of a load may have files that are yet to be committed. [Log.Clean] spares those.

@@ -17,6 +17,29 @@ const (
 	maxBytesToMerge = 64 << 20
 )
 
+// A cleaning lists folders, which costs as much as a commit or two. So it waits until the commits have left enough behind.
+const (
+	minCleanInterval = 5 * time.Minute
+	maxCleanInterval = time.Hour
+	commitsPerClean  = 30
+)
+
+// cleaning says when a table was cleaned last. The zero value makes its first commit clean it.
+type cleaning struct {
+	at      time.Time
+	commits int // since then
+}
+
+// noteCommit reports whether a cleaning is due after a commit. If so, it counts as done.
+func (c *cleaning) noteCommit(now time.Time) (isDue bool) {
+	c.commits++
+	age := now.Sub(c.at)
+	if isDue = age >= maxCleanInterval || age >= minCleanInterval && c.commits >= commitsPerClean; isDue {
+		*c = cleaning{at: now}
+	}
+	return isDue
+}
+
 // maintain compacts and cleans a table that has just got a version.
 func (t *Table) maintain(ctx context.Context, v *Version) error {
 	if t.filesToRewrite(&v.Contents) != nil {
@@ -25,9 +48,11 @@ func (t *Table) maintain(ctx context.Context, v *Version) error {
 		}
 	}
 
-	if now := time.Now(); now.After(t.cleanAt) {
-		t.cleanAt = now.Add(cleanInterval)
-		return t.Clean(ctx, now)
+	if now := time.Now(); t.cleaning.noteCommit(now) {
+		if err := t.Clean(ctx, now); err != nil {
+			t.cleaning.commits = commitsPerClean // it is still needed
+			return err
+		}
 	}
 	return nil
 }
@@ -87,7 +112,7 @@ func describeFiles(v *Version) *replica.Maintenance {
 
 // Maintenance describes the files that a table had when it was loaded or committed last. It may be called at any time.
 func (w *Warehouse) Maintenance(folder string) (_ replica.Maintenance, isKnown bool) {
-	t, isCached := w.tables.Peek(folder)
+	t, isCached := w.tables.peek(folder)
 	if !isCached {
 		return replica.Maintenance{}, false
 	}

@@ -1,10 +1,10 @@
 package logtables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"path"
@@ -18,15 +18,15 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
 
 const (
-	maxCachedTables = 2048
+	defaultTableCacheBytes = 256 << 20
+	bytesPerTable          = 2 << 10 // beside those of its log
+
 	maxCachedRanges = 20_000
 	maxAttempts     = 10 // of a commit that other writers overtake
-	cleanInterval   = 5 * time.Minute
 )
 
 // Options configure a [Warehouse].
@@ -37,13 +37,19 @@ type Options struct {
 
 	Traffic *replica.Traffic // counts the requests of Root; nil for a local folder
 
+	TableCacheBytes int64 // bounds the versions that stay in memory; 0: 256 MiB
+	FileCacheBytes  int64 // bounds the small data files that do; 0: each is read from the store, as a verification needs
+
 	IndexFolder, Connector string // see keyindex.Open
 }
 
 // Warehouse is a folder of tables. Different tables may be used at the same time.
 type Warehouse struct {
 	Options
-	tables *lru.Cache[string, *Table]
+	isInBucket bool
+
+	tables *cache[*Table]
+	files  *cache[[]byte] // see Table.cacheKey
 
 	keyRanges *lru.Cache[string, keyRange] // of files that this process has written, by their names, which are unique
 
@@ -53,9 +59,14 @@ type Warehouse struct {
 
 // Open returns a warehouse. It reads nothing yet.
 func Open(options Options) *Warehouse {
-	tables, _ := lru.New[string, *Table](maxCachedTables) // fails only for a size below 1
-	keyRanges, _ := lru.New[string, keyRange](maxCachedRanges)
-	return &Warehouse{Options: options, tables: tables, keyRanges: keyRanges}
+	w := &Warehouse{Options: options}
+	if _, w.isInBucket = w.Root.(filestore.Bucket); !w.isInBucket {
+		w.FileCacheBytes = 0 // the kernel has a cache
+	}
+
+	w.tables, w.files = newCache[*Table](cmp.Or(w.TableCacheBytes, defaultTableCacheBytes)), newCache[[]byte](w.FileCacheBytes)
+	w.keyRanges, _ = lru.New[string, keyRange](maxCachedRanges) // fails only for a size below 1
+	return w
 }
 
 // Close closes the index.
@@ -76,8 +87,12 @@ type Table struct {
 	HasReportedLoss bool // of a commit, see Version.LacksCommit
 
 	warehouse *Warehouse
+	name      string // of its folder in the warehouse
 	folder    filestore.Store
-	cleanAt   time.Time
+
+	newest   map[string]*File // the files that it had when it was loaded or committed last
+	indexed  map[string]*File // the files that it had when the index was used last
+	cleaning cleaning
 
 	shape        atomic.Pointer[Contents] // see Shape
 	files        atomic.Pointer[replica.Maintenance]
@@ -93,10 +108,22 @@ func (t *Table) Load(ctx context.Context) (*Version, error) {
 	return v, err
 }
 
-// note keeps what may be asked of the newest version at any time.
+// note keeps what may be asked of the newest version at any time, and adjusts the caches to it.
 func (t *Table) note(v *Version) {
 	t.shape.Store(&Contents{Columns: v.Columns, Key: v.Key})
 	t.files.Store(describeFiles(v))
+
+	w := t.warehouse
+	for location := range t.newest {
+		if v.Files[location] == nil && v.Files[path.Base(location)] == nil { // see cacheKey
+			w.files.remove(t.cacheKey(location))
+		}
+	}
+	t.newest = v.Files
+
+	if cached, _ := w.tables.peek(t.name); cached == t {
+		w.tables.add(t.name, t, bytesPerTable+t.MemoryBytes())
+	}
 }
 
 // Shape returns the columns and the key that the table had when it was loaded or committed last, or nil. It may be called at any time.
@@ -104,11 +131,11 @@ func (t *Table) Shape() *Contents { return t.shape.Load() }
 
 // Table returns the table in a folder of the warehouse.
 func (w *Warehouse) Table(folder string) *Table {
-	t, isCached := w.tables.Get(folder)
+	t, isCached := w.tables.get(folder)
 	if !isCached {
-		t = &Table{warehouse: w, folder: w.Root.Sub(folder)}
+		t = &Table{warehouse: w, name: folder, folder: w.Root.Sub(folder)}
 		t.Log = w.Format.OpenLog(t.folder, path.Base(t.folder.URL()))
-		w.tables.Add(folder, t)
+		w.tables.add(folder, t, bytesPerTable)
 	}
 	return t
 }
@@ -121,6 +148,7 @@ type Edit struct {
 	table   *Table
 	base    *Version // the one before
 	written []string // the paths of new files
+	uploads []upload // of those that are not published yet
 }
 
 // ErrUnchanged is returned by the function of a change that finds nothing to do.
@@ -153,7 +181,10 @@ func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version,
 				"table", t.folder.URL())
 			e.LacksCommit = false
 		}
-		if err := change(e); errors.Is(err, ErrUnchanged) {
+		if err = change(e); err == nil {
+			err = e.publish(ctx)
+		}
+		if errors.Is(err, ErrUnchanged) {
 			return nil, nil
 		} else if err != nil {
 			if e.Discard(ctx); e.missesPurgedFile(ctx, err) {
@@ -192,11 +223,11 @@ func (e *Edit) Continue(earlier *Edit) {
 
 // Discard removes the files that were written for an edit which is not committed (I2).
 func (e *Edit) Discard(ctx context.Context) {
+	e.closeUploads()
 	for _, path := range e.written {
-		if e.table.folder.Remove(ctx, path) != nil {
-			return // Log.Clean finds them later
-		}
+		e.table.warehouse.files.remove(e.table.cacheKey(path))
 	}
+	_ = filestore.RemoveEach(ctx, e.table.folder, e.written) // Log.Clean finds the rest later
 }
 
 // CheckNames returns an error if the format does not allow the name of a column, or of a field within one.
@@ -208,75 +239,4 @@ func (e *Edit) CheckNames(columns Columns) (err error) {
 		return err != nil
 	})
 	return err
-}
-
-// ErrFileLost means that the log has a data file which the store has not.
-var ErrFileLost = errors.New("somebody has removed a data file")
-
-// lostFileError is [ErrFileLost] for one file.
-type lostFileError struct {
-	path  string
-	cause error
-}
-
-func (e lostFileError) Error() string {
-	return fmt.Sprintf("%v, so the table needs a resync: %v", ErrFileLost, e.cause)
-}
-
-func (e lostFileError) Unwrap() []error { return []error{ErrFileLost, e.cause} }
-
-// read calls visit for all rows of a file, also for deleted ones.
-func (t *Table) read(ctx context.Context, f *File, layout *rows.Layout, visit func(uint32, rows.Row) error) error {
-	file, err := t.folder.Open(ctx, f.Path)
-	if err == nil {
-		defer func() { _ = file.Close() }()
-		in := &watchedReader{ReaderAt: file}
-		if err = rows.ReadByName(ctx, io.NewSectionReader(in, 0, f.Size), layout, visit); in.err != nil {
-			err = in.err
-		}
-	}
-	return readError(f, err)
-}
-
-// readError explains why a file can't be read. It returns nil for nil.
-func readError(f *File, err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		err = lostFileError{f.Path, err}
-	}
-	if err != nil {
-		return fmt.Errorf("reading %s: %w", f.Path, err)
-	}
-	return nil
-}
-
-// watchedReader keeps the error of a store, whose kind Parquet's reader does not always pass on.
-type watchedReader struct {
-	io.ReaderAt
-	once sync.Once
-	err  error
-}
-
-func (r *watchedReader) ReadAt(p []byte, offset int64) (int, error) {
-	n, err := r.ReaderAt.ReadAt(p, offset)
-	if err != nil && n < len(p) {
-		r.once.Do(func() { r.err = err })
-	}
-	return n, err
-}
-
-// Scan calls visit for the rows of some files, with some columns. A row is valid until visit returns.
-func (t *Table) Scan(ctx context.Context, files map[string]*File, columns Columns, visit func(*File, uint32, rows.Row) error) error {
-	layout := columns.Layout()
-	for _, f := range inOrder(files) {
-		err := t.read(ctx, f, layout, func(position uint32, row rows.Row) error {
-			if f.isDeleted(position) {
-				return nil
-			}
-			return visit(f, position, row)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
