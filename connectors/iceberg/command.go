@@ -159,7 +159,7 @@ func writtenTables(
 }
 
 func (info *TableInfo) describe(ctx context.Context, t *tables.Table) error {
-	contents, err := t.Contents(ctx, nil)
+	contents, err := t.Contents(ctx)
 	if err != nil {
 		return err
 	}

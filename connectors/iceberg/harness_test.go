@@ -97,7 +97,7 @@ func (l *lake) table(name string) *tables.Table {
 
 func (l *lake) contents() *tables.Contents {
 	l.Helper()
-	contents, err := l.table(tableName).Contents(l.Context(), nil)
+	contents, err := l.table(tableName).Contents(l.Context())
 	must(l, err)
 	return contents
 }

@@ -25,7 +25,6 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
 	maps.Copy(properties, settings.WithPrefix(s.Raw, "iceberg.tables.auto-create-props."))
 
-	housekeeper := housekeeping.Start(s, catalog, host.Log())
 	return replica.Open(ctx, host, s.ReplicaConfig, replicas.New(catalog, replicas.Options{
 		Namespace:   s.Namespace,
 		Properties:  properties,
@@ -36,8 +35,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 		Linger:      s.CommitInterval,
 		Layouts:     s.TableLayouts,
 		PartitionBy: func(table string) string { return cmp.Or(s.Raw["iceberg.table."+table+".partition-by"], s.Partitions) },
-		OnCommit:    func(table string) { housekeeper.Notice(table, icebergtable.MainBranch) },
-		OnClose:     housekeeper.Stop,
+		Housekeeper: housekeeping.Start(s, catalog, host.Log()),
 	}))
 }
 
@@ -53,6 +51,6 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := replicas.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, Layouts: s.TableLayouts, OnClose: func() {}}
+	options := replicas.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, Layouts: s.TableLayouts}
 	return replica.NewSession(s.ReplicaConfig, replicas.New(catalog, options)), nil
 }

@@ -84,7 +84,7 @@ func TestAnUnknownEncryptionIsRefused(t *testing.T) {
 	l.start().commit(fruit.insert(1, "kiwi"))
 	must(t, l.table(tableName).Alter(t.Context(), nil, config{"s3.sse.type": "rot13"}))
 
-	_, err := l.table(tableName).Contents(t.Context(), nil)
+	_, err := l.table(tableName).Contents(t.Context())
 
 	wantError(t, err, `s3.sse.type="rot13"`)
 }
@@ -101,7 +101,7 @@ func TestRemoteSigningMattersOnlyWithoutCredentials(t *testing.T) {
 		l.config["iceberg.catalog.rest."+key] = "catalog"
 		delete(l.config, "iceberg.catalog.s3."+key)
 	}
-	_, err := l.reopened().table(tableName).Contents(t.Context(), nil)
+	_, err := l.reopened().table(tableName).Contents(t.Context())
 	wantError(t, err, "remote signing", "iceberg.catalog.s3.access-key-id")
 }
 

@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -135,7 +136,21 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 
 	t.stored, t.revision = s, t.revision+1
 	t.status.noteChange()
+	t.warnOfEmptied(step.EmptiedColumns)
 	return nil
+}
+
+func (t *storedTable) warnOfEmptied(columns []string) {
+	if len(columns) == 0 {
+		return
+	}
+
+	t.status.announce(connectapi.Condition{
+		Code:    contract.CodeColumnsEmptied,
+		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Message: fmt.Sprintf("all rows of table %s were written again, so the columns that the source lacks are now null: %.500s. "+
+			"Fill them again if you need their values", t.name, strings.Join(columns, ", ")),
+	})
 }
 
 // showIfSlow shows a step as the task's activity if it has not ended soon. A write that takes very long is also shown as a wait,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,159 +15,258 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
-	// A replica gets a commit every ten seconds, with a data file and a delete file that each query has to open. So unless the user
-	// has set the interval, a replica with busyCommits since its last upkeep gets an extra round, of which there is one each busyInterval.
-	busyCommits  = 5
-	busyInterval = time.Minute
+	// maxRuns is the number of tables that are maintained at once. The run of a small table mostly waits for requests.
+	maxRuns = 8
+
+	// bucketInterval is that of the routine runs of a replica in a bucket, unless the user has chosen one.
+	bucketInterval = time.Hour
+
+	// minPause is the least time between two runs of a table. Without it, a table that works off a backlog would be rewritten
+	// after each commit.
+	minPause = 45 * time.Second
+
+	// A pipeline that only runs briefly must not leave ever more small files. So a task that ends merges them, for so long at most.
+	maxLastRunsTime = 3 * time.Second
 )
 
-// Housekeeper does the upkeep of the tables that a task has committed to, one table at a time, in a goroutine of its own.
+// Housekeeper maintains the tables of a task in the background.
 type Housekeeper struct {
-	settings *settings.Settings
-	catalog  *tables.Catalog
-	log      *slog.Logger
-	cancel   context.CancelFunc
-	done     chan struct{}
+	settings    *settings.Settings
+	catalog     *tables.Catalog
+	log         *slog.Logger
+	followsNeed bool // otherwise there are only routine runs
 
-	mu      sync.Mutex
-	changed map[string]changes // by table
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	wake    chan struct{}
+
+	mu        sync.Mutex
+	schedules map[string]*schedule // by table
+	runs      int
 
 	CompactedBytes, Failures atomic.Int64
-	lastError                atomic.Pointer[error] // of the last round; nil: it had none
-}
-
-// changes are what a table has got since its last upkeep.
-type changes struct {
-	branch  string
-	commits int
 }
 
 // Start starts a housekeeper, which runs until it is stopped.
 func Start(s *settings.Settings, catalog *tables.Catalog, log *slog.Logger) *Housekeeper {
+	_, isChosen := s.Raw["iceberg.upkeep.interval-ms"]
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &Housekeeper{
-		settings: s,
-		catalog:  catalog,
-		log:      log,
-		cancel:   cancel,
-		done:     make(chan struct{}),
-		changed:  map[string]changes{},
+		settings:    s,
+		catalog:     catalog,
+		log:         log,
+		followsNeed: s.IsEnabled && !isChosen,
+		cancel:      cancel,
+		wake:        make(chan struct{}, 1),
+		schedules:   map[string]*schedule{},
 	}
-	go h.run(ctx)
+	h.running.Go(func() { h.dispatch(ctx) })
 	return h
 }
 
-// Stop ends the present round, and waits for that.
-func (h *Housekeeper) Stop() {
+// Stop gives up the runs that are under way, and waits for that. It then merges the small files that replicas have too many of.
+func (h *Housekeeper) Stop(ctx context.Context) {
 	h.cancel()
-	<-h.done
-}
+	h.running.Wait()
 
-// LastFailure returns the last error of the last round, or "".
-func (h *Housekeeper) LastFailure() string {
-	if err := h.lastError.Load(); err != nil {
-		return (*err).Error()
-	}
-	return ""
-}
-
-// Notice puts a table on the list for the next round.
-func (h *Housekeeper) Notice(table, branch string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.changed[table] = changes{branch, h.changed[table].commits + 1}
-}
-
-// takeChanged takes the tables with at least so many commits off the list, and returns their branches.
-func (h *Housekeeper) takeChanged(minCommits int) map[string]string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-
-	branches := map[string]string{}
-	for table, c := range h.changed {
-		if c.commits >= minCommits {
-			branches[table] = c.branch
-			delete(h.changed, table)
+	ctx, cancel := context.WithTimeout(ctx, maxLastRunsTime)
+	defer cancel()
+	slots := make(chan struct{}, maxRuns)
+	for name, s := range h.schedules {
+		if totals := h.catalog.Totals(name); !h.followsNeed || !s.hasCommitted || !upkeep.MayBeCrowded(totals) || ctx.Err() != nil {
+			continue
 		}
+
+		slots <- struct{}{}
+		h.running.Go(func() {
+			defer func() { <-slots }()
+			if t, err := h.catalog.Recent(ctx, name, s.branch); err == nil {
+				_, _ = h.run(ctx, t, upkeep.Options{MaxBytes: h.settings.UpkeepBytes, Urgency: upkeep.Quick}) // the next task goes on
+			}
+		})
 	}
-	return branches
+	h.running.Wait()
 }
 
-func (h *Housekeeper) run(ctx context.Context) {
-	defer close(h.done)
-	interval := h.settings.UpkeepInterval
-	if interval <= 0 {
+// LastFailure returns the error of a table whose last run has failed, or "".
+func (h *Housekeeper) LastFailure() (failure string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.schedules {
+		failure = max(failure, s.failure)
+	}
+	return failure
+}
+
+// MaintainedAt returns when the last run of a table has ended without an error, or zero.
+func (h *Housekeeper) MaintainedAt(table string) time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s := h.schedules[table]; s != nil {
+		return s.maintainedAt
+	}
+	return time.Time{}
+}
+
+// NoticeCommit is called after each commit to a table.
+func (h *Housekeeper) NoticeCommit(t *tables.Table) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s := h.scheduleOf(t); s != nil {
+		s.noteCommit(time.Now())
+		h.nudge()
+	}
+}
+
+// NoticeTable is called for a table that may get no commit. An earlier task may have ended before it has maintained that.
+func (h *Housekeeper) NoticeTable(t *tables.Table) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.schedules[t.Name] != nil {
 		return
 	}
 
-	pause := interval
-	if _, isChosen := h.settings.Raw["iceberg.upkeep.interval-ms"]; h.settings.IsEnabled && !isChosen {
-		pause = busyInterval
-	}
-
-	// Tasks that write the same table begin at different times, so that they rarely do the same work.
-	left := rand.N(interval) // until the next round for all tables
-	for wait.Sleep(ctx, min(pause, left)) {
-		if left -= pause; left > 0 {
-			if busy := h.takeChanged(busyCommits); len(busy) > 0 { // an empty round would clear the last failure
-				h.keepAll(ctx, busy, pause)
-			}
-			continue
-		}
-		h.keepAll(ctx, h.takeChanged(1), interval)
-		left = interval
+	s := h.scheduleOf(t)
+	if expiry, _ := upkeep.ExpiryTimes(t); s != nil && (!expiry.IsZero() || upkeep.MayBeCrowded(h.catalog.Totals(t.Name))) {
+		s.noteChange(time.Now())
+		h.nudge()
 	}
 }
 
-// keepAll does the upkeep of some tables, which are given with their branches, in a round that comes at some interval.
-func (h *Housekeeper) keepAll(ctx context.Context, branches map[string]string, interval time.Duration) {
-	var lastError *error
-	for table, branch := range branches {
-		err := h.keep(ctx, table, branch, interval)
-		if ctx.Err() != nil {
+// scheduleOf returns nil if table maintenance is off.
+func (h *Housekeeper) scheduleOf(t *tables.Table) *schedule {
+	interval := h.settings.UpkeepInterval
+	if h.followsNeed && t.IsInBucket() {
+		interval = bucketInterval
+	}
+	if h.schedules[t.Name] == nil && interval > 0 {
+		h.schedules[t.Name] = newSchedule(t.Branch, interval, h.followsNeed, time.Now())
+	}
+	return h.schedules[t.Name]
+}
+
+func (h *Housekeeper) nudge() {
+	select {
+	case h.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (h *Housekeeper) dispatch(ctx context.Context) {
+	const minSleep = 10 * time.Millisecond // each look at the schedules takes time for every table
+	for {
+		began := time.Now()
+		next := h.startDueRuns(ctx)
+		select {
+		case <-ctx.Done():
 			return
+		case <-time.After(max(minSleep, 20*time.Since(began))):
 		}
-		if err != nil {
-			h.log.Warn("table maintenance has failed, and is tried again after its next commit", "table", table, "error", err)
-			h.Failures.Add(1)
-			lastError = new(fmt.Errorf("the maintenance of table %s has failed: %w", table, err))
+
+		select {
+		case <-ctx.Done():
+			return
+		case <-h.wake:
+		case <-time.After(time.Until(next)):
 		}
 	}
-	h.lastError.Store(lastError)
 }
 
-func (h *Housekeeper) keep(ctx context.Context, table, branch string, interval time.Duration) error {
-	t, err := h.catalog.Load(ctx, table, branch)
-	if errors.Is(err, tables.ErrNoSuchTable) { // it was renamed or dropped
-		return nil
-	} else if err != nil {
-		return err
+// startDueRuns returns when the next run is due, unless another event comes first.
+func (h *Housekeeper) startDueRuns(ctx context.Context) (next time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	now := time.Now()
+	next = now.Add(bucketInterval)
+	var due []string
+	for name, s := range h.schedules {
+		switch {
+		case s.isRunning || s.dueAt.IsZero():
+		case !s.dueAt.After(now):
+			due = append(due, name)
+		case s.dueAt.Before(next):
+			next = s.dueAt
+		}
+	}
+	slices.SortFunc(due, func(a, b string) int { return h.schedules[a].dueAt.Compare(h.schedules[b].dueAt) })
+
+	for _, name := range due[:min(len(due), maxRuns-h.runs)] {
+		s := h.schedules[name]
+		v := s.begin(now)
+		h.runs++
+		h.running.Go(func() { h.end(ctx, name, h.visit(ctx, name, v)) })
+	}
+	return next
+}
+
+// visit does what is due for a table.
+func (h *Housekeeper) visit(ctx context.Context, name string, v visit) outcome {
+	t, err := h.catalog.Recent(ctx, name, v.branch)
+	if err != nil {
+		return outcome{err: err}
 	}
 
 	// Reading the manifests of a new, small table would cost as much as writing it has, and there may be thousands of those.
-	if isNew := len(t.Metadata().Snapshots()) <= 1; isNew && t.Total("total-data-files") == 1 && t.Total("total-delete-files") == 0 {
-		return nil
+	if t.Total("total-data-files") == 1 && t.Total("total-delete-files") == 0 && len(t.Metadata().Snapshots()) <= 1 {
+		return outcome{}
 	}
 
-	options := upkeep.Options{MaxBytes: h.settings.UpkeepBytes}
-	if rand.N(h.settings.OrphanInterval) < interval { // by chance, so that no state is needed
-		options.OrphanAge = h.settings.OrphanAge
+	options := upkeep.Options{MaxBytes: h.settings.UpkeepBytes, Urgency: upkeep.Urgent}
+	if v.isRoutine {
+		options.Urgency = upkeep.Routine
+		if rand.N(h.settings.OrphanInterval) < v.interval { // by chance, so that no state is needed
+			options.OrphanAge = h.settings.OrphanAge
+		}
 	}
 
+	result, err := h.run(ctx, t, options)
+	o := outcome{err: err, hasWorked: result != upkeep.Result{}, isUnfinished: result.IsUnfinished}
+	if t.IsManaged() && len(t.TagDeadlines()) > 0 { // they must go even if the table gets no further commit
+		o.revisitAt = time.Now().Add(h.settings.UpkeepInterval)
+	} else if v.isRoutine && h.followsNeed {
+		_, o.revisitAt = upkeep.ExpiryTimes(t)
+		if result.RemovedFiles > 0 { // the snapshot before the compaction has yet to expire
+			o.revisitAt = time.Now().Add(v.interval)
+		}
+	}
+	return o
+}
+
+func (h *Housekeeper) run(ctx context.Context, t *tables.Table, options upkeep.Options) (upkeep.Result, error) {
 	result, err := RunUpkeep(ctx, t, h.settings, options)
 	h.CompactedBytes.Add(result.WrittenBytes)
-	hasBlockingTags := t.IsManaged() && len(t.TagDeadlines()) > 0 // they must go even if the table gets no further commit
-	if hasBlockingTags || result.IsUnfinished && err == nil {
-		h.Notice(table, branch)
-	}
 	if result != (upkeep.Result{}) {
-		h.log.Info("maintained a table", "table", table, "result", result.String())
+		level := slog.LevelInfo
+		if options.Urgency != upkeep.Routine { // hundreds of tables may each have one a minute
+			level = slog.LevelDebug
+		}
+		h.log.Log(ctx, level, "maintained a table", "table", t.Name, "result", result.String())
 	}
-	return err
+	return result, err
+}
+
+func (h *Housekeeper) end(ctx context.Context, name string, o outcome) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.runs--
+	h.nudge()
+
+	switch {
+	case ctx.Err() != nil:
+		return
+	case errors.Is(o.err, tables.ErrNoSuchTable): // it was renamed or dropped
+		delete(h.schedules, name)
+		return
+	case o.err != nil:
+		h.log.Warn("table maintenance has failed, and will be tried again", "table", name, "error", o.err)
+		h.Failures.Add(1)
+		o.err = fmt.Errorf("the maintenance of table %s has failed: %w", name, o.err)
+	}
+	h.schedules[name].end(o, time.Now())
 }
 
 // RunUpkeep does the upkeep of a table, unless it was rolled back. That would remove the snapshots which show the rollback.

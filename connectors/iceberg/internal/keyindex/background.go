@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"math/bits"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -103,13 +104,13 @@ func search[F File](ctx context.Context, t *Table[F], files []F, keys []string, 
 		return nil
 	}
 
-	wanted := newKeySet(keys)
-	for _, f := range files {
+	files = slices.DeleteFunc(slices.Clone(files), func(f F) bool {
 		isWorthChecking := t.MayHaveAny != nil && int64(len(keys)) < f.Count()
-		if isWorthChecking && !t.MayHaveAny(f, keys) {
-			continue
-		}
+		return isWorthChecking && !t.MayHaveAny(f, keys)
+	})
 
+	wanted := newKeySet(keys)
+	for f := range t.inTurn(files) {
 		deleted := t.Deleted(f)
 		err := t.ReadKeys(ctx, f, func(position uint32, key rows.Row) error {
 			if wanted.has(key) && !deleted.Contains(position) {
@@ -160,7 +161,7 @@ func (x *Index[F]) startBuild(ctx context.Context, t *Table[F], files []F) {
 	x.store.build, x.build = b, b
 
 	later := *t
-	later.ReadKeys = t.ReadKeysLater
+	later.ReadKeys, later.ReadAhead = t.ReadKeysLater, nil
 	go func() {
 		defer close(b.done)
 		defer cancel()

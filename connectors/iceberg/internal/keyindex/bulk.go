@@ -34,7 +34,7 @@ func (x *Index[F]) addFiles(ctx context.Context, t *Table[F], files []F, progres
 
 	first := x.state.LastFile + 1
 	var place []byte
-	for _, f := range files {
+	for f := range t.inTurn(files) {
 		progress(f)
 		x.state.LastFile++
 		number, deleted := x.state.LastFile, t.Deleted(f)

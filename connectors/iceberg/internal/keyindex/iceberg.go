@@ -22,6 +22,7 @@ func IcebergTable(t *tables.Table, contents *tables.Contents, key *rows.Layout) 
 		HasAncestor: t.HasAncestor,
 		Files:       contents.Data,
 		Deleted:     contents.Deleted,
+		ReadAhead:   t.ReadAhead,
 		MayHaveAny: func(f *tables.File, keys []string) bool {
 			return slices.ContainsFunc(keys, boundsOf(f, key).mayContain)
 		},
@@ -29,11 +30,11 @@ func IcebergTable(t *tables.Table, contents *tables.Contents, key *rows.Layout) 
 			return t.Read(ctx, f, key, visit)
 		},
 		ReadKeysLater: func(ctx context.Context, f *tables.File, visit func(uint32, rows.Row) error) error {
-			reloaded, err := t.Reload(ctx) // the storage of t ends with the context of its commit
+			recent, err := t.Recent(ctx) // the storage of t ends with the context of its commit
 			if err != nil {
 				return err
 			}
-			return reloaded.Read(ctx, f, key, visit)
+			return recent.Read(ctx, f, key, visit)
 		},
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -43,11 +44,22 @@ type Table[F File] struct {
 	Deleted  func(F) *roaring.Bitmap
 	ReadKeys func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
 
+	// ReadAhead returns files that are about to be read, and fetches them meanwhile. It may be nil.
+	ReadAhead func(files []F) iter.Seq[F]
+
 	// MayHaveAny reports false if the statistics of a file show that it has none of some keys. It may be nil.
 	MayHaveAny func(f F, keys []string) bool
 
 	// ReadKeysLater is ReadKeys for the goroutine that [Find] starts, which may run until the store is closed.
 	ReadKeysLater func(ctx context.Context, f F, visit func(position uint32, key rows.Row) error) error
+}
+
+// inTurn returns files whose keys are read one after another.
+func (t *Table[F]) inTurn(files []F) iter.Seq[F] {
+	if t.ReadAhead == nil {
+		return slices.Values(files)
+	}
+	return t.ReadAhead(files)
 }
 
 // PlaceIn is where a row is.
@@ -121,7 +133,7 @@ func (x *Index[F]) add(ctx context.Context, t *Table[F], missing []F, progress f
 		return x.addFiles(ctx, t, missing, begin)
 	}
 
-	for _, f := range missing {
+	for f := range t.inTurn(missing) {
 		begin(f)
 		if err := x.addFile(ctx, t, indexedFile[F]{f, t.Deleted(f)}); err != nil {
 			return err

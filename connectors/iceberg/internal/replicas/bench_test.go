@@ -18,8 +18,6 @@ func openInFolder(b *testing.B, folder string) *replicas.Target {
 	target := replicas.New(catalog, replicas.Options{
 		Properties:  map[string]string{"format-version": "2"},
 		PartitionBy: func(string) string { return "" },
-		OnCommit:    func(string) {},
-		OnClose:     func() {},
 	})
 	b.Cleanup(func() { must(b, target.Close(b.Context())) })
 	return target

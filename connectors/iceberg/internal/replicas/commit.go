@@ -65,6 +65,9 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.
 	s, isOurs, err := storedIn(loaded)
 	isDamaged := isRolledBack(loaded, s) || !tables.HasSources(loaded.Spec(), loaded.Schema())
 	exists, state := !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State, IsDamaged: isDamaged}
+	if isOurs && exists && !isDamaged && t.options.Housekeeper != nil && !loaded.Properties().GetBool(tables.LoadingProperty, false) {
+		t.options.Housekeeper.NoticeTable(loaded)
+	}
 	if stamp, hasStamp := t.catalog.StampOf(loaded, began); hasStamp && exists && err == nil {
 		t.inspections.Add(name, inspection{stamp, state})
 	}
@@ -77,19 +80,31 @@ type inspection struct {
 	state replica.State
 }
 
+// load returns the present version of a table.
 func (t *Target) load(ctx context.Context, of *replica.Table) (*tables.Table, error) {
+	return t.get(ctx, of, t.catalog.Load)
+}
+
+// getter is Load or Recent of the catalog.
+type getter func(ctx context.Context, name, branch string) (*tables.Table, error)
+
+func (t *Target) get(ctx context.Context, of *replica.Table, from getter) (*tables.Table, error) {
 	t.inspections.Remove(of.Name) // on a network file system, a stamp may show a commit late
 
 	branch := icebergtable.MainBranch
 	if of.IsStaged {
 		branch = tables.StagingBranch
 	}
+	found, err := from(ctx, of.Name.String(), branch)
+	return found, explainLoss(err)
+}
 
-	loaded, err := t.catalog.Load(ctx, of.Name.String(), branch)
+// explainLoss is like explain for a table that should exist.
+func explainLoss(err error) error {
 	if errors.Is(err, tables.ErrNoSuchTable) {
-		err = fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
+		return fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
 	}
-	return loaded, explain(err)
+	return explain(err)
 }
 
 // commit is one attempt to change a version of a table.
@@ -102,7 +117,21 @@ type commit struct {
 
 // run commits a step to the branch of a table. plan is called again if a compaction has come between.
 func (t *Target) run(ctx context.Context, of *replica.Table, s *replica.Step, plan func(*commit) error) error {
-	return t.runAfter(ctx, of, s.State.Revision-1, s, plan)
+	loaded, err := t.load(ctx, of)
+	if err != nil {
+		return err
+	}
+	return t.runAfter(ctx, loaded, s.State.Revision-1, s, plan)
+}
+
+// runOnRecent is like run for a step that only adds and deletes rows. It needs no load, since its commit fails if anything has
+// changed on which it depends. The other steps also go by tags and by earlier snapshots.
+func (t *Target) runOnRecent(ctx context.Context, s *replica.Step, plan func(*commit) error) error {
+	recent, err := t.get(ctx, s.Table, t.catalog.Recent)
+	if err != nil {
+		return err
+	}
+	return t.runAfter(ctx, recent, s.State.Revision-1, s, plan)
 }
 
 // redefine is like run for a step that gives the main branch other columns. It then applies the layout to those.
@@ -116,14 +145,9 @@ func (t *Target) redefine(ctx context.Context, of *replica.Table, s *replica.Ste
 	return nil
 }
 
-func (t *Target) runAfter(
-	ctx context.Context, of *replica.Table, revision int64, s *replica.Step, plan func(*commit) error,
-) error {
-	state := s.State
-	loaded, err := t.load(ctx, of)
-	if err != nil {
-		return err
-	}
+// runAfter commits a step to a table that has a revision.
+func (t *Target) runAfter(ctx context.Context, loaded *tables.Table, revision int64, s *replica.Step, plan func(*commit) error) error {
+	state, isStaged := s.State, loaded.Branch == tables.StagingBranch
 
 	// A task that has lost the table must not change its layout. Before a schema change, the layout may name other columns.
 	if before, _, err := storedIn(loaded); err == nil && before.Revision == revision && s.From == nil {
@@ -132,16 +156,16 @@ func (t *Target) runAfter(
 		}
 	}
 
-	tx, snapshot, isMain := loaded.Begin(), tables.NewSnapshotID(), !of.IsStaged
+	tx, snapshot, isMain := loaded.Begin(), tables.NewSnapshotID(), !isStaged
 	defer tx.End()
-	err = tx.Commit(ctx, func(version *tables.Table) (*tables.Change, error) {
+	err := tx.Commit(ctx, func(version *tables.Table) (*tables.Change, error) {
 		before, _, err := storedIn(version)
 		switch {
 		case err != nil, before.Snapshot == snapshot:
 			return nil, err
 		case before.Revision != revision:
 			return nil, replica.ErrConflict
-		case !of.IsStaged && isRolledBack(version, before) && t.isFirstLoss(version):
+		case !isStaged && isRolledBack(version, before) && t.isFirstLoss(version):
 			return nil, fmt.Errorf("%w: somebody has rolled it back", replica.ErrNeedsLoad)
 		}
 
@@ -164,10 +188,10 @@ func (t *Target) runAfter(
 		return c.Change, nil
 	})
 
-	if err == nil && isMain && !s.AwaitsRanges { // table maintenance would slow a load down
-		t.options.OnCommit(loaded.Name)
+	if err == nil && isMain && !s.AwaitsRanges && t.options.Housekeeper != nil { // table maintenance would slow a load down
+		t.options.Housekeeper.NoticeCommit(loaded.Main())
 	}
-	return explain(err)
+	return explainLoss(err)
 }
 
 // isRolledBack reports whether the main branch lacks a step.
@@ -185,7 +209,7 @@ func (t *Target) isFirstLoss(version *tables.Table) bool {
 
 // removeAll plans to remove all files of the branch.
 func (c *commit) removeAll(ctx context.Context) error {
-	contents, err := c.contentsOf(ctx, c.table)
+	contents, err := c.table.Contents(ctx)
 	if err == nil {
 		c.Removed = contents.All()
 	}

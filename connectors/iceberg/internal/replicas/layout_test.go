@@ -50,7 +50,7 @@ func (p *partitioned) upsert(pairs ...int64) {
 func (p *partitioned) expectFiles(want ...string) {
 	p.t.Helper()
 	loaded := p.load()
-	contents, err := loaded.Contents(p.t.Context(), nil)
+	contents, err := loaded.Contents(p.t.Context())
 	must(p.t, err)
 
 	var got []string

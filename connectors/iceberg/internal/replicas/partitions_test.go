@@ -59,8 +59,6 @@ func newPartitioned(t *testing.T, options tables.Options, partitionBy string, of
 		Properties:  map[string]string{"format-version": "2"},
 		IndexFolder: t.TempDir(),
 		PartitionBy: func(name string) string { return map[string]string{"shop.t": partitionBy}[name] },
-		OnCommit:    func(string) {},
-		OnClose:     func() {},
 	})
 	t.Cleanup(func() { must(t, p.target.Close(t.Context())) })
 
@@ -133,7 +131,7 @@ func (p *partitioned) expect(ids, partitions string) {
 	if misfits := loaded.Misfits(loaded.Schema()); len(misfits) > 0 {
 		p.t.Fatalf("the partition specs %v do not fit the schema", misfits)
 	}
-	contents, err := loaded.Contents(p.t.Context(), nil)
+	contents, err := loaded.Contents(p.t.Context())
 	must(p.t, err)
 	for _, file := range contents.All() {
 		if int(file.SpecID()) != spec.ID() {

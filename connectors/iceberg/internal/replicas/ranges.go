@@ -229,7 +229,7 @@ func (w *rangeWriter) Close() {
 
 // CommitRanges implements [replica.RangeCommitter].
 func (t *Target) CommitRanges(ctx context.Context, s *replica.Step, receipts [][]byte, mayOverlap bool) error {
-	return t.run(ctx, s.Table, s, func(c *commit) error {
+	return t.runOnRecent(ctx, s, func(c *commit) error {
 		if s.Table.IsStaged && c.table.Head() == nil {
 			return errNoStaging
 		}
@@ -243,6 +243,13 @@ func (t *Target) CommitRanges(ctx context.Context, s *replica.Step, receipts [][
 			if err := c.addReceipt(text, layout); err != nil {
 				return err
 			}
+		}
+
+		// Other programs that remove orphans know nothing of loads.
+		if hasAll, err := c.table.HasAll(c.Added); err != nil {
+			return err
+		} else if !hasAll {
+			return errLostFile
 		}
 		if !mayOverlap {
 			return nil
@@ -273,13 +280,6 @@ func (c *commit) addReceipt(text []byte, layout *rows.Layout) error {
 		f, err := c.table.Described(entry, *spec)
 		if err != nil {
 			return fmt.Errorf("%w: the receipt of a writer is damaged: %w", replica.ErrNeedsLoad, err)
-		}
-
-		// Other programs that remove orphans know nothing of loads.
-		if exists, err := c.table.Has(f.FilePath()); err != nil {
-			return err
-		} else if !exists {
-			return errLostFile
 		}
 		c.Added = append(c.Added, f)
 	}

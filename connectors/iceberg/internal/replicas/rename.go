@@ -39,7 +39,11 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 	if err := t.create(ctx, s.Table, stored{}.properties(), from); err != nil {
 		return explain(err)
 	}
-	if err := t.runAfter(ctx, s.Table, 0, s, func(c *commit) error { return c.copyTable(ctx, from, s) }); err != nil {
+	created, err := t.load(ctx, s.Table)
+	if err != nil {
+		return err
+	}
+	if err := t.runAfter(ctx, created, 0, s, func(c *commit) error { return c.copyTable(ctx, from, s) }); err != nil {
 		return err
 	}
 	return explain(t.catalog.Drop(ctx, from.Name))

@@ -2,6 +2,8 @@ package replicas
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
@@ -21,15 +23,12 @@ func (t *Target) scan(ctx context.Context, of *tables.Table, layout *rows.Layout
 func (t *Target) scanFiles(
 	ctx context.Context, of *tables.Table, layout *rows.Layout, isWanted func(*tables.File) bool, visit visitor,
 ) error {
-	contents, err := t.contentsOf(ctx, of)
+	contents, err := of.Contents(ctx)
 	if err != nil {
 		return err
 	}
-	for _, file := range contents.Data {
-		if !isWanted(file) {
-			continue
-		}
-
+	files := slices.DeleteFunc(slices.Collect(maps.Values(contents.Data)), func(f *tables.File) bool { return !isWanted(f) })
+	for file := range of.ReadAhead(files) {
 		deleted := contents.Deleted(file)
 		err := of.Read(ctx, file, layout, func(position uint32, row rows.Row) error {
 			if deleted.Contains(position) {

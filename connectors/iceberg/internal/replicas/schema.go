@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 	icebergtable "github.com/apache/iceberg-go/table"
@@ -165,7 +166,37 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	})
 }
 
-// Swap makes the staging branch the main one.
+// addedColumns returns the columns of the main branch that another engine has added, and that stay through a step. One that the
+// source now has too gives way. So does one of the replica that somebody has renamed, and all of a table that is adopted.
+func addedColumns(t *tables.Table, s *replica.Step) (added []iceberg.NestedField) {
+	if s.From == nil {
+		return nil
+	}
+
+	isTaken := func(name string, in *replica.Table) bool {
+		return slices.ContainsFunc(in.Columns, func(c replica.Column) bool { return strings.EqualFold(c.Name, name) })
+	}
+	for _, column := range t.Table.Schema().Fields() {
+		wasOurs := slices.ContainsFunc(t.Metadata().Schemas(), func(earlier *iceberg.Schema) bool {
+			name, existed := earlier.FindColumnName(column.ID)
+			return existed && isTaken(name, s.From)
+		})
+		if !wasOurs && !isTaken(column.Name, s.Table) {
+			column.Required = false
+			added = append(added, column)
+		}
+	}
+	return added
+}
+
+func namesOf(columns []iceberg.NestedField) (names []string) {
+	for _, column := range columns {
+		names = append(names, column.Name)
+	}
+	return names
+}
+
+// Swap gives the main branch the rows and the columns of the staging branch.
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 	if s.Scope != nil {
 		return t.run(ctx, s.Table, s, func(c *commit) error { return c.replaceScope(ctx, s) })
@@ -177,6 +208,12 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 		if c.Publishes = true; c.table.Head() == nil {
 			return errNoStaging
 		}
+
+		staged := c.table.Schema()
+		if added := addedColumns(c.table, s); len(added) > 0 {
+			c.Schema = c.table.NewSchema(staged.IdentifierFieldIDs, append(staged.Fields(), added...))
+			c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), namesOf(added)
+		}
 		if err := c.table.CheckRefs(c.table.Schema()); err != nil {
 			return err
 		}
@@ -187,7 +224,7 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 // repartition plans to write the staged rows again if they are not in the partitions that the table is going to have.
 func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
 	c.Spec = new(c.table.PublishedSpec())
-	contents, err := c.contentsOf(ctx, c.table)
+	contents, err := c.table.Contents(ctx)
 	if err != nil {
 		return err
 	}
@@ -201,7 +238,7 @@ func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
 
 // rewriteAll plans to replace each row by what change returns for it.
 func (c *commit) rewriteAll(ctx context.Context, of *replica.Table, change func(rows.Row) rows.Row) error {
-	contents, err := c.contentsOf(ctx, c.table)
+	contents, err := c.table.Contents(ctx)
 	if err != nil {
 		return err
 	}
@@ -251,7 +288,8 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			}
 		}
 
-		c.Schema = c.table.NewSchema(identifiers, columns)
+		added := addedColumns(c.table, s)
+		c.Schema = c.table.NewSchema(identifiers, append(columns, added...))
 		if before := c.table.Misfits(c.table.Schema()); slices.ContainsFunc(c.table.Misfits(c.Schema), func(id int) bool {
 			return !slices.Contains(before, id)
 		}) {
@@ -261,7 +299,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		if fill == nil {
 			return nil
 		}
-		c.table = c.table.WithSchema(c.Schema)
+		c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), namesOf(added)
 		return c.rewriteAll(ctx, s.Table, fill)
 	})
 }

@@ -51,7 +51,7 @@ func (c *commit) deleteScope(ctx context.Context, s *replica.Step) error {
 	if err != nil {
 		return err
 	}
-	contents, err := c.contentsOf(ctx, c.table)
+	contents, err := c.table.Contents(ctx)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/housekeeping"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -33,17 +34,16 @@ type Options struct {
 
 	Layouts     *replica.Layouts
 	PartitionBy func(table string) string // for the tables whose layouts have no partitions; see rows.ParsePartitionFields
-	OnCommit    func(table string)        // is called after each commit to a main branch
-	OnClose     func()
+
+	Housekeeper *housekeeping.Housekeeper // nil in a session. The target stops it
 }
 
 // Target is a [replica.Target]. It closes its catalog.
 type Target struct {
-	options  Options
-	catalog  *tables.Catalog
-	contents *lru.Cache[[2]string, *tables.Contents] // by table and branch
-	losses   sync.Map                                // by table, the location of the metadata for which isFirstLoss was called last
-	damaged  sync.Map                                // the names of the tables for which isFirstDamage has returned true
+	options Options
+	catalog *tables.Catalog
+	losses  sync.Map // by table, the location of the metadata for which isFirstLoss was called last
+	damaged sync.Map // the names of the tables for which isFirstDamage has returned true
 
 	inspections *lru.Cache[replica.Name, inspection]
 
@@ -53,15 +53,16 @@ type Target struct {
 
 // New returns the target for a catalog.
 func New(catalog *tables.Catalog, options Options) *Target {
-	const maxCachedContents, maxInspections = 128, 20_000
-	contents, _ := lru.New[[2]string, *tables.Contents](maxCachedContents) // fails only for a size below 1
-	inspections, _ := lru.New[replica.Name, inspection](maxInspections)
-	return &Target{options: options, catalog: catalog, contents: contents, inspections: inspections}
+	const maxInspections = 20_000
+	inspections, _ := lru.New[replica.Name, inspection](maxInspections) // fails only for a size below 1
+	return &Target{options: options, catalog: catalog, inspections: inspections}
 }
 
 // Close closes the index and the catalog.
-func (t *Target) Close(context.Context) error {
-	t.options.OnClose()
+func (t *Target) Close(ctx context.Context) error {
+	if t.options.Housekeeper != nil {
+		t.options.Housekeeper.Stop(ctx)
+	}
 	return errors.Join(t.closeIndexes(), t.catalog.Close())
 }
 
@@ -71,7 +72,8 @@ func (t *Target) Traits() replica.Traits {
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
 		Stamping:    replica.StampsNulls,
 		HasScopes:   true,
-		Concurrency: 16, // a small commit mostly waits for its files
+		Concurrency: 32, // a small commit mostly waits for its files
+		Traffic:     t.catalog.Traffic(),
 		BatchBytes:  t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
 	}
 }
@@ -123,22 +125,28 @@ func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
 	return rows.ExactType(c.Type, func() int { return 0 }).String(), rows.ExactLimits(c.Type)
 }
 
+// Maintenance implements [replica.Maintainer].
+func (t *Target) Maintenance(name replica.Name) (replica.Maintenance, bool) {
+	totals := t.catalog.Totals(name.String())
+	if totals == nil || t.options.Housekeeper == nil {
+		return replica.Maintenance{}, false
+	}
+
+	return replica.Maintenance{
+		DataFiles:    totals.DataFiles,
+		DeleteFiles:  totals.DeleteFiles,
+		Rows:         totals.Rows,
+		DeletedRows:  totals.DeletedRows,
+		MaintainedAt: t.options.Housekeeper.MaintainedAt(name.String()),
+	}, true
+}
+
 // explain marks the errors that all tables would get.
 func explain(err error) error {
 	if connectapi.IsUnreachable(err) || errors.Is(err, context.DeadlineExceeded) || tables.IsTransient(err) {
 		return connectapi.Retry(err, 0)
 	}
 	return err
-}
-
-func (t *Target) contentsOf(ctx context.Context, of *tables.Table) (*tables.Contents, error) {
-	key := [2]string{of.Name, of.Branch}
-	earlier, _ := t.contents.Get(key)
-	contents, err := of.Contents(ctx, earlier)
-	if err == nil {
-		t.contents.Add(key, contents)
-	}
-	return contents, err
 }
 
 func (t *Target) closeIndexes() error {

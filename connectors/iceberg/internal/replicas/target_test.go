@@ -74,7 +74,7 @@ func runModel(t *testing.T, seed uint64, mode string, options tables.Options, ve
 			return replicas.New(open(t), replicas.Options{
 				Layouts:    rules,
 				Properties: map[string]string{"format-version": version}, IndexFolder: indexes,
-				PartitionBy: func(string) string { return "" }, OnCommit: func(string) {}, OnClose: func() {},
+				PartitionBy: func(string) string { return "" },
 			})
 		},
 		Read: func(t *testing.T, name string) []replicatest.Row {

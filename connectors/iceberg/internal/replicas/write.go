@@ -42,7 +42,7 @@ type patch struct {
 
 // Write adds data files, and deletes the rows that they replace.
 func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
-	return t.run(ctx, s.Table, s, func(c *commit) error {
+	return t.runOnRecent(ctx, s, func(c *commit) error {
 		switch {
 		case s.Table.IsStaged && c.table.Head() == nil && (len(batches) > 0 || t.isFirstLoss(c.table)):
 			return errNoStaging
@@ -146,7 +146,8 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 		return err
 	}
 
-	for file, byPosition := range patches {
+	for file := range c.table.ReadAhead(slices.Collect(maps.Keys(patches))) {
+		byPosition := patches[file]
 		err := c.table.Read(ctx, file, layout, func(position uint32, older rows.Row) error {
 			if p := byPosition[position]; p != nil {
 				ch.added[p.index] = ch.added[p.index].Complete(older, p.isGiven)
@@ -162,7 +163,7 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 
 // withIndex calls use while c.indexes is open, and no other commit uses it.
 func (c *commit) withIndex(ctx context.Context, key *rows.Projection, use func(*keyindex.Table[*tables.File]) error) error {
-	contents, err := c.contentsOf(ctx, c.table)
+	contents, err := c.table.Contents(ctx)
 	if err != nil {
 		return err
 	}
@@ -183,7 +184,7 @@ func (c *commit) withIndex(ctx context.Context, key *rows.Projection, use func(*
 }
 
 func (c *commit) deletePositions(ctx context.Context, byFile map[*tables.File][]uint32) error {
-	return c.tx.WriteDeletes(ctx, c.table, tables.Deletes{ByFile: byFile, Contents: c.contentsOf}, c.Change)
+	return c.tx.WriteDeletes(ctx, c.table, byFile, c.Change)
 }
 
 // tableForRows returns the table as new data files are written to it, and sets the spec of the commit.

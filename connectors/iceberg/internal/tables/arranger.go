@@ -180,6 +180,6 @@ func (a *Arranger) Close() {
 // Finish is like [Arranger.Finish] for files that are removed if no commit of the transaction names them.
 func (tx *Transaction) Finish(ctx context.Context, a *Arranger) ([]iceberg.DataFile, error) {
 	files, err := a.Finish(ctx)
-	tx.written = append(tx.written, files...)
+	tx.keep(files...)
 	return files, err
 }

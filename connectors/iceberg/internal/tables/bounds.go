@@ -63,7 +63,7 @@ func (t *Table) lackingBounds(manifests []iceberg.ManifestFile) (map[string]bool
 		}
 
 		// The summary of only nulls looks like that of nulls and empty strings, so the entries have to tell.
-		for entry, err := range m.Entries(t.fs, true) {
+		for entry, err := range t.liveEntries(m) {
 			if err != nil {
 				return nil, fmt.Errorf("reading %s: %w", m.FilePath(), err)
 			}

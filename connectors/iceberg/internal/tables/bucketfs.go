@@ -49,6 +49,9 @@ type bucketFS struct {
 	// reopen asks the library for the file system of the same table. The library renews the credentials that a catalog has
 	// given out only then, and a load or a compaction can take longer than they last. It may be nil.
 	reopen func(context.Context) (iceio.IO, error)
+
+	cached                  *cache[string, []byte] // may be nil
+	readsCache, writesCache bool
 }
 
 // bucketAt returns a bucket with the latest credentials. If they can't be renewed, it has the first ones, which may still be
@@ -100,6 +103,12 @@ func (fs bucketFS) with(op, name string, use func(filestore.Bucket) error) error
 const headBytes = 1 << 20
 
 func (fs bucketFS) Open(name string) (iceio.File, error) {
+	if fs.readsCache {
+		if content := fs.cached.get(name); content != nil {
+			return cachedFile{objstore.Bytes(content), name}, nil
+		}
+	}
+
 	f := &bucketFile{}
 	err := fs.with("open", name, func(b filestore.Bucket) error {
 		body, object, err := b.Get(fs.ctx, b.Folder.Path, objstore.Range{Length: headBytes})
@@ -123,6 +132,17 @@ func (fs bucketFS) Open(name string) (iceio.File, error) {
 	}
 	return f, nil
 }
+
+type cachedFile struct {
+	*io.SectionReader
+	name string
+}
+
+func (f cachedFile) Stat() (iofs.FileInfo, error) {
+	return objectInfo{objstore.Object{Name: f.name, Size: f.Size()}}, nil
+}
+
+func (cachedFile) Close() error { return nil }
 
 type readerAtFunc func(p []byte, offset int64) (int, error)
 
@@ -203,11 +223,24 @@ func (fs bucketFS) WriteFile(name string, content []byte) error {
 	return fs.put(name, objstore.Bytes(content))
 }
 
+// maxCachedFileBytes is the size of the largest file that is kept when it is written.
+const maxCachedFileBytes = 8 << 20
+
 func (fs bucketFS) put(name string, content *io.SectionReader) error {
-	return fs.with("write", name, func(b filestore.Bucket) error { return b.Put(fs.ctx, b.Folder.Path, content, objstore.PutOptions{}) })
+	err := fs.with("write", name, func(b filestore.Bucket) error { return b.Put(fs.ctx, b.Folder.Path, content, objstore.PutOptions{}) })
+	if err == nil && fs.writesCache && content.Size() <= maxCachedFileBytes {
+		kept := make([]byte, content.Size())
+		if n, _ := content.ReadAt(kept, 0); n == len(kept) {
+			fs.cached.add(name, kept, content.Size())
+		}
+	}
+	return err
 }
 
 func (fs bucketFS) Remove(name string) error {
+	if fs.cached != nil {
+		fs.cached.remove(name)
+	}
 	return fs.with("remove", name, func(b filestore.Bucket) error { return b.Delete(fs.ctx, b.Folder.Path) })
 }
 

@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
@@ -28,6 +30,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/objstore/traffic"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -81,6 +84,12 @@ type Catalog struct {
 	isS3Tables      bool
 	location        string
 	writeProperties map[string]string
+
+	// These are described in cache.go.
+	versions *cache[string, *recentVersion] // by the names of tables
+	contents *cache[[2]string, *Contents]   // by the names of tables and branches
+	files    *cache[string, []byte]         // by path
+	records  sync.Map                       // of *tableRecord, by the names of tables
 }
 
 // Open connects to a catalog. It creates one in SQLite or in a folder if there is none.
@@ -92,6 +101,9 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 		isS3Tables:      IsS3Tables(properties),
 		location:        o.Location,
 		writeProperties: o.WriteProperties,
+		versions:        newCache[string, *recentVersion](maxVersionBytes),
+		contents:        newCache[[2]string, *Contents](maxContentsBytes),
+		files:           newCache[string, []byte](maxFileBytes),
 	}
 
 	switch {
@@ -248,6 +260,9 @@ func (c *Catalog) Close() error {
 	return nil
 }
 
+// Traffic returns the counter of the requests to the buckets of the tables.
+func (c *Catalog) Traffic() *traffic.Counter { return c.clients.Traffic() }
+
 // IsS3Tables reports whether the catalog is that of Amazon S3 Tables.
 func (c *Catalog) IsS3Tables() bool { return c.isS3Tables }
 
@@ -271,6 +286,7 @@ func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error)
 	loadCtx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
 
+	commits := c.recordOf(name).commits.Load()
 	loaded, err := c.catalog.LoadTable(loadCtx, catalog.ToIdentifier(name))
 	if err := c.checkLocation(name, loaded, err); err != nil {
 		return nil, err
@@ -278,10 +294,23 @@ func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error)
 	if errors.Is(err, catalog.ErrNoSuchNamespace) {
 		err = ErrNoSuchTable
 	}
+	if errors.Is(err, ErrNoSuchTable) {
+		c.forget(name)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("loading table %s: %w", name, err)
 	}
-	return newTable(ctx, c, loaded, branch)
+
+	t, err := newTable(ctx, c, loaded, branch)
+	if err != nil {
+		c.versions.remove(name)
+		return nil, err
+	}
+	t.countCatalogRequest(ctx, traffic.Usage{Reads: 1})
+	if t.commits, t.loadedAt = commits, time.Now(); !t.isOvertaken() {
+		t.remember(t.Metadata(), t.MetadataLocation())
+	}
+	return t, nil
 }
 
 // ErrTableExists is wrapped by the error of [Catalog.CreateNew] for a table that exists.
@@ -321,6 +350,7 @@ func (c *Catalog) CreateNew(ctx context.Context, name string, d Definition) erro
 	ctx, cancel := context.WithTimeout(c.withClients(ctx), catalogTimeout)
 	defer cancel()
 	id, properties := catalog.ToIdentifier(name), d.Properties
+	c.versions.remove(name)
 
 	// A user may be allowed to create tables but no namespaces, so this error counts only if the next step fails.
 	namespaceErr := c.createNamespaces(ctx, id)
@@ -381,6 +411,7 @@ func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier,
 // All files stay if the catalog refuses to purge tables, as Glue does, and Polaris by default.
 func (c *Catalog) Drop(ctx context.Context, name string) error {
 	ctx, id := c.withClients(ctx), catalog.ToIdentifier(name)
+	defer c.forget(name)
 	err := c.catalog.(catalog.PurgeableTable).PurgeTable(ctx, id) // all kinds that Open knows are
 	if isUnsupported(err) && strings.Contains(strings.ToLower(err.Error()), "purge") {
 		err = c.catalog.DropTable(ctx, id)

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,8 +9,6 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -42,7 +41,7 @@ type Change struct {
 	TableProperties map[string]string      // are set in the table, and Properties then only in the summary
 	Schema          *iceberg.Schema        // that of the branch from now on; nil: it stays
 	Spec            *iceberg.PartitionSpec // that of the added data files, see [Table.WithSpec]; with Publishes, [Table.PublishedSpec]
-	Publishes       bool                   // the staging branch becomes the main one, with its schema
+	Publishes       bool                   // the main branch gets the files and the schema of the staging branch
 	EndsStaging     bool                   // the staging branch is removed
 }
 
@@ -57,9 +56,9 @@ func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 	w := &snapshotWriter{
 		Table:   t.WithSchema(change.Schema).WithSpec(change.Spec),
 		change:  change,
-		attempt: &Attempt{base: t.HeadID(), snapshot: change.SnapshotID},
+		attempt: &Attempt{snapshot: change.SnapshotID},
 	}
-	snapshot, err := w.write()
+	snapshot, err := w.write(ctx)
 	if err != nil {
 		t.Remove(w.attempt.Written...)
 		return nil, fmt.Errorf("writing a snapshot of table %s: %w", t.Name, err)
@@ -79,6 +78,13 @@ func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 
 	if err := t.update(ctx, updates, requirements...); err != nil {
 		return w.attempt, fmt.Errorf("committing to table %s: %w", t.Name, err)
+	}
+
+	for _, f := range change.Removed {
+		t.catalog.files.remove(f.FilePath())
+	}
+	if change.Publishes {
+		t.removeStagedFiles(snapshot)
 	}
 	return w.attempt, nil
 }
@@ -101,13 +107,16 @@ func valueOf[T any](pointer *T) (value T) {
 type Attempt struct {
 	Written []string // the paths of its manifests
 
+	branch         string
 	base, snapshot int64
 }
 
 // IsRejected reports whether a later version of the table proves that the attempt has failed for good: another snapshot
 // has followed its base.
 func (a *Attempt) IsRejected(later *Table) bool {
-	for _, s := range later.Ancestors() {
+	moved := *later
+	moved.Branch = a.branch
+	for _, s := range moved.Ancestors() {
 		if valueOf(s.ParentSnapshotID) == a.base {
 			return later.SnapshotByID(a.snapshot) == nil && (a.base != 0 || s.SequenceNumber == 1)
 		}
@@ -120,6 +129,8 @@ type snapshotWriter struct {
 	*Table
 	change  Change
 	attempt *Attempt
+
+	overwritten map[manifestKind][]iceberg.ManifestEntry // see publish.go
 }
 
 // manifestKind is what the files of one manifest have in common.
@@ -128,35 +139,30 @@ type manifestKind struct {
 	spec    int32
 }
 
-// newManifest is what goes into a manifest.
-type newManifest struct {
-	added    []iceberg.DataFile
-	replaced []iceberg.ManifestFile
+func kindOf(m iceberg.ManifestFile) manifestKind {
+	return manifestKind{m.ManifestContent(), m.PartitionSpecID()}
 }
 
-func (w *snapshotWriter) write() (*table.Snapshot, error) {
-	existing, err := w.manifests()
+// newManifest is what goes into a manifest.
+type newManifest struct {
+	kind     manifestKind
+	added    []iceberg.DataFile
+	replaced []iceberg.ManifestFile
+	deleted  []iceberg.ManifestEntry // besides those of Change.Removed
+}
+
+// write writes the files of the snapshot. It uploads them all at once, since nobody reads any before the commit.
+func (w *snapshotWriter) write(ctx context.Context) (_ *table.Snapshot, err error) {
+	manifests, planned, err := w.plan(ctx)
 	if err != nil {
 		return nil, err
 	}
+	w.attempt.branch, w.attempt.base = w.Branch, w.HeadID()
 
-	mustRewrite, err := w.lackingBounds(existing)
-	if err != nil {
-		return nil, err
-	}
-	for _, f := range w.change.Removed {
-		mustRewrite[f.manifest] = true
-	}
-
-	for _, m := range existing {
-		if w.change.dropsRemovedEntries && m.DeletedDataFiles() != 0 {
-			mustRewrite[m.FilePath()] = true
-		}
-	}
-
-	manifests, planned := w.plan(existing, mustRewrite)
-	for kind, plan := range planned {
-		manifest, err := w.writeManifest(kind, plan)
+	var u uploads
+	defer func() { err = cmp.Or(u.wait(), err) }()
+	for _, plan := range planned {
+		manifest, err := w.writeManifest(&u, plan)
 		if err != nil {
 			return nil, err
 		}
@@ -175,7 +181,7 @@ func (w *snapshotWriter) write() (*table.Snapshot, error) {
 		snapshot.ParentSnapshotID = new(w.HeadID())
 	}
 
-	_, err = w.create(snapshot.ManifestList, func(out io.Writer) error { return w.writeList(out, snapshot, manifests) })
+	_, err = u.create(w.Table, snapshot.ManifestList, func(out io.Writer) error { return w.writeList(out, snapshot, manifests) })
 	return snapshot, err
 }
 
@@ -201,47 +207,86 @@ func (w *snapshotWriter) newMetadataPath() string {
 	return path
 }
 
-// plan returns the manifests that stay as they are, and those to write. mustRewrite is by the paths of manifests.
-func (w *snapshotWriter) plan(
-	existing []iceberg.ManifestFile, mustRewrite map[string]bool,
-) ([]iceberg.ManifestFile, map[manifestKind]newManifest) {
-	smallCount := map[manifestKind]int{}
-	for _, m := range existing {
-		if m.Length() < smallManifestBytes {
-			smallCount[manifestKind{m.ManifestContent(), m.PartitionSpecID()}]++
+// plan returns the manifests that stay as they are, and those to write.
+func (w *snapshotWriter) plan(ctx context.Context) (kept []iceberg.ManifestFile, planned []*newManifest, err error) {
+	byKind := map[manifestKind]*newManifest{}
+	planOf := func(kind manifestKind) *newManifest {
+		if byKind[kind] == nil {
+			byKind[kind] = &newManifest{kind: kind}
+			planned = append(planned, byKind[kind])
 		}
+		return byKind[kind]
 	}
 
-	var kept []iceberg.ManifestFile
-	planned := map[manifestKind]newManifest{}
-	for _, m := range existing {
-		kind := manifestKind{m.ManifestContent(), m.PartitionSpecID()}
-		switch {
-		case !m.HasAddedFiles() && !m.HasExistingFiles(): // it only says what an earlier snapshot has removed
-		case mustRewrite[m.FilePath()], m.Length() < smallManifestBytes && smallCount[kind] >= manifestsToMerge:
-			planned[kind] = newManifest{replaced: append(planned[kind].replaced, m)}
-		default:
-			kept = append(kept, m)
-		}
+	var replaced []iceberg.ManifestFile
+	if !w.change.Publishes {
+		kept, replaced, err = w.sortOutManifests()
+	} else if err = w.planPublication(ctx); err == nil {
+		w.overwritten, err = w.overwrittenEntries()
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 
+	for kind, entries := range w.overwritten { // the next commit drops these manifests
+		planned = append(planned, &newManifest{kind: kind, deleted: entries})
+	}
+	for _, m := range replaced {
+		plan := planOf(kindOf(m))
+		plan.replaced = append(plan.replaced, m)
+	}
 	for _, f := range w.change.Added {
 		kind := manifestKind{iceberg.ManifestContentDeletes, f.SpecID()}
 		if f.ContentType() == iceberg.EntryContentData {
 			kind.content = iceberg.ManifestContentData
 		}
-		planned[kind] = newManifest{append(planned[kind].added, f), planned[kind].replaced}
+		plan := planOf(kind)
+		plan.added = append(plan.added, f)
 	}
-	return kept, planned
+	return kept, planned, nil
 }
 
-func (w *snapshotWriter) writeManifest(kind manifestKind, plan newManifest) (iceberg.ManifestFile, error) {
-	path, spec := w.newMetadataPath(), w.SpecByID(int(kind.spec))
+// sortOutManifests divides the manifests of the branch into those that stay as they are, and those whose entries are copied.
+func (w *snapshotWriter) sortOutManifests() (kept, replaced []iceberg.ManifestFile, _ error) {
+	existing, err := w.manifests()
+	if err != nil {
+		return nil, nil, err
+	}
+	mustRewrite, err := w.lackingBounds(existing)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, f := range w.change.Removed {
+		mustRewrite[f.manifest] = true
+	}
+
+	smallCount := map[manifestKind]int{}
+	for _, m := range existing {
+		if m.Length() < smallManifestBytes {
+			smallCount[kindOf(m)]++
+		}
+	}
+
+	for _, m := range existing {
+		isMerged := m.Length() < smallManifestBytes && smallCount[kindOf(m)] >= manifestsToMerge
+		switch {
+		case !m.HasAddedFiles() && !m.HasExistingFiles(): // it only says what an earlier snapshot has removed
+		case isMerged, mustRewrite[m.FilePath()], w.change.dropsRemovedEntries && m.DeletedDataFiles() != 0:
+			replaced = append(replaced, m)
+		default:
+			kept = append(kept, m)
+		}
+	}
+	return kept, replaced, nil
+}
+
+func (w *snapshotWriter) writeManifest(u *uploads, plan *newManifest) (iceberg.ManifestFile, error) {
+	path, spec := w.newMetadataPath(), w.SpecByID(int(plan.kind.spec))
 
 	var manifest *iceberg.ManifestWriter
-	size, err := w.create(path, func(out io.Writer) (err error) {
+	size, err := u.create(w.Table, path, func(out io.Writer) (err error) {
 		manifest, err = iceberg.NewManifestWriter(w.Metadata().Version(), out, *spec, w.schemaFor(*spec), w.change.SnapshotID,
-			iceberg.WithManifestWriterContent(kind.content))
+			iceberg.WithManifestWriterContent(plan.kind.content))
 		if err != nil {
 			return err
 		}
@@ -261,7 +306,7 @@ func (w *snapshotWriter) writeManifest(kind manifestKind, plan newManifest) (ice
 	return withEmptyBounds(file), nil
 }
 
-func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan newManifest) error {
+func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan *newManifest) error {
 	for _, f := range plan.added {
 		var sequence *int64 // nil: that of the new snapshot
 		if w.change.Rewrites != nil && f.ContentType() == iceberg.EntryContentData {
@@ -272,13 +317,15 @@ func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan new
 		}
 	}
 
-	isRemoved := map[fileID]bool{}
-	for _, f := range w.change.Removed {
-		isRemoved[idOf(f)] = true
+	for _, entry := range plan.deleted {
+		if err := manifest.Delete(entry); err != nil {
+			return err
+		}
 	}
 
+	isRemoved := idsOf(w.change.Removed)
 	for _, replaced := range plan.replaced {
-		for entry, err := range replaced.Entries(w.fs, true) {
+		for entry, err := range w.liveEntries(replaced) {
 			switch {
 			case err != nil:
 			case isRemoved[idOf(entry.DataFile())]:
@@ -292,106 +339,4 @@ func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan new
 		}
 	}
 	return nil
-}
-
-// summary returns the summary of the snapshot, with the counts that query engines use for their plans.
-func (w *snapshotWriter) summary() *table.Summary {
-	var added, removed counts
-	for _, f := range w.change.Added {
-		added.add(f)
-	}
-	for _, f := range w.change.Removed {
-		removed.add(f)
-	}
-
-	properties := w.InheritedProperties()
-	maps.Copy(properties, w.change.Properties)
-	for i, names := range countNames {
-		if added[i] > 0 {
-			properties[names.added] = strconv.FormatInt(added[i], 10)
-		}
-		if removed[i] > 0 {
-			properties[names.removed] = strconv.FormatInt(removed[i], 10)
-		}
-		if before := w.Total(names.total); before >= 0 {
-			properties[names.total] = strconv.FormatInt(before+added[i]-removed[i], 10)
-		}
-	}
-
-	operation := table.OpOverwrite
-	switch {
-	case w.change.Rewrites != nil && !w.change.ErasesRows:
-		operation = table.OpReplace
-	case added[deleteFiles] == 0 && len(w.change.Removed) == 0:
-		operation = table.OpAppend
-	case added[dataFiles] == 0:
-		operation = table.OpDelete
-	}
-	return &table.Summary{Operation: operation, Properties: properties}
-}
-
-// OffsetsPrefix begins the names of the properties that say which records a table has.
-const OffsetsPrefix = "penstock.offsets."
-
-// InheritedProperties returns the offsets in the summary of the newest snapshot that has any. Every new snapshot copies them.
-// So after a rollback the sink finds the offsets in the head, even if all other snapshots have expired.
-func (t *Table) InheritedProperties() iceberg.Properties {
-	inherited := iceberg.Properties{}
-	for s := t.Head(); s != nil && len(inherited) == 0; s = t.SnapshotByID(valueOf(s.ParentSnapshotID)) {
-		for name, value := range valueOf(s.Summary).Properties {
-			if strings.HasPrefix(name, OffsetsPrefix) {
-				inherited[name] = value
-			}
-		}
-	}
-	return inherited
-}
-
-// Total returns a total from the summary of Head, such as total-data-files. It returns -1 if that is not known.
-func (t *Table) Total(name string) int64 {
-	if t.Head() == nil {
-		return 0
-	}
-
-	total, err := strconv.ParseInt(valueOf(t.Head().Summary).Properties[name], 10, 64)
-	if err != nil {
-		return -1
-	}
-	return total
-}
-
-// What a summary counts.
-const (
-	dataFiles = iota
-	deleteFiles
-	records
-	positionDeletes
-	equalityDeletes
-	filesSize
-)
-
-var countNames = [...]struct{ added, removed, total string }{
-	dataFiles:       {"added-data-files", "deleted-data-files", "total-data-files"},
-	deleteFiles:     {"added-delete-files", "removed-delete-files", "total-delete-files"},
-	records:         {"added-records", "deleted-records", "total-records"},
-	positionDeletes: {"added-position-deletes", "removed-position-deletes", "total-position-deletes"},
-	equalityDeletes: {"added-equality-deletes", "removed-equality-deletes", "total-equality-deletes"},
-	filesSize:       {"added-files-size", "removed-files-size", "total-files-size"},
-}
-
-type counts [len(countNames)]int64
-
-func (c *counts) add(f iceberg.DataFile) {
-	c[filesSize] += SizeOf(f)
-	switch f.ContentType() {
-	case iceberg.EntryContentData:
-		c[dataFiles]++
-		c[records] += f.Count()
-	case iceberg.EntryContentPosDeletes:
-		c[deleteFiles]++
-		c[positionDeletes] += f.Count()
-	case iceberg.EntryContentEqDeletes:
-		c[deleteFiles]++
-		c[equalityDeletes] += f.Count()
-	}
 }

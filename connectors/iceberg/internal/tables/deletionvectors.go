@@ -32,6 +32,14 @@ func idOf(f iceberg.DataFile) fileID {
 	return fileID{f.FilePath(), valueOf(f.ContentOffset())}
 }
 
+func idsOf(files []*File) map[fileID]bool {
+	ids := map[fileID]bool{}
+	for _, f := range files {
+		ids[idOf(f)] = true
+	}
+	return ids
+}
+
 // SizeOf returns the bytes that a file takes. Those of a vector are a part of its Puffin file.
 func SizeOf(f iceberg.DataFile) int64 {
 	if IsVector(f) {
@@ -64,7 +72,7 @@ func (tx *Transaction) WriteVectors(ctx context.Context, t *Table, vectors []Vec
 		return nil, fmt.Errorf("writing %s: %w", path, err)
 	}
 	if len(files) > 0 {
-		tx.written = append(tx.written, files[0]) // all have the same path
+		tx.keep(files[0]) // all have the same path
 	}
 	return files, nil
 }
@@ -85,7 +93,7 @@ func (t *Table) readVectors(vectors []*File) error {
 	for _, v := range vectors {
 		files = append(files, v.DataFile)
 	}
-	bitmaps, err := dv.ReadDVs(t.fs, files)
+	bitmaps, err := dv.ReadDVs(t.cachedFS(), files)
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", files[0].FilePath(), err)
 	}

@@ -4,6 +4,7 @@
 // which rows in them are deleted. [Table.Commit] adds and removes files in one snapshot.
 //
 // Files in an object store go through package objstore (bucketfs.go), and so does a catalog in a folder there (bucketcatalog.go).
+// What the process has written is not read again (cache.go), and small requests overlap (uploads.go and readahead.go).
 //
 // The library iceberg-go reads and writes all metadata. But snapshots are put together here, since the library has no
 // operation that removes files and adds position deletes at once, and none for a snapshot without files.
@@ -17,4 +18,6 @@
 //	I4. The bounds of a new file or manifest include all its values. A commit repairs manifests that lack bounds.
 //	I5. In format version 3, a data file has at most one deletion vector. That has all its deleted positions, also those
 //	    in files of position deletes from before an upgrade, since readers then ignore these.
+//	I6. A version from the cache never decides alone. Whatever deletes files loads the table first, and an error of a plan
+//	    counts only when a load has confirmed its version.
 package tables

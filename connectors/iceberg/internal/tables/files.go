@@ -233,7 +233,7 @@ func (t *Table) Read(ctx context.Context, f iceberg.DataFile, l *rows.Layout, vi
 			f.FilePath(), f.FileFormat(), f.Count(), ErrUnsupported)
 	}
 
-	file, err := t.fs.Open(f.FilePath())
+	file, err := t.cachedFS().Open(f.FilePath())
 	if err != nil {
 		return fmt.Errorf("opening %s: %w", f.FilePath(), err)
 	}
@@ -258,12 +258,8 @@ func (p Positions) In(path string) *roaring.Bitmap {
 
 var positionsLayout = rows.NewLayout(iceberg.PositionalDeleteSchema)
 
-// WritePositions writes a file that deletes rows of a partition.
-func (t *Table) WritePositions(partition Partition, positions Positions) (iceberg.DataFile, error) {
-	return t.Write(positionsFile(partition, positions))
-}
-
-func positionsFile(partition Partition, positions Positions) NewFile {
+// PositionsFile describes a file that deletes rows of a partition.
+func PositionsFile(partition Partition, positions Positions) NewFile {
 	sorted := func(yield func(rows.Row, error) bool) {
 		for _, path := range slices.Sorted(maps.Keys(positions)) {
 			prefix := slices.Grow(rows.Row{}.Append([]byte(path)), 16)

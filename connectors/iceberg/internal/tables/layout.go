@@ -131,15 +131,15 @@ func (t *Table) orderUpdates(fields []table.SortField) ([]table.Update, error) {
 	return []table.Update{table.NewAddSortOrderUpdate(&order), table.NewSetDefaultSortOrderUpdate(lastAdded)}, err
 }
 
-// IsOutOfPlace reports whether a data file has other partitions or another order than a pipeline has since given the table. The
-// order in the files of other engines does not count, or they and the sink would keep rewriting each other's work.
-func (t *Table) IsOutOfPlace(f iceberg.DataFile) bool {
-	if _, isManaged := t.Properties()[LayoutProperty]; !isManaged {
-		return false
+// Misplaced returns a function that reports whether a data file has other partitions or another order than a pipeline has since
+// given the table. The order in the files of other engines does not count, or they and the sink would keep rewriting each other's
+// work.
+func (t *Table) Misplaced() func(iceberg.DataFile) bool {
+	_, isManaged := t.Properties()[LayoutProperty]
+	order, spec, prefix := t.SortOrder(), t.Metadata().DefaultPartitionSpec(), t.FilePrefix()
+	return func(f iceberg.DataFile) bool {
+		isOurs := strings.HasPrefix(path.Base(f.FilePath()), prefix)
+		isUnsorted := isOurs && !order.IsUnsorted() && valueOf(f.SortOrderID()) != order.OrderID()
+		return isManaged && (int(f.SpecID()) != spec || isUnsorted)
 	}
-
-	order := t.SortOrder()
-	isOurs := strings.HasPrefix(path.Base(f.FilePath()), t.FilePrefix())
-	isUnsorted := isOurs && !order.IsUnsorted() && valueOf(f.SortOrderID()) != order.OrderID()
-	return int(f.SpecID()) != t.Metadata().DefaultPartitionSpec() || isUnsorted
 }

@@ -1,14 +1,17 @@
 package tables
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/codec"
+
+	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
 
 // The writers of a load create files that another process commits later. That can take any time, for example while the sink is
@@ -23,6 +26,10 @@ const loadPrefix = "load-" // follows Table.FilePrefix
 func (t *Table) ForLoad() *Table {
 	other := *t
 	other.namePrefix = loadPrefix
+	if inBucket, isInBucket := t.fs.(bucketFS); isInBucket { // they would push the files of all other tables out of the cache
+		inBucket.writesCache = false
+		other.fs = inBucket
+	}
 	return &other
 }
 
@@ -32,15 +39,22 @@ func (t *Table) MayAwait(location string) bool {
 	return isLoading && strings.HasPrefix(path.Base(location), t.FilePrefix()+loadPrefix)
 }
 
-// Has reports whether the storage has a file.
-func (t *Table) Has(location string) (bool, error) {
-	file, err := t.fs.Open(location)
+// HasAll reports whether the storage has some files.
+func (t *Table) HasAll(files []iceberg.DataFile) (bool, error) {
+	err := forEach(files, func(_ int, f iceberg.DataFile) error {
+		if inBucket, isInBucket := t.fs.(bucketFS); isInBucket {
+			return inBucket.with("stat", f.FilePath(), func(b filestore.Bucket) error {
+				_, err := b.Stat(inBucket.ctx, b.Folder.Path)
+				return err
+			})
+		}
+		_, err := os.Stat(cmp.Or(LocalFolder(f.FilePath()), f.FilePath()))
+		return err
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
-	} else if err != nil {
-		return false, fmt.Errorf("opening %s: %w", location, err)
 	}
-	return true, file.Close()
+	return err == nil, err
 }
 
 // describedVersion is the format version of the manifest entries that describe files. It suits a new data file of any table.

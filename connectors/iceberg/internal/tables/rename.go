@@ -31,6 +31,9 @@ func (c *Catalog) Rename(ctx context.Context, from, to string) error {
 	ctx, cancel := context.WithTimeout(c.withClients(ctx), catalogTimeout)
 	defer cancel()
 
+	defer c.forget(from)
+	defer c.forget(to)
+
 	id := catalog.ToIdentifier(to)
 	_ = c.createNamespaces(ctx, id) // if they are missing, the next call says so
 	_, err := c.catalog.RenameTable(ctx, catalog.ToIdentifier(from), id)

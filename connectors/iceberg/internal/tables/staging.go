@@ -53,6 +53,13 @@ func (t *Table) Staging() *Table {
 	return &other
 }
 
+// Main returns the same version of the table at its main branch.
+func (t *Table) Main() *Table {
+	other := *t
+	other.Branch = table.MainBranch
+	return &other
+}
+
 // HasBranches reports whether the table can have other branches than the main one. In Nessie it can't, since that has branches of
 // the whole catalog instead.
 func (t *Table) HasBranches() bool { return t.Properties()["nessie.catalog.content-id"] == "" }
@@ -77,7 +84,8 @@ func (t *Table) branchRequirements() (requirements []table.Requirement) {
 // replicaUpdates returns what commits a snapshot of a replica.
 func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates []table.Update, requirements []table.Requirement) {
 	requirements = append(t.branchRequirements(),
-		table.AssertCurrentSchemaID(t.Table.Schema().ID), table.AssertLastAssignedFieldID(t.Metadata().LastColumnID()))
+		table.AssertCurrentSchemaID(t.Table.Schema().ID), table.AssertLastAssignedFieldID(t.Metadata().LastColumnID()),
+		table.AssertDefaultSpecID(t.Metadata().DefaultPartitionSpec()))
 
 	branch := t.Branch
 	if change.Schema != nil {
@@ -93,18 +101,25 @@ func (t *Table) replicaUpdates(change Change, snapshot *table.Snapshot) (updates
 		updates = append(updates, table.NewSetCurrentSchemaUpdate(schema.ID))
 	}
 	if len(before) > 0 {
-		requirements = append(requirements,
-			table.AssertDefaultSpecID(t.Metadata().DefaultPartitionSpec()), table.AssertLastAssignedPartitionID(valueOf(t.Metadata().LastPartitionSpecID())))
+		requirements = append(requirements, table.AssertLastAssignedPartitionID(valueOf(t.Metadata().LastPartitionSpecID())))
 	}
 
 	updates = append(append(updates, after...),
 		table.NewAddSnapshotUpdate(snapshot), t.moveBranch(branch, snapshot.SnapshotID), table.NewSetPropertiesUpdate(change.TableProperties))
-	if change.Publishes && len(t.SpecsToRemove(schema)) > 0 {
-		var earlier []int64
-		for _, s := range t.Metadata().Snapshots() {
-			earlier = append(earlier, s.SnapshotID)
-		}
-		updates = append(updates, table.NewRemoveSnapshotsUpdate(earlier, false))
+	if !change.Publishes {
+		return updates, requirements
+	}
+
+	obsolete := t.stagedSnapshots()
+	if len(t.SpecsToRemove(schema)) > 0 {
+		obsolete = t.Metadata().Snapshots()
+	}
+	var ids []int64
+	for _, s := range obsolete {
+		ids = append(ids, s.SnapshotID)
+	}
+	if len(ids) > 0 {
+		updates = append(updates, table.NewRemoveSnapshotsUpdate(ids, false))
 	}
 	return updates, requirements
 }

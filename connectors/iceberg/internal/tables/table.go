@@ -12,6 +12,8 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
+
+	"github.com/penstockio/penstock/internal/objstore/traffic"
 )
 
 // catalogTimeout bounds one call of the catalog.
@@ -32,6 +34,11 @@ type Table struct {
 	catalog    *Catalog
 	fs         iceio.WriteFileIO
 	locations  table.LocationProvider
+
+	// These are for cache.go.
+	commits      int64 // that the process had made to the table before it got this version
+	loadedAt     time.Time
+	isRemembered bool // the catalog was not asked for this version
 }
 
 func newTable(ctx context.Context, c *Catalog, loaded *table.Table, branch string) (_ *Table, err error) {
@@ -48,8 +55,10 @@ func newTable(ctx context.Context, c *Catalog, loaded *table.Table, branch strin
 		return nil, fmt.Errorf("opening the storage of table %s: %w", t.Name, err)
 	}
 
-	if inBucket, isInBucket := fs.(bucketFS); isInBucket && c.kind == REST {
-		inBucket.reopen = loaded.FS
+	if inBucket, isInBucket := fs.(bucketFS); isInBucket {
+		if inBucket.cached, inBucket.writesCache = c.files, true; c.kind == REST {
+			inBucket.reopen = loaded.FS
+		}
 		fs = inBucket
 	}
 	t.fs = fs.(iceio.WriteFileIO) // all that are registered can write
@@ -91,9 +100,17 @@ func (t *Table) Ancestors() []table.Snapshot {
 
 // HasAncestor reports whether it is certain that the branch has the changes of a snapshot.
 func (t *Table) HasAncestor(id int64) bool {
-	return id == t.HeadID() || slices.ContainsFunc(t.Ancestors(), func(s table.Snapshot) bool {
-		return s.ParentSnapshotID != nil && *s.ParentSnapshotID == id
-	})
+	if id == t.HeadID() {
+		return true
+	}
+
+	isSeen := map[int64]bool{} // damaged metadata may have a cycle
+	for s := t.Head(); s != nil && s.ParentSnapshotID != nil && !isSeen[s.SnapshotID]; s = t.SnapshotByID(*s.ParentSnapshotID) {
+		if isSeen[s.SnapshotID] = true; *s.ParentSnapshotID == id {
+			return true
+		}
+	}
+	return false
 }
 
 const filePrefix = "penstock-"
@@ -123,19 +140,37 @@ func (t *Table) Alter(ctx context.Context, schema *iceberg.Schema, properties ma
 }
 
 func (t *Table) update(ctx context.Context, updates []table.Update, requirements ...table.Requirement) error {
+	_, err := t.apply(ctx, updates, requirements)
+	return err
+}
+
+// apply commits updates, and returns the metadata that the catalog has made of them. That also has what others have changed
+// without a conflict, such as tags and properties.
+func (t *Table) apply(ctx context.Context, updates []table.Update, requirements []table.Requirement) (table.Metadata, error) {
 	ctx, cancel := context.WithTimeout(t.catalog.withClients(ctx), catalogTimeout)
 	defer cancel()
 
 	requirements = append(requirements, table.AssertTableUUID(t.Metadata().TableUUID()))
-	updated, _, err := t.catalog.committer().CommitTable(ctx, t.Identifier(), requirements, updates)
+	updated, location, err := t.catalog.committer().CommitTable(ctx, t.Identifier(), requirements, updates)
+	t.countCatalogRequest(ctx, traffic.Usage{Writes: 1})
+	defer t.catalog.recordOf(t.Name).commits.Add(1)
 	if err != nil {
-		return err
+		t.catalog.versions.remove(t.Name)
+		return nil, err
 	}
 
+	t.remember(updated, location)
 	if updated.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false) {
 		t.removeOldMetadata(updated)
 	}
-	return nil
+	return updated, nil
+}
+
+// countCatalogRequest counts what a catalog with a server of its own asks of the table's bucket.
+func (t *Table) countCatalogRequest(ctx context.Context, u traffic.Usage) {
+	if t.catalog.kind == REST && t.IsInBucket() {
+		t.catalog.Traffic().Add(ctx, u)
+	}
 }
 
 // removeOldMetadata removes the metadata files that have left the table's list of earlier versions.
@@ -153,7 +188,5 @@ func (t *Table) Remove(paths ...string) {
 	if t.IsManaged() {
 		return
 	}
-	for _, path := range paths {
-		_ = t.fs.Remove(path)
-	}
+	_ = forEach(paths, func(_ int, path string) error { return t.fs.Remove(path) })
 }

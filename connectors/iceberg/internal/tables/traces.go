@@ -50,7 +50,7 @@ func newTracer(s Selection) *tracer {
 // follow makes the tracer look at another version of the table.
 func (tr *tracer) follow(ctx context.Context, t *Table) (err error) {
 	tr.table = t
-	tr.head, err = t.Contents(ctx, tr.head)
+	tr.head, err = t.Contents(ctx)
 	return err
 }
 

@@ -2,13 +2,16 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/apache/iceberg-go"
 
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // maxAttempts bounds how often a commit is tried while others change the table.
@@ -21,8 +24,10 @@ type Plan func(t *Table) (*Change, error)
 // Transaction commits a change to a table that others change, too.
 type Transaction struct {
 	table    *Table
-	written  []iceberg.DataFile
 	attempts []sentChange
+
+	mu      sync.Mutex // files may be written in several goroutines
+	written []iceberg.DataFile
 }
 
 // sentChange is an attempt that has taken effect, or still may.
@@ -36,13 +41,11 @@ func (t *Table) Begin() *Transaction {
 	return &Transaction{table: t}
 }
 
-// Keep notes a file that was written for the transaction, so that it is removed if no commit names it. It passes on the
-// results of [Table.Write].
-func (tx *Transaction) Keep(f iceberg.DataFile, err error) (iceberg.DataFile, error) {
-	if err == nil {
-		tx.written = append(tx.written, f)
-	}
-	return f, err
+// keep notes files that were written for the transaction, so that they are removed if no commit names them.
+func (tx *Transaction) keep(files ...iceberg.DataFile) {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	tx.written = append(tx.written, files...)
 }
 
 // WriteRows writes one file for each partition that the rows have. Data files get the table's sort order.
@@ -78,18 +81,19 @@ func (tx *Transaction) WriteRows(
 			},
 		})
 	}
-	return tx.writeAll(t, planned)
+	return tx.WriteAll(t, planned)
 }
 
-// writeAll writes files, and uploads several of them at once.
-func (tx *Transaction) writeAll(t *Table, planned []NewFile) (files []iceberg.DataFile, _ error) {
+// WriteAll writes files, and uploads many of them at once.
+func (tx *Transaction) WriteAll(t *Table, planned []NewFile) (files []iceberg.DataFile, _ error) {
 	var u uploads
 	for _, f := range planned {
-		file, err := tx.Keep(t.write(f, u.finish))
+		file, err := t.write(f, u.finish)
 		if err != nil {
 			_ = u.wait() // so that End finds the files
 			return nil, err
 		}
+		tx.keep(file)
 		files = append(files, file)
 	}
 
@@ -116,26 +120,32 @@ func (tx *Transaction) writeSorted(
 	return tx.Finish(ctx, a)
 }
 
-// Deletes are rows to delete from a version of a table.
-type Deletes struct {
-	ByFile   map[*File][]uint32
-	Contents func(context.Context, *Table) (*Contents, error) // is called only if the earlier deletes are needed
-}
+// WriteDeletes writes the files that delete rows of a version of a table, and adds them to a change.
+func (tx *Transaction) WriteDeletes(ctx context.Context, t *Table, byFile map[*File][]uint32, change *Change) error {
+	if !t.HasVectors() || len(byFile) == 0 {
+		partitions, positions := map[string]Partition{}, map[string]Positions{}
+		for file, found := range byFile {
+			if positions[file.PartitionKey] == nil {
+				partitions[file.PartitionKey], positions[file.PartitionKey] = PartitionOf(file), Positions{}
+			}
+			positions[file.PartitionKey].In(file.FilePath()).AddMany(found)
+		}
 
-// WriteDeletes writes the files that delete rows, and adds them to a change.
-func (tx *Transaction) WriteDeletes(ctx context.Context, t *Table, deletes Deletes, change *Change) error {
-	if !t.HasVectors() || len(deletes.ByFile) == 0 {
-		files, err := tx.writePositions(t, deletes.ByFile)
+		var planned []NewFile
+		for key, partition := range partitions {
+			planned = append(planned, PositionsFile(partition, positions[key]))
+		}
+		files, err := tx.WriteAll(t, planned)
 		change.Added = append(change.Added, files...)
 		return err
 	}
 
-	contents, err := deletes.Contents(ctx, t)
+	contents, err := t.Contents(ctx)
 	if err != nil {
 		return err
 	}
 	var vectors []Vector
-	for file, found := range deletes.ByFile {
+	for file, found := range byFile {
 		positions := contents.Deleted(file).Clone()
 		positions.AddMany(found)
 		vectors = append(vectors, Vector{file, positions})
@@ -150,57 +160,66 @@ func (tx *Transaction) WriteDeletes(ctx context.Context, t *Table, deletes Delet
 	return err
 }
 
-// writePositions writes one file of position deletes for each partition that the data files have.
-func (tx *Transaction) writePositions(t *Table, byFile map[*File][]uint32) ([]iceberg.DataFile, error) {
-	partitions, positions := map[string]Partition{}, map[string]Positions{}
-	for file, found := range byFile {
-		partition := PartitionOf(file)
-		key := partition.Key()
-		if positions[key] == nil {
-			partitions[key], positions[key] = partition, Positions{}
-		}
-		positions[key].In(file.FilePath()).AddMany(found)
-	}
-
-	var planned []NewFile
-	for key, partition := range partitions {
-		planned = append(planned, positionsFile(partition, positions[key]))
-	}
-	return tx.writeAll(t, planned)
-}
-
-// Commit commits what plan returns. If that fails and the table has changed, it asks for a new plan.
+// Commit commits what plan returns. If that fails and the table has changed, it asks for a new plan. It does that too if the plan
+// fails for a version from the cache, since the error may hold only for that version or its credentials.
 func (tx *Transaction) Commit(ctx context.Context, plan Plan) error {
+	endTurn, err := tx.table.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer endTurn()
+	if tx.table.isOvertaken() {
+		recent, err := tx.table.Recent(ctx)
+		if err != nil {
+			return err
+		}
+		tx.table = recent
+	}
+
 	delays := backoff.Backoff{First: 20 * time.Millisecond, Max: 200 * time.Millisecond}
 	for number := 1; ; number++ {
-		change, err := plan(tx.table)
-		if change == nil || err != nil {
+		attempt, err := tx.try(ctx, plan)
+		if err == nil || attempt == nil && !tx.table.isRemembered {
 			return err
 		}
 
-		attempt, commitErr := tx.table.Commit(ctx, *change)
-		if attempt != nil {
-			tx.attempts = append(tx.attempts, sentChange{attempt, change.Added})
-		}
-		if commitErr == nil || attempt == nil {
-			return commitErr
-		}
-
 		_ = delays.Wait(ctx) // if ctx has ended, Reload fails
-		later, err := tx.table.Reload(ctx)
-		if err != nil {
-			return commitErr
-		}
-		if attempt.IsRejected(later) {
+		later, reloadErr := tx.table.Reload(ctx)
+		if attempt != nil && (errors.Is(err, ErrNoSuchTable) || reloadErr == nil && attempt.IsRejected(later)) {
 			tx.table.Remove(attempt.Written...)
 			tx.attempts = tx.attempts[:len(tx.attempts)-1]
 		}
+		if errors.Is(reloadErr, ErrNoSuchTable) {
+			return reloadErr
+		} else if reloadErr != nil {
+			return err
+		}
 
-		if later.MetadataLocation() == tx.table.MetadataLocation() || number == maxAttempts {
-			return commitErr
+		mayHaveExpired := tx.table.isRemembered && attempt == nil && errors.As(err, new(*objstore.Error))
+		if later.isSameVersion(tx.table) && !mayHaveExpired || number == maxAttempts {
+			return err
 		}
 		tx.table = later
 	}
+}
+
+// try makes one attempt. That is nil unless something was sent to the catalog.
+func (tx *Transaction) try(ctx context.Context, plan Plan) (*Attempt, error) {
+	change, err := plan(tx.table)
+	if change == nil || err != nil {
+		return nil, err
+	}
+
+	attempt, err := tx.table.Commit(ctx, *change)
+	if attempt != nil {
+		tx.attempts = append(tx.attempts, sentChange{attempt, change.Added})
+	}
+	return attempt, err
+}
+
+// isSameVersion also compares the ids of the tables, since a table in a folder counts its versions like the one that it replaces.
+func (t *Table) isSameVersion(other *Table) bool {
+	return t.MetadataLocation() == other.MetadataLocation() && t.Metadata().TableUUID() == other.Metadata().TableUUID()
 }
 
 // End removes the files of the transaction that no commit can have named (I3).
@@ -212,9 +231,11 @@ func (tx *Transaction) End() {
 		}
 	}
 
+	var unnamed []string
 	for _, f := range tx.written {
 		if !isNamed[f.FilePath()] {
-			tx.table.Remove(f.FilePath())
+			unnamed = append(unnamed, f.FilePath())
 		}
 	}
+	tx.table.Remove(unnamed...)
 }

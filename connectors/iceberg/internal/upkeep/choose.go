@@ -4,11 +4,20 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/apache/iceberg-go"
+
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
 const (
 	minFilesToMerge = 4
+
+	// A partition is crowded if it has so many small data files and delete files. A commit adds two, so a query meets at most 16
+	// even if one more commit comes before the compaction has ended.
+	crowdedFiles = 13
+
+	// In a crowded partition, the files below this weight are always merged. A request for one costs more than its bytes.
+	tinyBytes = 512 << 10
 
 	// A file is rewritten when this share of its rows is deleted, or in a delete file no longer needed.
 	maxWaste = 0.2
@@ -22,6 +31,24 @@ const (
 	// Files are rewritten when so many files of equality deletes apply to them.
 	maxEqualityDeletes = 4
 )
+
+// MayBeCrowded reports whether a table has enough files for a crowded partition. totals may be nil.
+func MayBeCrowded(totals *tables.Totals) bool {
+	return totals != nil && totals.DataFiles+totals.DeleteFiles >= crowdedFiles
+}
+
+// crowdedPartitions returns the keys of the partitions that are crowded.
+func crowdedPartitions(contents *tables.Contents, targetSize int64) map[string]bool {
+	counts, isCrowded := map[string]int{}, map[string]bool{}
+	for _, f := range contents.All() {
+		if f.ContentType() != iceberg.EntryContentData || tables.Weight(f.FileSizeBytes(), f.Count()) < targetSize/2 {
+			if counts[f.PartitionKey]++; counts[f.PartitionKey] == crowdedFiles {
+				isCrowded[f.PartitionKey] = true
+			}
+		}
+	}
+	return isCrowded
+}
 
 // candidate is a file that may be rewritten.
 type candidate struct {
@@ -52,18 +79,28 @@ func mostDeleted(contents *tables.Contents) (chosen *tables.File) {
 //
 // A small file is merged only with others that together have at least half its size. So a row is copied a few times on its
 // way into a large file, and not each time that a tiny file joins it.
-func choose(files []candidate, targetSize int64) []candidate {
+func (c *compactor) choose(files []candidate) []candidate {
+	if len(files) == 0 {
+		return nil
+	}
+	isCrowded, minFiles := c.isCrowded[files[0].PartitionKey], minFilesToMerge
+	if isCrowded {
+		minFiles = 2
+	}
+	if c.urgency == Quick {
+		files = slices.DeleteFunc(files, func(f candidate) bool { return tables.Weight(f.FileSizeBytes(), f.Count()) >= tinyBytes })
+	}
 	slices.SortFunc(files, func(a, b candidate) int { return cmp.Compare(a.size, b.size) })
 
 	var count int // of the smallest files, which are merged
 	var total int64
 	for i, f := range files {
-		if f.size < targetSize/2 && f.size <= 2*total {
+		if f.size < c.targetSize/2 && (f.size <= 2*total || isCrowded && f.size < tinyBytes) {
 			count = i + 1
 		}
 		total += f.size
 	}
-	if count < minFilesToMerge && !slices.ContainsFunc(files, func(f candidate) bool { return f.isDue }) {
+	if count < minFiles && !slices.ContainsFunc(files, func(f candidate) bool { return f.isDue }) {
 		return nil
 	}
 

@@ -1,12 +1,15 @@
 package upkeep
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/apache/iceberg-go"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -25,30 +28,23 @@ const maxMovedRows = 16 << 20
 // Compact merges small files, and rewrites files with many deleted rows or with an earlier layout. It begins no further file
 // when it has read maxBytes of data files.
 func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, error) {
-	contents, err := t.Contents(ctx, nil)
+	return compact(ctx, t, Options{MaxBytes: maxBytes})
+}
+
+func compact(ctx context.Context, t *tables.Table, o Options) (Compaction, error) {
+	c, err := newCompactor(ctx, t, o.Urgency)
 	if err != nil {
 		return Compaction{}, err
 	}
-
-	c := &compactor{
-		start:      t,
-		contents:   contents,
-		tx:         t.Begin(),
-		targetSize: t.TargetFileSize(),
-	}
 	defer c.tx.End()
 
-	isUnfinished := false
-	for _, files := range c.groups() {
-		if isUnfinished = maxBytes <= 0 || c.movedRows >= maxMovedRows; isUnfinished {
-			break
-		}
-		if err := c.copyRows(ctx, files); err != nil {
-			return Compaction{}, err
-		}
-		for _, f := range files {
-			maxBytes -= f.FileSizeBytes()
-		}
+	groups := c.groups()
+	if len(groups) == 0 && o.Urgency != Routine && !c.hasDeletesToMerge() {
+		return Compaction{}, nil
+	}
+	isUnfinished, err := c.copyGroups(ctx, groups, o.MaxBytes)
+	if err != nil {
+		return Compaction{}, err
 	}
 
 	var result Compaction
@@ -74,15 +70,35 @@ func resultOf(change *tables.Change) (result Compaction) {
 }
 
 type compactor struct {
-	start      *tables.Table
-	contents   *tables.Contents // the newest that were read
-	tx         *tables.Transaction
-	targetSize int64
-	copies     []fileCopy
-	erased     tables.Positions // rows that are not copied although they are not deleted
+	start       *tables.Table
+	contents    *tables.Contents // the newest that were read
+	tx          *tables.Transaction
+	targetSize  int64
+	urgency     Urgency
+	isMisplaced func(iceberg.DataFile) bool
+	isCrowded   map[string]bool // by the keys of partitions, at the start
+	copies      []fileCopy
+	erased      tables.Positions // rows that are not copied although they are not deleted
 
-	movedRows        int
 	hasRepartitioned bool
+}
+
+func newCompactor(ctx context.Context, t *tables.Table, urgency Urgency) (*compactor, error) {
+	contents, err := t.Contents(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	return &compactor{
+		start:       t,
+		contents:    contents,
+		tx:          t.Begin(),
+		targetSize:  t.TargetFileSize(),
+		urgency:     urgency,
+		isMisplaced: t.Misplaced(),
+		isCrowded:   crowdedPartitions(contents, t.TargetFileSize()),
+		erased:      tables.Positions{},
+	}, nil
 }
 
 // fileCopy is new data files with the rows of others.
@@ -116,258 +132,145 @@ type source struct {
 // isOutOfPlace reports whether a file is to be moved into the table's present layout. Equality deletes apply only within a
 // partition, so no row is moved while the table has any.
 func (c *compactor) isOutOfPlace(f *tables.File) bool {
-	return len(c.contents.EqualityDeletes) == 0 && c.start.IsOutOfPlace(f)
+	return len(c.contents.EqualityDeletes) == 0 && c.isMisplaced(f)
 }
 
 // groups returns the data files to rewrite.
 func (c *compactor) groups() (groups [][]*tables.File) {
 	byPartition, early := map[string][]candidate{}, mostDeleted(c.contents)
+	isUrgent := maps.Clone(c.isCrowded) // by partition
 	for _, f := range c.contents.Data {
-		file := newCandidate(f, uint64(f.Count())-c.contents.Deleted(f).GetCardinality())
-		file.isDue = file.isDue || f == early || len(equalityDeletesOf(c.contents, f)) >= maxEqualityDeletes || c.isOutOfPlace(f)
+		deleted := c.contents.Deleted(f).GetCardinality()
+		file := newCandidate(f, uint64(f.Count())-deleted)
+		if f == early || c.isOutOfPlace(f) || file.isDue && deleted >= minEarlyDeletes {
+			file.isDue, isUrgent[f.PartitionKey] = true, true
+		}
 
-		key := tables.PartitionOf(f).Key()
-		byPartition[key] = append(byPartition[key], file)
+		file.isDue = file.isDue || len(equalityDeletesOf(c.contents, f)) >= maxEqualityDeletes
+		byPartition[f.PartitionKey] = append(byPartition[f.PartitionKey], file)
 	}
 
-	for _, files := range byPartition {
-		groups = append(groups, group(choose(files, c.targetSize), c.targetSize)...)
+	for key, files := range byPartition {
+		if c.urgency == Routine || isUrgent[key] {
+			groups = append(groups, group(c.choose(files), c.targetSize)...)
+		}
 	}
 	return groups
 }
 
+// hasDeletesToMerge reports whether the compaction is worth a commit even if it copies no row.
+func (c *compactor) hasDeletesToMerge() bool {
+	return !c.start.HasVectors() && slices.ContainsFunc(c.contents.PositionDeletes, func(f *tables.File) bool {
+		return c.isCrowded[f.PartitionKey]
+	})
+}
+
+// A copy takes memory for a row group of each side. So the process makes one large copy at a time, whichever table it is for.
+// Small copies mostly wait for requests, and many overlap.
+const (
+	maxSmallCopies    = 16
+	maxSmallCopyBytes = 2 << 20
+)
+
+var smallCopies, largeCopies = semaphore.NewWeighted(maxSmallCopies), semaphore.NewWeighted(1)
+
+// copyGroups copies each group of files. It reports whether it has left some, since the compaction had grown too large.
+func (c *compactor) copyGroups(ctx context.Context, groups [][]*tables.File, maxBytes int64) (isUnfinished bool, _ error) {
+	copying, ctx := errgroup.WithContext(ctx)
+	c.copies = make([]fileCopy, len(groups))
+	reorders := len(c.start.SortFields()) > 0
+
+	var movedRows int64
+	for i, files := range groups {
+		if isUnfinished = maxBytes <= 0 || movedRows >= maxMovedRows; isUnfinished {
+			c.copies = c.copies[:i]
+			break
+		}
+
+		var weight int64
+		isRepartitioned := c.isRepartitioned(files)
+		for _, f := range files {
+			maxBytes, weight = maxBytes-f.FileSizeBytes(), weight+tables.Weight(f.FileSizeBytes(), f.Count())
+			if reorders || isRepartitioned {
+				movedRows += f.Count()
+			}
+		}
+		c.hasRepartitioned = c.hasRepartitioned || isRepartitioned
+
+		slots, copied := smallCopies, &c.copies[i]
+		if weight > maxSmallCopyBytes {
+			slots = largeCopies
+		}
+		if err := slots.Acquire(ctx, 1); err != nil {
+			return false, cmp.Or(copying.Wait(), err)
+		}
+		copying.Go(func() (err error) {
+			defer slots.Release(1)
+			*copied, err = c.copyRows(ctx, files)
+			return err
+		})
+	}
+	return isUnfinished, copying.Wait()
+}
+
 // copyRows writes the rows of files that are not deleted into new ones.
-func (c *compactor) copyRows(ctx context.Context, files []*tables.File) error {
+func (c *compactor) copyRows(ctx context.Context, files []*tables.File) (result fileCopy, _ error) {
 	// Unless the table has a sort order, rows stay in the order in which they came, which keeps the bounds of row groups narrow.
 	slices.SortStableFunc(files, func(a, b *tables.File) int { return int(a.Sequence - b.Sequence) })
 
-	var result fileCopy
 	var count uint32
+	sources := map[*tables.File]source{}
 	for _, f := range files {
 		deleted, err := deletedRows(ctx, c.start, c.contents, f)
 		if err != nil {
-			return err
+			return result, err
 		}
 		if erased := c.erased[f.FilePath()]; erased != nil {
 			deleted.Or(erased)
 		}
-		result.sources = append(result.sources, source{f, deleted, count})
+		sources[f] = source{f, deleted, count}
+		result.sources = append(result.sources, sources[f])
 		count += uint32(uint64(f.Count()) - deleted.CardinalityInRange(0, uint64(f.Count())))
 	}
 
 	layout := copyLayout(c.start)
 	a, err := c.arrangerFor(files, layout)
 	if err != nil {
-		return err
+		return result, err
 	}
 	defer a.Close()
 
-	for _, s := range result.sources {
-		complete := lineageOf(c.start, s.File)
-		err := c.start.Read(ctx, s, layout, func(position uint32, row rows.Row) error {
-			if s.deleted.Contains(position) {
+	for f := range c.start.ReadAhead(files) {
+		complete, deleted := lineageOf(c.start, f), sources[f].deleted
+		err := c.start.Read(ctx, f, layout, func(position uint32, row rows.Row) error {
+			if deleted.Contains(position) {
 				return nil
 			}
 			return a.Add(ctx, complete(position, row))
 		})
 		if err != nil {
-			return err
+			return result, err
 		}
 	}
 
 	if a.Reorders() {
 		written := uint32(0)
-		result.moved, c.movedRows = make([]uint32, count), c.movedRows+int(count)
+		result.moved = make([]uint32, count)
 		a.OnRow = func(ordinal uint64) { result.moved[ordinal], written = written, written+1 }
 	}
 	result.files, err = c.tx.Finish(ctx, a)
-	c.copies = append(c.copies, result)
-	return err
+	return result, err
+}
+
+// isRepartitioned reports whether some files of one partition are moved into the partitions of another spec.
+func (c *compactor) isRepartitioned(files []*tables.File) bool {
+	return int(files[0].SpecID()) != c.start.Metadata().DefaultPartitionSpec() && c.isOutOfPlace(files[0])
 }
 
 // arrangerFor returns what writes the rows of some files of one partition.
 func (c *compactor) arrangerFor(files []*tables.File, layout *rows.Layout) (*tables.Arranger, error) {
-	spec := c.start.Spec()
-	if int(files[0].SpecID()) != spec.ID() && c.isOutOfPlace(files[0]) {
-		c.hasRepartitioned = true
-		return c.start.NewArranger(spec, layout)
+	if c.isRepartitioned(files) {
+		return c.start.NewArranger(c.start.Spec(), layout)
 	}
 	return c.start.NewArrangerIn(tables.PartitionOf(files[0]), layout), nil
-}
-
-// plan returns the change that puts the copies in the place of their sources, and tidies up the delete files.
-func (c *compactor) plan(ctx context.Context, t *tables.Table) (_ *tables.Change, err error) {
-	isSameTable := t.Metadata().TableUUID() == c.start.Metadata().TableUUID()
-	if !isSameTable || !t.HasAncestor(c.start.HeadID()) {
-		return nil, nil // it was rolled back or replaced
-	}
-	if t.Properties()[tables.PurgeProperty] != c.start.Properties()[tables.PurgeProperty] {
-		return nil, nil // the copies were removed as orphans
-	}
-	if c.contents, err = t.Contents(ctx, c.contents); err != nil {
-		return nil, err
-	}
-
-	p := &planner{
-		contents:   c.contents,
-		change:     &tables.Change{SnapshotID: tables.NewSnapshotID(), Rewrites: c.start.Head()},
-		isRemoved:  map[string]bool{},
-		partitions: map[string]*partitionDeletes{},
-	}
-	for _, copied := range c.copies {
-		p.replace(copied)
-	}
-	p.removeEqualityDeletes()
-
-	if t.HasVectors() {
-		var files []iceberg.DataFile
-		files, err = c.tx.WriteVectors(ctx, t, p.replaceByVectors())
-		p.change.Added = append(p.change.Added, files...)
-	} else {
-		p.mergePositionDeletes(c.targetSize)
-		err = c.writePositions(t, p)
-	}
-
-	if err != nil || len(p.change.Removed) == 0 {
-		return nil, err
-	}
-	return p.change, nil
-}
-
-// writePositions writes the planned files of position deletes.
-func (c *compactor) writePositions(t *tables.Table, p *planner) error {
-	for _, deletes := range p.partitions {
-		if len(deletes.positions) == 0 {
-			continue
-		}
-		file, err := c.tx.Keep(t.WritePositions(deletes.partition, deletes.positions))
-		if err != nil {
-			return err
-		}
-		p.change.Added = append(p.change.Added, file)
-	}
-	return nil
-}
-
-// planner puts the change of a compaction together.
-type planner struct {
-	contents   *tables.Contents
-	change     *tables.Change
-	isRemoved  map[string]bool // data files, by path
-	partitions map[string]*partitionDeletes
-}
-
-// partitionDeletes are the position deletes of one partition.
-type partitionDeletes struct {
-	partition tables.Partition
-	files     []candidate      // that it has
-	positions tables.Positions // for its new delete file
-}
-
-func (p *planner) deletesBeside(f iceberg.DataFile) *partitionDeletes {
-	partition := tables.PartitionOf(f)
-	key := partition.Key()
-	if p.partitions[key] == nil {
-		p.partitions[key] = &partitionDeletes{partition: partition, positions: tables.Positions{}}
-	}
-	return p.partitions[key]
-}
-
-// replace puts a copy in the place of its sources, unless one of them has left the table.
-func (p *planner) replace(copied fileCopy) {
-	if slices.ContainsFunc(copied.sources, func(s source) bool { return p.contents.Data[s.FilePath()] == nil }) {
-		return
-	}
-	p.change.Added = append(p.change.Added, copied.files...)
-
-	for _, s := range copied.sources {
-		present := p.contents.Data[s.FilePath()]
-		p.change.Removed, p.isRemoved[s.FilePath()] = append(p.change.Removed, present), true
-
-		for position := range roaring.Values(roaring.AndNot(p.contents.Deleted(present), s.deleted)) { // meanwhile
-			if int64(position) < s.Count() {
-				file, position := copied.placeOf(s.start + position - uint32(s.deleted.Rank(position)))
-				p.deletesBeside(file).positions.In(file.FilePath()).Add(position)
-			}
-		}
-	}
-}
-
-// removeEqualityDeletes removes the files of equality deletes that apply to no data file any more.
-func (p *planner) removeEqualityDeletes() {
-	isNeeded := map[*tables.File]bool{}
-	for path, data := range p.contents.Data {
-		if !p.isRemoved[path] {
-			for _, deletes := range equalityDeletesOf(p.contents, data) {
-				isNeeded[deletes] = true
-			}
-		}
-	}
-
-	for _, deletes := range p.contents.EqualityDeletes {
-		mayApplyToCopies := deletes.Sequence > p.change.Rewrites.SequenceNumber
-		if !isNeeded[deletes] && !mayApplyToCopies {
-			p.change.Removed = append(p.change.Removed, deletes)
-		}
-	}
-}
-
-// mergePositionDeletes removes small and outdated files of position deletes, and keeps the positions that still count.
-func (p *planner) mergePositionDeletes(targetSize int64) {
-	for _, f := range p.contents.PositionDeletes {
-		var live uint64
-		for _, positions := range p.livePositions(f) {
-			live += positions.GetCardinality()
-		}
-
-		deletes := p.deletesBeside(f)
-		deletes.files = append(deletes.files, newCandidate(f, live))
-	}
-
-	for _, deletes := range p.partitions {
-		for _, f := range choose(deletes.files, targetSize) {
-			p.change.Removed = append(p.change.Removed, f.File)
-			for path, positions := range p.livePositions(f.File) {
-				deletes.positions.In(path).Or(positions)
-			}
-		}
-	}
-}
-
-// replaceByVectors returns the deletion vectors to write: those of the copies, and those that replace the position deletes
-// from before an upgrade of the table. It removes these, and the vectors whose data files are gone.
-func (p *planner) replaceByVectors() (vectors []tables.Vector) {
-	inCopies := tables.Positions{}
-	for _, deletes := range p.partitions {
-		maps.Copy(inCopies, deletes.positions)
-	}
-	for _, copied := range p.change.Added {
-		if positions := inCopies[copied.FilePath()]; positions != nil {
-			vectors = append(vectors, tables.Vector{Of: copied, Positions: positions})
-		}
-	}
-
-	for path, data := range p.contents.Data {
-		if deleted := p.contents.Deleted(data); !p.isRemoved[path] && !deleted.IsEmpty() && p.contents.VectorOf(data) == nil {
-			vectors = append(vectors, tables.Vector{Of: data, Positions: deleted})
-		}
-	}
-
-	for _, f := range p.contents.PositionDeletes {
-		if !tables.IsVector(f) || len(p.livePositions(f)) == 0 {
-			p.change.Removed = append(p.change.Removed, f)
-		}
-	}
-	return vectors
-}
-
-// livePositions returns the positions of a delete file that are in data files which stay.
-func (p *planner) livePositions(deletes *tables.File) tables.Positions {
-	live := tables.Positions{}
-	for path, positions := range deletes.Positions {
-		if p.contents.Applies(deletes, path) && !p.isRemoved[path] {
-			live[path] = positions
-		}
-	}
-	return live
 }

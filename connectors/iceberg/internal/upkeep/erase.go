@@ -16,11 +16,10 @@ func RewriteWithout(ctx context.Context, t *tables.Table, s tables.Selection) er
 	isClean := map[string]bool{} // by the paths of data files
 
 	for inVain := 0; inVain < maxRoundsInVain; {
-		contents, err := t.Contents(ctx, nil)
+		c, err := newCompactor(ctx, t, Routine)
 		if err != nil {
 			return err
 		}
-		c := &compactor{start: t, contents: contents, tx: t.Begin(), targetSize: t.TargetFileSize(), erased: tables.Positions{}}
 		hasAll, err := c.copyWithout(ctx, s, isClean)
 		isCommitted := len(c.copies) == 0
 		if err == nil && !isCommitted {
@@ -65,11 +64,13 @@ func (c *compactor) copyWithout(ctx context.Context, s tables.Selection, isClean
 			continue
 		}
 
-		if err := c.copyRows(ctx, []*tables.File{f}); err != nil {
+		copied, err := c.copyRows(ctx, []*tables.File{f})
+		if err != nil {
 			return false, err
 		}
-		for _, copied := range c.copies[len(c.copies)-1].files {
-			isClean[copied.FilePath()] = true
+		c.copies = append(c.copies, copied)
+		for _, file := range copied.files {
+			isClean[file.FilePath()] = true
 		}
 		copiedRows += f.Count()
 	}

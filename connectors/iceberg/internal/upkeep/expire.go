@@ -16,41 +16,52 @@ import (
 // ExpireSnapshots removes the snapshots that are older than the table's properties allow, and the files that only they
 // have. It returns their number. It removes overdue tags even if the table's snapshots never expire here.
 //
-// That means reading the manifests of all snapshots. So it waits until the oldest one is overdue by a tenth of the age.
+// That takes a commit. So it waits until the oldest snapshot is overdue by a tenth of the age.
 func ExpireSnapshots(ctx context.Context, t *tables.Table) (count int, err error) {
 	if err := t.RemoveOverdueTags(ctx); err != nil {
 		return 0, fmt.Errorf("removing the overdue tags of table %s: %w", t.Name, err)
 	}
-
-	const maxAttempts = 5 // each fails if somebody commits meanwhile
-	for range maxAttempts {
-		if t, err = t.Reload(ctx); err != nil {
-			break
-		}
-		if count, err = expire(ctx, t); err == nil {
-			break
-		}
+	if t, err = t.Recent(ctx); err != nil {
+		return 0, err
 	}
-	return count, err
-}
-
-func expire(ctx context.Context, t *tables.Table) (int, error) {
-	maxAge := int64(t.Properties().GetInt(table.MaxSnapshotAgeMsKey, -1))
-	before := t.Metadata().Snapshots()
-	isOverdue := func(s table.Snapshot) bool { return time.Now().UnixMilli()-s.TimestampMs-maxAge/10 > maxAge }
-	if maxAge < 0 || !t.CollectsGarbage() || len(before) < 2 || !slices.ContainsFunc(before, isOverdue) {
+	if first, _ := ExpiryTimes(t); first.IsZero() || !time.Now().After(first) {
 		return 0, nil
 	}
 
-	tx := t.NewTransaction()
-	if err := tx.ExpireSnapshots(); err != nil {
-		return 0, fmt.Errorf("choosing the snapshots of table %s that expire: %w", t.Name, err)
+	const maxAttempts = 5 // each fails if somebody commits meanwhile
+	for range maxAttempts {
+		if count, err = t.ExpireSnapshots(ctx); err == nil || count > 0 {
+			break
+		}
 	}
-	after, err := tx.Commit(t.Context(ctx))
 	if err != nil {
-		return 0, fmt.Errorf("expiring snapshots of table %s: %w", t.Name, err)
+		return count, fmt.Errorf("expiring snapshots of table %s: %w", t.Name, err)
 	}
-	return len(before) - len(after.Metadata().Snapshots()), nil
+	return count, nil
+}
+
+// ExpiryTimes returns when the first and the last of the snapshots before the current one are overdue. Both are
+// zero if none can expire here.
+func ExpiryTimes(t *tables.Table) (first, last time.Time) {
+	maxAge := int64(t.Properties().GetInt(table.MaxSnapshotAgeMsKey, -1))
+	if maxAge < 0 || !t.CollectsGarbage() {
+		return first, last
+	}
+
+	var times []int64
+	snapshots, current := t.Metadata().Snapshots(), t.CurrentSnapshot()
+	for _, s := range snapshots {
+		if current == nil || s.SnapshotID != current.SnapshotID {
+			times = append(times, s.TimestampMs)
+		}
+	}
+	if len(times) == 0 {
+		return first, last
+	}
+
+	const century = 100 * 365 * 24 * int64(time.Hour/time.Millisecond)
+	delay := min(maxAge, century) * 11 / 10
+	return time.UnixMilli(slices.Min(times) + delay), time.UnixMilli(slices.Max(times) + delay)
 }
 
 // RemoveOrphans removes the files that were written for a commit which never took place, and returns their number. minAge
@@ -61,7 +72,7 @@ func RemoveOrphans(ctx context.Context, t *tables.Table, minAge time.Duration) (
 		return 0, err
 	}
 
-	plan, err := t.PlanOrphanFiles(t.Context(ctx), table.WithFilesOlderThan(minAge), table.WithCleanupMaxConcurrency(1))
+	plan, err := t.PlanOrphanFiles(t.Context(ctx), table.WithFilesOlderThan(minAge), table.WithCleanupMaxConcurrency(8))
 	if err != nil {
 		return 0, fmt.Errorf("searching for orphans of table %s: %w", t.Name, err)
 	}

@@ -12,7 +12,18 @@ import (
 type Options struct {
 	MaxBytes  int64         // see Compact
 	OrphanAge time.Duration // see RemoveOrphans; 0: they are not searched for
+	Urgency   Urgency
 }
+
+// Urgency says which files a compaction takes.
+type Urgency int
+
+// The urgencies.
+const (
+	Routine Urgency = iota // all that are worth it
+	Urgent                 // those that slow queries down noticeably
+	Quick                  // only the tiny files of crowded partitions
+)
 
 // Result says what the upkeep has done.
 type Result struct {
@@ -25,10 +36,11 @@ func (r Result) String() string {
 		r.RemovedFiles, r.AddedFiles, r.WrittenBytes, r.ExpiredSnapshots, r.RemovedOrphans)
 }
 
-// Run does all the upkeep that a table needs. After an error, the result has what was done before.
+// Run does the upkeep that a table needs. Unless it is a routine, it does nothing if no file is to be compacted. After an error,
+// the result has what was done before.
 func Run(ctx context.Context, t *tables.Table, o Options) (r Result, err error) {
-	compaction, err := Compact(ctx, t, o.MaxBytes)
-	if err != nil {
+	compaction, err := compact(ctx, t, o)
+	if err != nil || o.Urgency != Routine && compaction.RemovedFiles == 0 {
 		return r, err
 	}
 	r.Compaction = compaction

@@ -53,7 +53,7 @@ func (w *Writer) commit(ctx context.Context) error {
 	w.set.Conditions.Committed(w.Name, c.files)
 	w.warnOfDoubts()
 	w.dropBuffer()
-	w.set.Housekeeper.Notice(w.Name, w.Branch)
+	w.set.Housekeeper.NoticeCommit(t)
 	w.set.Host.RequestCommit()
 	return nil
 }
@@ -142,7 +142,7 @@ func (c *commit) planDeletes(ctx context.Context, t *tables.Table, change *table
 	switch {
 	case t.Head() == nil:
 	case c.Buffer.Truncation != nil:
-		contents, err := c.set.contentsOf(ctx, t)
+		contents, err := t.Contents(ctx)
 		if err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (c *commit) planDeletes(ctx context.Context, t *tables.Table, change *table
 func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (files []iceberg.DataFile, err error) {
 	specs := map[int]bool{c.Buffer.Spec: true}
 	if len(t.Metadata().PartitionSpecs()) > 1 {
-		contents, err := c.set.contentsOf(ctx, t)
+		contents, err := t.Contents(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -212,12 +212,12 @@ func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table, chan
 	if err := c.fillIn(ctx, t, partial); err != nil {
 		return err
 	}
-	return c.tx.WriteDeletes(ctx, t, tables.Deletes{ByFile: byFile, Contents: c.set.contentsOf}, change)
+	return c.tx.WriteDeletes(ctx, t, byFile, change)
 }
 
 // findRows calls found for each row of the table that has a key of the buffer.
 func (c *commit) findRows(ctx context.Context, t *tables.Table, found func(string, keyindex.Place)) error {
-	contents, err := c.set.contentsOf(ctx, t)
+	contents, err := t.Contents(ctx)
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
@@ -28,13 +26,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/shards"
 )
 
-const (
-	// maxCachedContents is the number of tables whose files and deleted rows a task keeps in memory.
-	maxCachedContents = 128
-
-	// MaxIdleTime is how long a task keeps the writer of a table that gets no records.
-	MaxIdleTime = 15 * time.Minute
-)
+// MaxIdleTime is how long a task keeps the writer of a table that gets no records.
+const MaxIdleTime = 15 * time.Minute
 
 const errorsMetric = "errors"
 
@@ -52,9 +45,8 @@ type Set struct {
 	partitions    map[connectapi.TopicPartition]*progress.Assignment
 	Writers       map[string]*Writer
 	BufferedBytes int64
-	earlyDeletes  int                                      // the number in all writers
-	contents      *simplelru.LRU[string, *tables.Contents] // by the name of the table
-	indexes       *keyindex.Store                          // nil until it is needed
+	earlyDeletes  int             // the number in all writers
+	indexes       *keyindex.Store // nil until it is needed
 
 	recentKeys recentKeys
 	columns    shards.ColumnWatcher // it outlives the writers of idle tables
@@ -78,7 +70,6 @@ func NewSet(task *toolkit.Task, s *settings.Settings, catalog *tables.Catalog) *
 		partitions:   map[connectapi.TopicPartition]*progress.Assignment{},
 		Writers:      map[string]*Writer{},
 	}
-	t.contents, _ = simplelru.NewLRU[string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
 	t.receipts = receipts.New(receipts.Options{
 		Settings:   s,
 		Catalog:    catalog,
@@ -219,16 +210,6 @@ func (t *Set) forget(tp connectapi.TopicPartition) {
 	}
 }
 
-// contentsOf returns the files of a table.
-func (t *Set) contentsOf(ctx context.Context, table *tables.Table) (*tables.Contents, error) {
-	earlier, _ := t.contents.Get(table.Name)
-	contents, err := table.Contents(ctx, earlier)
-	if err == nil {
-		t.contents.Add(table.Name, contents)
-	}
-	return contents, err
-}
-
 func (t *Set) openIndexes() (_ *keyindex.Store, err error) {
 	if t.indexes == nil {
 		if t.indexes, err = keyindex.Open(t.Settings.IndexFolder, t.Settings.Connector); err != nil {
@@ -248,8 +229,8 @@ func (t *Set) closeIndexes() error {
 }
 
 // Close drops the buffers. Their records were not reported as durable.
-func (t *Set) Close(context.Context) error {
-	t.Housekeeper.Stop()
+func (t *Set) Close(ctx context.Context) error {
+	t.Housekeeper.Stop(ctx)
 	return errors.Join(t.closeIndexes(), t.Catalog.Close())
 }
 

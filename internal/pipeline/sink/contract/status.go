@@ -14,6 +14,9 @@ const CodeColumnsCollide = "columns-collide"
 // CodeRedefined is that of the condition which names what a copy has dropped or changed in a table that it has replaced.
 const CodeRedefined = "table-redefined"
 
+// CodeColumnsEmptied is that of the condition which names the columns in [Step.EmptiedColumns].
+const CodeColumnsEmptied = "columns-emptied"
+
 // CodeContinued is that of the condition which says that an adopted table keeps its past rows.
 const CodeContinued = "table-continued"
 

@@ -177,6 +177,10 @@ type Step struct {
 	// EndsRanges says that the table's last load in ranges has ended or was given up, so that no record of its ranges is needed.
 	EndsRanges bool
 
+	// EmptiedColumns is set by a step that has replaced all rows. It names the columns that somebody else has added to the table,
+	// which now have no values.
+	EmptiedColumns []string
+
 	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
 	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad. For Sweep, see [Stamping].
 	Fill *Batch

@@ -1,0 +1,184 @@
+package tables
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/apache/iceberg-go/catalog"
+	iceio "github.com/apache/iceberg-go/io"
+	"github.com/apache/iceberg-go/table"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+)
+
+// A request to a store takes tens of milliseconds, and costs money. So a catalog remembers what its process has written and read
+// last: the version of each table, the contents of its branches, and small files. Files never change, so only the version can be
+// outdated. A commit on an outdated version fails (I1), and is then planned again. Nothing is deleted by such a version (I6).
+
+// The bounds of the caches. The sizes of versions and contents are estimates.
+const (
+	maxVersionBytes  = 128 << 20
+	maxContentsBytes = 128 << 20
+	maxFileBytes     = 48 << 20
+)
+
+// cache keeps the values that were used last, up to a total size. It keeps the last one whatever its size is, since a table that
+// had to be read for each commit would take that memory anyway. It is safe for concurrent use.
+type cache[K comparable, V any] struct {
+	mu              sync.Mutex
+	entries         *simplelru.LRU[K, sized[V]]
+	bytes, maxBytes int64
+}
+
+type sized[V any] struct {
+	value V
+	bytes int64
+}
+
+func newCache[K comparable, V any](maxBytes int64) *cache[K, V] {
+	c := &cache[K, V]{maxBytes: maxBytes}
+	c.entries, _ = simplelru.NewLRU(math.MaxInt, func(_ K, e sized[V]) { c.bytes -= e.bytes }) // fails only for a size below 1
+	return c
+}
+
+// get returns the zero value for a key that the cache lacks.
+func (c *cache[K, V]) get(key K) V {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e, _ := c.entries.Get(key)
+	return e.value
+}
+
+func (c *cache[K, V]) add(key K, value V, bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.entries.Remove(key)
+	c.entries.Add(key, sized[V]{value, bytes})
+	for c.bytes += bytes; c.bytes > c.maxBytes && c.entries.Len() > 1; {
+		c.entries.RemoveOldest()
+	}
+}
+
+func (c *cache[K, V]) remove(key K) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.entries.Remove(key)
+}
+
+// sizeOfMetadata estimates the memory that metadata takes.
+func sizeOfMetadata(m table.Metadata) int64 {
+	const baseBytes, snapshotBytes = 10_000, 1200
+	bytes := int64(baseBytes)
+	for range m.SnapshotLogs() { // Snapshots would copy them all
+		bytes += snapshotBytes
+	}
+	return bytes
+}
+
+// recentVersion is the version of a table that the process has loaded or committed last.
+type recentVersion struct {
+	metadata table.Metadata
+	location string
+	fs       iceio.WriteFileIO
+	loadedAt time.Time
+}
+
+// maxCredentialsAge is how long the credentials are used that a REST catalog has given out with a table.
+const maxCredentialsAge = 10 * time.Minute
+
+// Recent is like [Catalog.Load], but sends no request if the process knows a version of the table. Others may have changed the
+// table since then. [Transaction.Commit] allows for that.
+func (c *Catalog) Recent(ctx context.Context, name, branch string) (*Table, error) {
+	commits := c.recordOf(name).commits.Load()
+	v := c.versions.get(name)
+	if v == nil || c.kind == REST && time.Since(v.loadedAt) > maxCredentialsAge {
+		return c.Load(ctx, name, branch)
+	}
+
+	open := func(ctx context.Context) (iceio.IO, error) {
+		if inBucket, isInBucket := v.fs.(bucketFS); isInBucket {
+			inBucket.ctx, inBucket.reopen = ctx, nil
+			return inBucket, nil
+		}
+		return v.fs, nil
+	}
+	t, err := newTable(c.withClients(ctx), c, table.New(catalog.ToIdentifier(name), v.metadata, v.location, open, c.catalog), branch)
+	if err == nil {
+		t.commits, t.loadedAt, t.isRemembered = commits, v.loadedAt, true
+	}
+	return t, err
+}
+
+// Recent returns the last version of the table that the process knows, see [Catalog.Recent].
+func (t *Table) Recent(ctx context.Context) (*Table, error) {
+	return t.catalog.Recent(ctx, t.Name, t.Branch)
+}
+
+// IsInBucket reports whether the files of the table are in an object store.
+func (t *Table) IsInBucket() bool {
+	_, isInBucket := t.fs.(bucketFS)
+	return isInBucket
+}
+
+// remember notes a version of the table. One on this machine is not kept, since loading it costs little.
+func (t *Table) remember(metadata table.Metadata, location string) {
+	t.catalog.recordOf(t.Name).totals.Store(totalsOf(metadata.CurrentSnapshot()))
+
+	fs := t.fs
+	if inBucket, isInBucket := fs.(bucketFS); isInBucket {
+		inBucket.ctx, inBucket.reopen = nil, nil // they would keep older versions in memory
+		fs = inBucket
+	} else if t.catalog.kind != REST {
+		return
+	}
+	t.catalog.versions.add(t.Name, &recentVersion{metadata, location, fs, t.loadedAt}, sizeOfMetadata(metadata))
+}
+
+// forget is called for a name that no table has any more.
+func (c *Catalog) forget(name string) {
+	c.versions.remove(name)
+	c.records.Delete(name)
+}
+
+// tableRecord is what a catalog keeps of each table that it has seen.
+type tableRecord struct {
+	// turn keeps the commits of this process apart. Otherwise a commit of hundreds of files and a compaction could take turns at
+	// making each other begin again.
+	turn chan struct{}
+
+	commits atomic.Int64 // of this process
+	totals  atomic.Pointer[Totals]
+}
+
+func (c *Catalog) recordOf(name string) *tableRecord {
+	record, exists := c.records.Load(name)
+	if !exists {
+		record, _ = c.records.LoadOrStore(name, &tableRecord{turn: make(chan struct{}, 1)})
+	}
+	return record.(*tableRecord)
+}
+
+// takeTurn waits until no other commit of this process is under way for the table.
+func (t *Table) takeTurn(ctx context.Context) (end func(), _ error) {
+	record := t.catalog.recordOf(t.Name)
+	select {
+	case record.turn <- struct{}{}:
+		return func() { <-record.turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// isOvertaken reports whether this process has committed a later version of the table.
+func (t *Table) isOvertaken() bool { return t.commits != t.catalog.recordOf(t.Name).commits.Load() }
+
+// Totals returns those of the main branch, as the process has last seen them. It returns nil if they are not known.
+func (c *Catalog) Totals(name string) *Totals {
+	if record, exists := c.records.Load(name); exists {
+		return record.(*tableRecord).totals.Load()
+	}
+	return nil
+}
