@@ -91,6 +91,17 @@ type Capabilities struct {
 	// RemovesRows is true if the sink can remove the past rows of a replica. See replica.Remover and replica.Rewriter.
 	RemovesRows bool `json:"removes_rows,omitempty"`
 
+	// PaysForRequests holds if the sink keeps its replicas in an object store, and counts its requests in replica.Traits.Traffic.
+	// A new pipeline then has freshness: auto, unless its user gives it CommitIntervalSetting.
+	PaysForRequests Rule `json:"pays_for_requests,omitempty"`
+
+	// CommitIntervalSetting names the sink's own setting for how often it commits, if it has one. It is in seconds if its name
+	// ends with "secs", and otherwise in milliseconds.
+	CommitIntervalSetting string `json:"commit_interval_setting,omitempty"`
+
+	// WritesPerCommit is about how many paid writes a small commit takes, with its table maintenance. Only plans use it.
+	WritesPerCommit int `json:"writes_per_commit,omitempty"`
+
 	// StoresOffsets holds if the target has offsets of its own, which count more than those of the consumer group.
 	StoresOffsets Rule `json:"stores_offsets,omitempty"`
 
@@ -182,6 +193,9 @@ const (
 	OnReread         Occasion = "reread"          // those of a sink are moved back
 	OnRebuild        Occasion = "rebuild"         // a rebuild of its target begins
 	OnRefusedRebuild Occasion = "refused-rebuild" // a rebuild is asked of a sink that is not capable of it
+
+	// OnRewrites is when the commits of a pipeline rewrite many unchanged rows of a table, or when a plan has a large table.
+	OnRewrites Occasion = "rewrites"
 )
 
 // AdviceOn returns the advice for a configuration on an occasion.
@@ -219,7 +233,7 @@ func (i Invalidation) Applies(before, after map[string]string, hasRun bool) bool
 // plugin with such capabilities.
 func (c *Capabilities) Check() error {
 	var errs []error
-	rules := []Rule{c.AppendsOnly, c.NeedsOrder, c.DeletesOnTombstones, c.StoresOffsets, c.CanRebuild}
+	rules := []Rule{c.AppendsOnly, c.NeedsOrder, c.DeletesOnTombstones, c.StoresOffsets, c.CanRebuild, c.PaysForRequests}
 	values := append([]Derived{c.AppendedTopics}, c.OwnTopics...)
 
 	if s := c.Changes; s != nil {

@@ -71,13 +71,38 @@ type TableStatus struct {
 	Rows         int64 // that the present or the last load has read or written
 	ExpectedRows int64 // an estimate of all its rows; 0: unknown
 
-	// Taken is the offset up to which a sink has written the table's records into a transaction that is still open, or 0. The
-	// worker does not count those records as a backlog, since the source has to go on before they can be committed.
+	// Taken is the offset up to which a sink has written the table's records into a transaction that is still open, or holds
+	// them back to save commits. Otherwise it is 0. The worker does not count those records as a backlog, since pausing the source
+	// would not get them committed.
 	Taken int64
 
 	// Lag is how much older than now the oldest change is that a sink has read and not committed. If there is none, it is how
-	// old the last one was at its commit.
+	// old the last one was at its commit. In a source, it is the age of the oldest cascade that waits for its repair.
 	Lag time.Duration
+
+	// These are for a sink that writes files.
+	Commits TableCommits
+	Files   TableFiles
+}
+
+// TableCommits says how often a sink commits a table.
+type TableCommits struct {
+	Interval time.Duration // for which a change may wait; 0: it is not worth a mention
+
+	// IsPaced says that the sink holds the table's changes back to save commits. The worker then avoids needless barriers.
+	IsPaced bool
+
+	RewrittenBytes int64 // of unchanged rows, by the last commit; 0 if they were few
+}
+
+// TableFiles describes the files of a table, as a sink has last seen them. It is zero if the sink has not.
+type TableFiles struct {
+	DataFiles, DeleteFiles int64
+
+	Rows        int64 // in the data files, including the deleted ones
+	DeletedRows int64 // that a query has to skip
+
+	MaintainedAtMillis int64 // since 1970, when table maintenance last ended; 0: unknown
 }
 
 // AllTargets is the [TableStatus.LoadsFor] of a load that all targets take.
@@ -87,6 +112,7 @@ const AllTargets = "*"
 func SameTableStates(a, b []TableStatus) bool {
 	return (a == nil) == (b == nil) && slices.EqualFunc(a, b, func(a, b TableStatus) bool {
 		a.Rows, a.ExpectedRows, a.Lag, a.Loads, a.Taken = b.Rows, b.ExpectedRows, b.Lag, b.Loads, b.Taken
+		a.Commits.Interval, a.Commits.RewrittenBytes, a.Files = b.Commits.Interval, b.Commits.RewrittenBytes, b.Files
 		return a == b
 	})
 }

@@ -2401,6 +2401,7 @@ components:
               index_settings: {type: object, additionalProperties: {type: string}}
               vectors: {type: object, additionalProperties: {$ref: "#/components/schemas/VectorRule"}}
               partition_by: {type: array, items: {type: string}, description: "Columns, or transforms such as month(created_at)"}
+              freshness: {type: string, description: "How often a lake commits the rule's tables, such as 15m"}
               sort_by: {type: array, items: {type: string}}
               columns: {type: array, items: {type: string}, description: All other columns are excluded}
               rename: {type: object, additionalProperties: {type: string}}
@@ -2493,7 +2494,7 @@ components:
               initial_load: {type: boolean}
               secret: {type: string, description: Signs the requests to a webhook}
               names: {enum: [snake_case, lower]}
-              freshness: {type: string, description: "How often a lake commits, such as 1m"}
+              freshness: {type: string, description: "How often a lake commits: auto, or a time such as 1m"}
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
@@ -2579,6 +2580,17 @@ components:
               name: {type: string}
               reason: {type: string}
         round_trip_ms: {type: object, additionalProperties: {type: number}, description: "To each PostgreSQL, MySQL or MariaDB server, by the name of its target, or source"}
+        writes:
+          type: array
+          description: For each target in an object store, about how many paid writes it makes while all its tables change
+          items:
+            type: object
+            required: [target, freshness, per_minute]
+            properties:
+              target: {type: string}
+              freshness: {type: string, description: "auto, or a time"}
+              per_minute: {type: integer}
+              advice: {type: array, items: {type: string}}
         proposals:
           type: array
           items:
@@ -2876,6 +2888,16 @@ components:
         failed_tables: {type: integer, description: "Of a target, those that have failed and have not streamed since"}
         unread_bytes: {type: integer, description: "Of the source's log"}
         retained_bytes: {type: integer, description: "Of the source's log, which it keeps for the replication slot"}
+        traffic:
+          type: object
+          description: The requests that the tasks of a target have sent to an object store since they started
+          properties:
+            writes: {type: integer, description: Includes listings}
+            reads: {type: integer}
+            deletes: {type: integer}
+            bytes_written: {type: integer}
+            bytes_read: {type: integer}
+            writes_per_minute: {type: integer, description: "Over the last ten minutes; 0 in the first minute"}
         conditions: {type: array, items: {$ref: "#/components/schemas/ConditionGroup"}}
 
     TableState:
@@ -2891,6 +2913,15 @@ components:
         expected_ranges: {type: integer}
         waiting: {type: boolean, description: A load waits for what cause says}
         lag_ms: {type: integer, description: The age of the oldest change that the target lacks}
+        commit_interval_ms: {type: integer, description: How long a lake lets a change wait for its commit}
+        files:
+          type: object
+          description: The files of a table in a lake
+          properties:
+            data_files: {type: integer}
+            delete_files: {type: integer}
+            deleted_ratio: {type: number, description: Of the rows in the data files}
+            maintained_at_ms: {type: integer, description: When table maintenance last ended}
         barrier: {type: integer}
         needs_approval: {type: boolean}
         retry: {type: string, enum: [due, none], description: Whether a failed or paused table is tried again; absent if that is unknown}

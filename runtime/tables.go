@@ -48,6 +48,7 @@ type TableReport struct {
 	Config    string                   // the [Fingerprint] of the connector's configuration with which the task runs
 	Tables    []connectapi.TableStatus // nil: the task has ended
 	Log       LogReport
+	Traffic   TrafficReport
 }
 
 // LogReport says how far a source's task is behind the log of its database.
@@ -58,13 +59,47 @@ type LogReport struct {
 	Retention     time.Duration // for how long the database keeps its log; 0: it does not say
 }
 
-func logReportOf(metrics map[string]float64) LogReport {
-	whole := func(name string) int64 {
-		if value := metrics[name]; value > 0 && value < 1<<53 {
-			return int64(value)
-		}
-		return 0
+// TrafficReport has the requests that a sink's task has sent to an object store since its start.
+type TrafficReport struct {
+	Writes, Reads, Deletes  int64
+	BytesWritten, BytesRead int64
+	WritesPerMinute         int64 // of late
+}
+
+// Plus returns the sum of two reports.
+func (r TrafficReport) Plus(other TrafficReport) TrafficReport {
+	return TrafficReport{
+		Writes:          r.Writes + other.Writes,
+		Reads:           r.Reads + other.Reads,
+		Deletes:         r.Deletes + other.Deletes,
+		BytesWritten:    r.BytesWritten + other.BytesWritten,
+		BytesRead:       r.BytesRead + other.BytesRead,
+		WritesPerMinute: r.WritesPerMinute + other.WritesPerMinute,
 	}
+}
+
+// trafficReportOf reads the metrics of replica.TrafficMetrics.
+func trafficReportOf(metrics map[string]float64) TrafficReport {
+	return TrafficReport{
+		Writes:          wholeNumber(metrics["replica_store_writes"]),
+		Reads:           wholeNumber(metrics["replica_store_reads"]),
+		Deletes:         wholeNumber(metrics["replica_store_deletes"]),
+		BytesWritten:    wholeNumber(metrics["replica_store_sent"]),
+		BytesRead:       wholeNumber(metrics["replica_store_received"]),
+		WritesPerMinute: wholeNumber(metrics["replica_store_writes_per_minute"]),
+	}
+}
+
+// wholeNumber returns 0 for a value that is negative, too large or not a number.
+func wholeNumber(value float64) int64 {
+	if value > 0 && value < 1<<53 {
+		return int64(value)
+	}
+	return 0
+}
+
+func logReportOf(metrics map[string]float64) LogReport {
+	whole := func(name string) int64 { return wholeNumber(metrics[name]) }
 	return LogReport{
 		Behind:        time.Duration(min(whole(sourceDelayMetric), math.MaxInt32)) * time.Second,
 		UnreadBytes:   whole("bytes_behind_source"),
@@ -147,7 +182,7 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 	}
 
 	fingerprint := Fingerprint(t.spec.Connector)
-	send := func(tables []connectapi.TableStatus, log LogReport) {
+	send := func(tables []connectapi.TableStatus, log LogReport, traffic TrafficReport) {
 		r.tableCount.Store(int64(len(tables)))
 		tables = slices.Clone(tables)
 		for i := range tables {
@@ -155,17 +190,18 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 				*cause = o.hideSecrets(*cause)
 			}
 		}
-		r.callbacks.Tables(TableReport{Connector: r.name, Task: t.id, Config: fingerprint, Tables: tables, Log: log})
+		r.callbacks.Tables(TableReport{Connector: r.name, Task: t.id, Config: fingerprint, Tables: tables, Log: log, Traffic: traffic})
 	}
 
 	stopped, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
-		send(nil, LogReport{}) // an earlier task may have been killed
-		defer send(nil, LogReport{})
+		send(nil, LogReport{}, TrafficReport{}) // an earlier task may have been killed
+		defer send(nil, LogReport{}, TrafficReport{})
 
 		var last []connectapi.TableStatus
 		var lastLog LogReport
+		var lastTraffic TrafficReport
 		var pacer tablePacer
 		var due <-chan time.Time
 		for {
@@ -177,8 +213,8 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 			}
 
 			report := running.Report()
-			tables, log := report.Status.Tables, logReportOf(report.Metrics)
-			if tables == nil || last != nil && slices.Equal(tables, last) && log == lastLog {
+			tables, log, traffic := report.Status.Tables, logReportOf(report.Metrics), trafficReportOf(report.Metrics)
+			if tables == nil || last != nil && slices.Equal(tables, last) && log == lastLog && traffic == lastTraffic {
 				continue
 			}
 			if pause := time.Until(pacer.dueAt(last, tables)); pause > 0 {
@@ -186,8 +222,8 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 				continue
 			}
 			r.awaitConditions(o, stopped)
-			send(tables, log)
-			last, lastLog = tables, log
+			send(tables, log, traffic)
+			last, lastLog, lastTraffic = tables, log, traffic
 			pacer.noteSent(time.Now())
 		}
 	}()

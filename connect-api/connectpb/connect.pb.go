@@ -2882,12 +2882,21 @@ type TableStatus struct {
 	LagMs          int64                  `protobuf:"varint,10,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	LoadsFor       string                 `protobuf:"bytes,11,opt,name=loads_for,json=loadsFor,proto3" json:"loads_for,omitempty"`                    // of a source: the targets of its load, with commas between them, or * for all
 	Loads          string                 `protobuf:"bytes,12,opt,name=loads,proto3" json:"loads,omitempty"`                                          // the progress of loads in ranges, as JSON
-	Taken          int64                  `protobuf:"varint,13,opt,name=taken,proto3" json:"taken,omitempty"`                                         // of a sink: the offset up to which an open transaction of its target has the records, or 0
+	Taken          int64                  `protobuf:"varint,13,opt,name=taken,proto3" json:"taken,omitempty"`                                         // of a sink: the offset up to which it has the records in an open transaction, or holds them back; or 0
 	FailedAttempts int64                  `protobuf:"varint,14,opt,name=failed_attempts,json=failedAttempts,proto3" json:"failed_attempts,omitempty"` // in a row, of a failed or paused table that the task will try again; else 0
 	VisibleRows    string                 `protobuf:"bytes,15,opt,name=visible_rows,json=visibleRows,proto3" json:"visible_rows,omitempty"`           // of a sink: complete or incomplete; empty if it does not know
 	Remedy         string                 `protobuf:"bytes,16,opt,name=remedy,proto3" json:"remedy,omitempty"`                                        // of a sink's paused or failed table: resync or skip_waiting; empty if neither would help
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// These are for a sink that writes files.
+	CommitIntervalMs int64 `protobuf:"varint,17,opt,name=commit_interval_ms,json=commitIntervalMs,proto3" json:"commit_interval_ms,omitempty"` // for which a change may wait; 0: it is not worth a mention
+	Paced            bool  `protobuf:"varint,18,opt,name=paced,proto3" json:"paced,omitempty"`                                                 // the sink holds changes back to save commits
+	DataFiles        int64 `protobuf:"varint,19,opt,name=data_files,json=dataFiles,proto3" json:"data_files,omitempty"`
+	DeleteFiles      int64 `protobuf:"varint,20,opt,name=delete_files,json=deleteFiles,proto3" json:"delete_files,omitempty"`
+	FileRows         int64 `protobuf:"varint,21,opt,name=file_rows,json=fileRows,proto3" json:"file_rows,omitempty"` // in the data files, including the deleted ones
+	DeletedRows      int64 `protobuf:"varint,22,opt,name=deleted_rows,json=deletedRows,proto3" json:"deleted_rows,omitempty"`
+	MaintainedAtMs   int64 `protobuf:"varint,23,opt,name=maintained_at_ms,json=maintainedAtMs,proto3" json:"maintained_at_ms,omitempty"` // since 1970; 0: unknown
+	RewrittenBytes   int64 `protobuf:"varint,24,opt,name=rewritten_bytes,json=rewrittenBytes,proto3" json:"rewritten_bytes,omitempty"`   // of unchanged rows, by the last commit; 0 if they were few
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *TableStatus) Reset() {
@@ -3030,6 +3039,62 @@ func (x *TableStatus) GetRemedy() string {
 		return x.Remedy
 	}
 	return ""
+}
+
+func (x *TableStatus) GetCommitIntervalMs() int64 {
+	if x != nil {
+		return x.CommitIntervalMs
+	}
+	return 0
+}
+
+func (x *TableStatus) GetPaced() bool {
+	if x != nil {
+		return x.Paced
+	}
+	return false
+}
+
+func (x *TableStatus) GetDataFiles() int64 {
+	if x != nil {
+		return x.DataFiles
+	}
+	return 0
+}
+
+func (x *TableStatus) GetDeleteFiles() int64 {
+	if x != nil {
+		return x.DeleteFiles
+	}
+	return 0
+}
+
+func (x *TableStatus) GetFileRows() int64 {
+	if x != nil {
+		return x.FileRows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetDeletedRows() int64 {
+	if x != nil {
+		return x.DeletedRows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetMaintainedAtMs() int64 {
+	if x != nil {
+		return x.MaintainedAtMs
+	}
+	return 0
+}
+
+func (x *TableStatus) GetRewrittenBytes() int64 {
+	if x != nil {
+		return x.RewrittenBytes
+	}
+	return 0
 }
 
 // Condition is something about a task that its operator should know. Code and subject identify it.
@@ -5222,7 +5287,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xb7\x03\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xd0\x05\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5241,7 +5306,16 @@ const file_connect_proto_rawDesc = "" +
 	"\x05taken\x18\r \x01(\x03R\x05taken\x12'\n" +
 	"\x0ffailed_attempts\x18\x0e \x01(\x03R\x0efailedAttempts\x12!\n" +
 	"\fvisible_rows\x18\x0f \x01(\tR\vvisibleRows\x12\x16\n" +
-	"\x06remedy\x18\x10 \x01(\tR\x06remedy\"\xbe\x02\n" +
+	"\x06remedy\x18\x10 \x01(\tR\x06remedy\x12,\n" +
+	"\x12commit_interval_ms\x18\x11 \x01(\x03R\x10commitIntervalMs\x12\x14\n" +
+	"\x05paced\x18\x12 \x01(\bR\x05paced\x12\x1d\n" +
+	"\n" +
+	"data_files\x18\x13 \x01(\x03R\tdataFiles\x12!\n" +
+	"\fdelete_files\x18\x14 \x01(\x03R\vdeleteFiles\x12\x1b\n" +
+	"\tfile_rows\x18\x15 \x01(\x03R\bfileRows\x12!\n" +
+	"\fdeleted_rows\x18\x16 \x01(\x03R\vdeletedRows\x12(\n" +
+	"\x10maintained_at_ms\x18\x17 \x01(\x03R\x0emaintainedAtMs\x12'\n" +
+	"\x0frewritten_bytes\x18\x18 \x01(\x03R\x0erewrittenBytes\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

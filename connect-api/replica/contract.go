@@ -246,6 +246,11 @@ func Metrics() []connectapi.Metric {
 	return contract.Metrics()
 }
 
+// TrafficMetrics returns the further metrics of a task whose target counts its requests in [Traits].
+func TrafficMetrics() []connectapi.Metric {
+	return contract.TrafficMetrics()
+}
+
 // Misfit returns the error of an [Adopter] for a prepared table whose definition does not fit, or nil if there are no problems.
 func Misfit(problems []string) error {
 	return contract.Misfit(problems)

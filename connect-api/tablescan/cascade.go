@@ -59,6 +59,10 @@ type Outcome struct {
 	// Reloads has, by topic, the targets that only a load can repair, since no other target shows what they lack.
 	Reloads map[string][]string `json:"reloads,omitempty"`
 
+	// RestMillis is how long the next cascade into the same table should wait unless somebody awaits it, because its repair would
+	// cause commits that a target has to pay for.
+	RestMillis int64 `json:"rest_ms,omitempty"`
+
 	// IsEverywhere is true once the worker has waited for all running targets to commit the repairs.
 	IsEverywhere bool `json:"everywhere,omitempty"`
 }

@@ -9,11 +9,9 @@ import (
 	"strings"
 )
 
-// A pipeline sets these in the sinks that have them. They never reach the source, so editing them loads no table again.
-const (
-	LayoutsKey   = "replica.layouts"      // a JSON array of [LayoutRule]
-	FreshnessKey = "replica.freshness.ms" // how often a sink that writes files commits
-)
+// LayoutsKey is a JSON array of [LayoutRule]. A pipeline sets it in the sinks that have it. It never reaches the source, so
+// editing it loads no table again.
+const LayoutsKey = "replica.layouts"
 
 // Layout says how a target should partition and sort a table. It names the columns as the table's rule does.
 type Layout struct {

@@ -21,6 +21,10 @@ var capabilities = &connectapi.Capabilities{
 	TagsVersions:   true,
 	KnowsOriginals: true,
 
+	PaysForRequests:       "iceberg.catalog.type=rest or " + warehouseKey + "=s3://*|gs://*|azure://*",
+	CommitIntervalSetting: "iceberg.control.commit.interval-ms",
+	WritesPerCommit:       8,
+
 	Advice: []connectapi.Advice{
 		{
 			On: connectapi.OnReread,

@@ -24,7 +24,7 @@ var Sink = connectapi.Sink[Config]{
 			"IcebergSinkConnector",
 		},
 		OtherKeys: settings.OtherKeys,
-		Metrics:   slices.Concat(metrics, replica.Metrics()),
+		Metrics:   slices.Concat(metrics, replica.Metrics(), replica.TrafficMetrics()),
 	},
 	Validate:    validate,
 	Open:        open,

@@ -29,7 +29,7 @@ var Sink = connectapi.Sink[Config]{
 			"with one folder for each topic.",
 		Aliases:   []string{"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector"},
 		OtherKeys: config.OtherKeys,
-		Metrics:   slices.Concat(declaredMetrics, replica.Metrics()),
+		Metrics:   slices.Concat(declaredMetrics, replica.Metrics(), replica.TrafficMetrics()),
 	},
 	Validate: validate,
 	Open: func(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
@@ -66,6 +66,9 @@ var capabilities = &connectapi.Capabilities{
 	StoresOffsets:  "replica.enabled=true",
 	LoadsRanges:    true,
 	KnowsOriginals: true,
+
+	PaysForRequests: "location=s3://*|gs://*|azure://*",
+	WritesPerCommit: 3,
 }
 
 // setup is what a task makes of a configuration before it writes anything.

@@ -207,7 +207,7 @@ groups:
           severity: warning
         annotations:
           summary: "A target is more than five minutes behind, and falls further behind"
-          description: "Target {{ $labels.target }} of pipeline {{ $labels.pipeline }} lacks changes that are more than five minutes old."
+          description: "Target {{ $labels.target }} of pipeline {{ $labels.pipeline }} lacks changes that are more than five minutes overdue."
           advice: "Run penstock pipeline status. It says if the source or the target does not respond. Otherwise one of them is too slow."
       - alert: PenstockBacklogBudgetHalfUsed
         expr: 'penstock_pipeline_backlog_budget_used_ratio > 0.5'

@@ -100,6 +100,7 @@ type TableRule struct {
 
 	PartitionBy []string `json:"partition_by,omitempty"` // such as month(created_at)
 	SortBy      []string `json:"sort_by,omitempty"`      // columns
+	Freshness   string   `json:"freshness,omitempty"`    // how often a lake commits its tables, such as 15m
 }
 
 // Extraction makes a column from a field in JSON.
@@ -122,7 +123,7 @@ type PipelineTarget struct {
 
 	Schema      string `json:"schema,omitempty"`      // rows, full or database
 	Consistency string `json:"consistency,omitempty"` // table or transactional
-	Freshness   string `json:"freshness,omitempty"`   // how often a lake commits, such as 1m
+	Freshness   string `json:"freshness,omitempty"`   // how often a lake commits: auto, or a time such as 1m
 
 	Names string     `json:"names,omitempty"` // snake_case or lower
 	Types []TypeRule `json:"types,omitempty"` // the first one that matches a column counts
@@ -178,7 +179,8 @@ const CodeChangesMissing = "changes-missing"
 // PipelineProblemPrefix begins each warning of GET /health that is a problem of a pipeline. The pipeline's name follows.
 const PipelineProblemPrefix = "pipeline "
 
-// MaxHealthyLag is the lag above which a streaming table is a problem. The alert PenstockPipelineBehind has the same limit.
+// MaxHealthyLag is the lag above which a streaming table is a problem, beyond its intervals of polling and of commits. The alert
+// PenstockPipelineBehind has the same limit.
 const MaxHealthyLag = 5 * time.Minute
 
 // PipelineStatus is the answer to GET /pipelines/{name}/status. In the answer to GET /pipelines it has no Tables.
@@ -253,7 +255,27 @@ type PipelineConnector struct {
 	UnreadBytes   int64 `json:"unread_bytes,omitempty"`   // of its log
 	RetainedBytes int64 `json:"retained_bytes,omitempty"` // of its log, which it keeps for the pipeline's replication slot
 
+	Traffic StoreTraffic `json:"traffic,omitzero"` // of a target in an object store
+
 	Conditions []ConditionGroup `json:"conditions,omitempty"`
+}
+
+// StoreTraffic has the requests that the tasks of a target have sent to an object store since they started.
+type StoreTraffic struct {
+	Writes          int64 `json:"writes"` // includes listings, which have the same price
+	Reads           int64 `json:"reads"`
+	Deletes         int64 `json:"deletes"`
+	BytesWritten    int64 `json:"bytes_written"`
+	BytesRead       int64 `json:"bytes_read"`
+	WritesPerMinute int64 `json:"writes_per_minute"` // over the last ten minutes; 0 in the first minute
+}
+
+// TableFiles describes the files of a table in a lake.
+type TableFiles struct {
+	DataFiles    int64   `json:"data_files"`
+	DeleteFiles  int64   `json:"delete_files"`
+	DeletedRatio float64 `json:"deleted_ratio"`              // of the rows in the data files, which a query has to skip
+	MaintainedAt int64   `json:"maintained_at_ms,omitempty"` // when table maintenance last ended; 0: unknown
 }
 
 // SourceTitle returns what a sentence calls the source, or one of several servers.
@@ -305,6 +327,11 @@ type TableState struct {
 	Rows         int64 `json:"rows"` // of the present or the last load
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
 	LagMillis    int64 `json:"lag_ms"` // the age of the oldest change that the target lacks; 0: there is none
+
+	// CommitIntervalMillis is how long a lake lets a change wait for its commit. So much lag is normal.
+	CommitIntervalMillis int64 `json:"commit_interval_ms,omitempty"`
+
+	Files *TableFiles `json:"files,omitempty"` // nil unless a lake has reported them
 
 	// These are set during a load in ranges.
 	Ranges         int64 `json:"ranges,omitempty"` // that are written

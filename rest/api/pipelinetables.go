@@ -25,7 +25,7 @@ type TableInTarget struct {
 	TableState
 
 	// IsBehind says that the table is streaming, but lacks changes that it should have by now. Either they are more than five
-	// minutes old, or the source or the target does not work.
+	// minutes overdue, or the source or the target does not work.
 	IsBehind bool `json:"behind,omitempty"`
 }
 
@@ -56,7 +56,19 @@ func (s PipelineStatus) IsBehind(state TableState, target PipelineConnector) boo
 	if s.IsPaused || state.State != TableStreaming || state.LagMillis == 0 {
 		return false
 	}
-	return s.Source.IsDown() || target.IsDown() || state.LagMillis > MaxHealthyLag.Milliseconds()+s.PollMillis
+	return s.Source.IsDown() || target.IsDown() || state.LagMillis-state.CommitIntervalMillis > MaxHealthyLag.Milliseconds()+s.PollMillis
+}
+
+// OverdueMillis returns the highest lag of a target's streaming tables, less what their intervals of polling and of commits explain.
+// It needs the status with its Tables.
+func (s PipelineStatus) OverdueMillis(target string) int64 {
+	overdue := s.Source.LagMillis
+	for _, table := range s.Tables {
+		if state := table.Targets[target]; state.State == TableStreaming {
+			overdue = max(overdue, state.LagMillis-state.CommitIntervalMillis)
+		}
+	}
+	return max(overdue-s.PollMillis, 0)
 }
 
 // IsTroubled reports whether the table has failed, is paused or behind, or differs from its source.

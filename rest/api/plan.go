@@ -25,6 +25,8 @@ type PipelinePlan struct {
 
 	Proposals []PlanProposal `json:"proposals,omitempty"`
 
+	Writes []PlannedWrites `json:"writes,omitempty"` // of the targets in object stores
+
 	// RoundTripMillis has the round trip to each SQL server, by the name of its target, or "source".
 	RoundTripMillis map[string]float64 `json:"round_trip_ms,omitempty"`
 }
@@ -37,6 +39,15 @@ type PlanMessage struct {
 	// These are set for a key that is refused or has no effect. The message has them too.
 	Path   string `json:"path,omitempty"` // in the file, such as targets.lake.keep
 	Remedy string `json:"remedy,omitempty"`
+}
+
+// PlannedWrites says about how many paid writes a target makes while all its tables keep changing. Each further partition that a
+// commit touches adds to that.
+type PlannedWrites struct {
+	Target    string   `json:"target"`
+	Freshness string   `json:"freshness"` // auto, or a time
+	PerMinute int64    `json:"per_minute"`
+	Advice    []string `json:"advice,omitempty"` // what would save much
 }
 
 // PlanProposal has entries that a user may want to add to the file.

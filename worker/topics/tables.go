@@ -50,10 +50,21 @@ type tablesRecord struct {
 	RetainedBytes   int64 `json:"retained_bytes,omitempty"`
 	RetentionMillis int64 `json:"retention_ms,omitempty"`
 
+	Traffic storedTraffic `json:"traffic,omitzero"` // of a sink
+
 	// A record has one of these.
 	Tables  json.RawMessage `json:"tables,omitempty"`
 	Gzip    []byte          `json:"gzip,omitempty"`
 	TooMany int             `json:"too_many,omitempty"`
+}
+
+type storedTraffic struct {
+	Writes          int64 `json:"writes"`
+	Reads           int64 `json:"reads"`
+	Deletes         int64 `json:"deletes"`
+	BytesWritten    int64 `json:"bytes_written"`
+	BytesRead       int64 `json:"bytes_read"`
+	WritesPerMinute int64 `json:"writes_per_minute"`
 }
 
 type storedTable struct {
@@ -73,14 +84,28 @@ type storedTable struct {
 	ExpectedRows   int64                  `json:"expected_rows,omitempty"`
 	Taken          int64                  `json:"taken,omitempty"`
 	LagMillis      int64                  `json:"lag_ms,omitempty"`
+
+	IntervalMillis int64       `json:"commit_interval_ms,omitempty"`
+	IsPaced        bool        `json:"paced,omitempty"`
+	RewrittenBytes int64       `json:"rewritten_bytes,omitempty"`
+	Files          storedFiles `json:"files,omitzero"`
+}
+
+type storedFiles struct {
+	DataFiles          int64 `json:"data,omitempty"`
+	DeleteFiles        int64 `json:"delete,omitempty"`
+	Rows               int64 `json:"rows,omitempty"`
+	DeletedRows        int64 `json:"deleted_rows,omitempty"`
+	MaintainedAtMillis int64 `json:"maintained_at_ms,omitempty"`
 }
 
 // TableReport is the last list of tables of a task.
 type TableReport struct {
 	Author
-	At     time.Time
-	Config string // see [runtime.Fingerprint]
-	Log    runtime.LogReport
+	At      time.Time
+	Config  string // see [runtime.Fingerprint]
+	Log     runtime.LogReport
+	Traffic runtime.TrafficReport
 
 	// Tables returns the list, which must not be changed. Most records are replaced before anybody asks, so the first call
 	// decodes it.
@@ -105,6 +130,7 @@ func encodeTables(report runtime.TableReport, author Author, now time.Time) []by
 	record := tablesRecord{Version: tablesVersion, Author: author, At: now.UnixMilli(), Config: report.Config}
 	record.BehindMillis, record.RetentionMillis = report.Log.Behind.Milliseconds(), report.Log.Retention.Milliseconds()
 	record.UnreadBytes, record.RetainedBytes = report.Log.UnreadBytes, report.Log.RetainedBytes
+	record.Traffic = storedTraffic(report.Traffic)
 	for _, maxCauseBytes := range []int{2 * connectapi.MaxConditionBytes, 100, 0} {
 		list := encodeTableList(report.Tables, maxCauseBytes)
 		if len(list) <= maxPlainTablesBytes {
@@ -146,6 +172,10 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
 			LagMillis:      t.Lag.Milliseconds(),
+			IntervalMillis: t.Commits.Interval.Milliseconds(),
+			IsPaced:        t.Commits.IsPaced,
+			RewrittenBytes: t.Commits.RewrittenBytes,
+			Files:          storedFiles(t.Files),
 		}
 	}
 	return encodeJSON(list)
@@ -166,7 +196,8 @@ func decodeTableReport(value []byte) (*TableReport, error) {
 			RetainedBytes: record.RetainedBytes,
 			Retention:     time.Duration(record.RetentionMillis) * time.Millisecond,
 		},
-		Tables: sync.OnceValues(record.tables),
+		Traffic: runtime.TrafficReport(record.Traffic),
+		Tables:  sync.OnceValues(record.tables),
 	}, nil
 }
 
@@ -208,6 +239,12 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
 			Lag:            time.Duration(t.LagMillis) * time.Millisecond,
+			Commits: connectapi.TableCommits{
+				Interval:       time.Duration(t.IntervalMillis) * time.Millisecond,
+				IsPaced:        t.IsPaced,
+				RewrittenBytes: t.RewrittenBytes,
+			},
+			Files: connectapi.TableFiles(t.Files),
 		}
 	}
 	return tables, nil

@@ -43,6 +43,15 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
 			LagMs:          t.Lag.Milliseconds(),
+
+			CommitIntervalMs: t.Commits.Interval.Milliseconds(),
+			Paced:            t.Commits.IsPaced,
+			RewrittenBytes:   t.Commits.RewrittenBytes,
+			DataFiles:        t.Files.DataFiles,
+			DeleteFiles:      t.Files.DeleteFiles,
+			FileRows:         t.Files.Rows,
+			DeletedRows:      t.Files.DeletedRows,
+			MaintainedAtMs:   t.Files.MaintainedAtMillis,
 		})
 	}
 	return m
@@ -75,6 +84,18 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
 			Lag:            time.Duration(t.LagMs) * time.Millisecond,
+			Commits: connectapi.TableCommits{
+				Interval:       time.Duration(t.CommitIntervalMs) * time.Millisecond,
+				IsPaced:        t.Paced,
+				RewrittenBytes: t.RewrittenBytes,
+			},
+			Files: connectapi.TableFiles{
+				DataFiles:          t.DataFiles,
+				DeleteFiles:        t.DeleteFiles,
+				Rows:               t.FileRows,
+				DeletedRows:        t.DeletedRows,
+				MaintainedAtMillis: t.MaintainedAtMs,
+			},
 		}, &room)
 	}
 	return tables, nil
@@ -91,6 +112,7 @@ func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 	}
 	*room -= len(t.Loads)
 	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)
+	t.Commits.Interval = max(t.Commits.Interval, 0)
 
 	switch t.State {
 	case connectapi.TableLoading, connectapi.TableStreaming, connectapi.TableResyncing,

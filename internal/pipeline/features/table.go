@@ -194,6 +194,12 @@ var All = []*Feature{
 		})},
 	},
 	{
+		Name: "tables.freshness", Page: "pipelines/layouts.md", in: ruleKey("freshness"),
+		wants: []need{someTarget("a target that writes files, with a plugin that knows the key", func(t *Part) bool {
+			return t.HasSetting(tablestream.FreshnessKey) && t.HasSetting(tablestream.FreshnessRulesKey)
+		})},
+	},
+	{
 		Name: "schema_changes: pause", Page: "reference/pipeline-file.md", in: topKey("schema_changes: pause"),
 		needs: []need{replicas}, wants: []need{pipeline},
 	},
@@ -253,6 +259,10 @@ var All = []*Feature{
 	{
 		Name: "freshness", Page: "pipelines/layouts.md", in: targetKey("freshness"),
 		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey)}, wants: []need{pipeline},
+	},
+	{
+		Name: "freshness: auto", Page: "pipelines/layouts.md", in: targetKey("freshness: auto"),
+		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey), setting(ofTarget, tablestream.WriteBudgetKey)},
 	},
 	{
 		Name: "synced_at", Page: "pipelines/dbt.md", in: targetKey("synced_at"),

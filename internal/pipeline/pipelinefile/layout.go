@@ -14,14 +14,14 @@ func LayoutOf(r api.TableRule) tablestream.Layout {
 	return tablestream.Layout{PartitionBy: r.PartitionBy, SortBy: r.SortBy}
 }
 
-// maxFreshness leaves a commit a minute before its table counts as behind.
-const maxFreshness = api.MaxHealthyLag - time.Minute
+// AutoFreshness is the freshness of a target whose tables commit as often as they can afford.
+const AutoFreshness = "auto"
 
-// ParseFreshness reads the freshness of a target.
+// ParseFreshness reads a freshness that is a time.
 func ParseFreshness(text string) (time.Duration, error) {
 	freshness, err := time.ParseDuration(text)
-	if err != nil || freshness < time.Second || freshness > maxFreshness {
-		return 0, fmt.Errorf("it must be a time from 1s to %.0fm, such as 30s or 2m", maxFreshness.Minutes())
+	if err != nil || freshness < time.Second || freshness > tablestream.MaxFreshness {
+		return 0, errors.New("it must be a time from 1s to 1h, such as 30s or 2m")
 	}
 	return freshness, nil
 }
@@ -33,12 +33,15 @@ func checkLayouts(p api.Pipeline) error {
 		if err := LayoutOf(rule).Check(); err != nil {
 			problems = append(problems, fmt.Errorf("tables: in rule %d, %w", i+1, err))
 		}
+		if _, err := ParseFreshness(rule.Freshness); err != nil && rule.Freshness != "" {
+			problems = append(problems, fmt.Errorf("tables: in rule %d, freshness: %w", i+1, err))
+		}
 	}
 
 	for _, name := range TargetNames(p) {
-		if text := p.Targets[name].Freshness; text != "" {
+		if text := p.Targets[name].Freshness; text != "" && text != AutoFreshness {
 			if _, err := ParseFreshness(text); err != nil {
-				problems = append(problems, fmt.Errorf("targets.%.48s.freshness: %w", name, err))
+				problems = append(problems, fmt.Errorf("targets.%.48s.freshness: %w, or auto", name, err))
 			}
 		}
 	}

@@ -106,6 +106,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"where": {"all rows", "A condition in the Common Expression Language (CEL), such as `row.status != \"draft\"`. A row that " +
 			"stops meeting it is deleted from the targets. If the condition fails on a row, as when it compares null with a " +
 			"number, the row is left out and the status warns."},
+		"freshness":    {"", "How often a lake [commits](../pipelines/layouts.md#freshness) the table, from `1s` to `1h`, in place of the target's freshness."},
 		"partition_by": {"", "How Iceberg, Delta Lake and ClickHouse [partition](../pipelines/layouts.md) the table, as in `[\"month(created_at)\"]`."},
 		"cursor":       {"", "For polling: a column that grows whenever a row is written, such as `updated_at`. See [Cursors](../pipelines/polling.md#cursors)."},
 		"overlap":      {"`5m`, or 300", "How far before the cursor's last value each round begins to read: a time, or a number for a numeric cursor."},
@@ -169,7 +170,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"synced_at":       {"`false`", "Whether tables get the column [`_synced_at`](../pipelines/dbt.md#which-rows-are-new)."},
 		"keep":            {"for ever", "How long [past rows stay](../pipelines/erasure.md#keep), such as `90d`."},
 		"secret":          {"", "The secret that signs the requests to a [webhook](../pipelines/change-events.md#webhooks). Make one with `echo whsec_$(openssl rand -base64 32)`."},
-		"freshness":       {"`10s`", "How often Iceberg, Delta Lake or Parquet [commits](../pipelines/layouts.md#freshness), from `1s` to `4m`."},
+		"freshness":       {"`auto`, or `10s` in a local folder", "How often Iceberg, Delta Lake, Hudi or Parquet [commits](../pipelines/layouts.md#freshness): `auto`, or from `1s` to `1h`."},
 		"url":             {"required without `connector`", "The address of the target. [Sources and targets](../targets/README.md) lists the forms."},
 		"mode": {"`mirror`; for Parquet `history`", "`mirror`, `soft_delete` or `history`. The [mode](../pipelines/README.md#modes) says " +
 			"whether the target keeps deleted rows and old versions. You can't change it later."},

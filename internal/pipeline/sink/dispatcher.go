@@ -33,6 +33,10 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config,
 		return nil, errors.Join(errors.New("a target that keeps transactions whole must be a replica.Transactor"), target.Close(ctx))
 	}
 
+	if p.pacer, err = newPacer(cfg, p.traits); err != nil {
+		return nil, errors.Join(err, target.Close(ctx))
+	}
+
 	options := table.Options{ReaderOptions: table.ReaderOptions{Raw: true}, IsolatesTables: true, HidesTopics: true}
 	return table.Open(ctx, host, options, func(task *table.Task) (table.Writer, error) {
 		d := p.startTask(task, waiting)
@@ -54,6 +58,7 @@ type dispatcher struct {
 	status       *reporter
 	memory       *memory
 	background   *background
+	pacer        *pacer
 	task         *table.Task
 	waiting      waitingRules
 	transactions *transactions // nil unless the task keeps transactions whole
@@ -288,11 +293,14 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 	case !t.replica.writer.isDirty, r.Kind == tablestream.Drop:
 		return d.flush(ctx, t)
 	case t.replica.writer.isIdle && t.failure == nil:
-		linger = idleLinger
+		linger = d.idleLinger()
 		d.status.noteChange()
 		if r.Barrier != 0 { // one report after this batch of records answers all its barriers
 			d.task.FlushAt(time.Now())
 		}
+	case d.isPaced(t) && t.replica.table.mayHoldBack(r):
+		d.schedulePaced(t)
+		return nil
 	case r.Barrier != 0: // one commit after this batch of records answers all its barriers
 		linger = 0
 	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
@@ -421,6 +429,7 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 	}
 	if !all {
 		d.inspectIdleTables(ctx)
+		d.followPlan()
 	}
 
 	var due, soon []*topic
@@ -525,5 +534,7 @@ func (d *dispatcher) openReplica(ctx context.Context, of *topic, origin connecta
 	stored.topic = of
 	of.isInFirstLoad = of.isInFirstLoad || !stored.stored.HasLoaded
 	t := d.newReplica(stored)
+	t.writer.pace = d.pacer.newTable(def.Name)
+	d.pacer.noteTraffic(time.Now())
 	return t, t.open(ctx, origin, def)
 }

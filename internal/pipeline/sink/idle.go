@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"math/rand/v2"
 	"reflect"
 	"time"
 
@@ -14,8 +15,8 @@ import (
 // reads that record again.
 
 const (
-	// idleLinger is how long a task that keeps running waits before it stores the offset of an idle table.
-	idleLinger = 10 * time.Minute
+	// A task that keeps running stores the offset of an idle table after idleLinger, or later if it has to pay for that.
+	idleLinger, chargedIdleLinger = 10 * time.Minute, 2 * time.Hour
 
 	// These bound the records that are read again. A Kafka cluster must still have them, and keeps records for a week by default.
 	maxIdleRecords = 100
@@ -24,6 +25,14 @@ const (
 	// maxInspectionAge is how long a table counts as existing after it was inspected. Later, a barrier has to find that out again.
 	maxInspectionAge = time.Minute
 )
+
+// idleLinger returns how long an idle table waits. In an object store that varies, so that the tables do not commit all at once.
+func (d *dispatcher) idleLinger() time.Duration {
+	if isCharged(d.traits.Traffic) {
+		return chargedIdleLinger + rand.N(chargedIdleLinger)
+	}
+	return idleLinger
+}
 
 // noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
 func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {

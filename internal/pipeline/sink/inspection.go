@@ -23,6 +23,10 @@ const (
 	defaultCheckInterval = 30 * time.Second
 	inspectionTimeout    = 10 * time.Second
 
+	// In an object store each inspection costs some reads, so a round takes longer with more tables. A table is left out if it was
+	// written in the last half of a round, so a dropped one is noticed within one round and a half.
+	chargedTimePerTable, maxChargedInterval = 1200 * time.Millisecond, 8 * time.Minute
+
 	// Changes wait during an inspection. So a round is cut into short slices, which take a twentieth of the task's time at most.
 	inspectionSlice = 20 * time.Millisecond
 	restsPerSlice   = 19
@@ -38,6 +42,15 @@ type inspection struct {
 	sliceAt   time.Time
 }
 
+// checkInterval returns the time between two rounds.
+func (d *dispatcher) checkInterval() time.Duration {
+	interval := cmp.Or(d.traits.CheckInterval, defaultCheckInterval)
+	if isCharged(d.traits.Traffic) {
+		return max(interval, min(time.Duration(len(d.topics))*chargedTimePerTable, maxChargedInterval))
+	}
+	return interval
+}
+
 // inspectIdleTables inspects some tables, if that is due.
 func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	i, began := &d.inspection, time.Now()
@@ -46,7 +59,7 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 		return
 	}
 
-	interval := cmp.Or(d.traits.CheckInterval, defaultCheckInterval)
+	interval := d.checkInterval()
 	if len(i.remaining) == 0 {
 		i.remaining, i.roundAt = slices.Sorted(maps.Keys(d.topics)), began
 	}
@@ -78,7 +91,8 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 // when the leader's barrier opens the table. Its state is only checked if the last inspection has some age.
 func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 	stored := t.replica.table
-	isDue := t.hasOnlyStoredRows() && time.Since(stored.inspectedAt) >= age
+	isKnown := time.Since(stored.inspectedAt) < age || time.Since(stored.storedAt) < age && isCharged(stored.traits.Traffic)
+	isDue := t.hasOnlyStoredRows() && !isKnown
 	if isDue && stored.calls.canGroup() && !stored.transactions.hasWritten(stored) { // one call answers both questions
 		found, err := stored.calls.inspect(ctx, stored.name)
 		isReplaced := stored.calls.target.Identifier != nil && stored.isReplaced(found.Identity)

@@ -29,6 +29,7 @@ type parts struct {
 
 	// A session lacks these.
 	task         *table.Task
+	pacer        *pacer
 	openedAt     time.Time
 	waiting      waitingRules
 	transactions *transactions // nil unless the task keeps transactions whole
@@ -88,6 +89,7 @@ func (p *parts) startTask(task *table.Task, waiting waitingRules) *dispatcher {
 		status:     p.status,
 		memory:     p.memory,
 		background: p.background,
+		pacer:      p.pacer,
 		task:       p.task,
 		waiting:    p.waiting,
 		newReplica: p.newReplica,
@@ -188,6 +190,7 @@ func (p *parts) newReplica(stored *storedTable) *replica {
 		calls:        p.calls,
 		status:       p.status,
 		memory:       p.memory,
+		pacer:        p.pacer,
 		task:         p.task,
 		waiting:      p.waiting,
 		transactions: p.transactions,

@@ -213,6 +213,7 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last t
 		if err := t.writer.fill(r, add); err != nil {
 			return err
 		}
+		t.writer.noteChanges()
 	}
 	if t.table.state.KeepsPastRows() && t.table.state.IsFollowing() {
 		t.table.state.ChangeMillis = r.Millis

@@ -144,6 +144,8 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		}
 	}
 
+	t.writer.describeStorage(status)
+
 	if t.writer.isIdle {
 		status.Barrier = t.table.state.Barrier
 	}

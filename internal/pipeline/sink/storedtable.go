@@ -35,6 +35,7 @@ type storedTable struct {
 	exists      bool                // the target has a table of that name
 	found       contract.Inspection // when it was opened, without the data of its state
 	inspectedAt time.Time
+	storedAt    time.Time // of the task's last step
 
 	state    tablestate.State // after all records so far
 	stored   tablestate.State // as the target has it, or would if the table were ours
@@ -134,7 +135,7 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 		return t.interpret(err)
 	}
 
-	t.stored, t.revision = s, t.revision+1
+	t.stored, t.revision, t.storedAt = s, t.revision+1, time.Now()
 	t.status.noteChange()
 	t.warnOfEmptied(step.EmptiedColumns)
 	return nil

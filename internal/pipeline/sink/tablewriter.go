@@ -7,11 +7,13 @@ import (
 	"slices"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -24,6 +26,7 @@ type tableWriter struct {
 	calls        *caller
 	status       *reporter
 	memory       *memory
+	pacer        *pacer
 	task         *table.Task
 	waiting      waitingRules
 	transactions *transactions // nil unless the task keeps transactions whole
@@ -40,6 +43,11 @@ type tableWriter struct {
 	lag     time.Duration     // at the last commit
 	shown   *tablestate.State // in place of the stored state, while that is only the guard of a write; or nil
 
+	// These are for pacing.go.
+	pace         *pace.Table // nil if the table's commits are not measured
+	shownCommits connectapi.TableCommits
+	shownFiles   connectapi.TableFiles
+
 	// These are for idle.go.
 	isIdle    bool      // only the offset and the barrier differ, and need not be stored yet
 	idleSince time.Time // of the first record that is not stored
@@ -47,7 +55,7 @@ type tableWriter struct {
 
 // flush stores the buffer and the state.
 func (w *tableWriter) flush(ctx context.Context) error {
-	err := w.writeBuffer(ctx)
+	err := w.writeMeasured(ctx)
 	if errclass.Is(err, errclass.Refused) {
 		if err := w.giveUpBuffer(ctx, err); err != nil {
 			return err
@@ -143,6 +151,9 @@ func (w *tableWriter) dropBuffer() {
 		w.memory.spareData = b.Recycle(w.memory.spareData)
 	}
 
+	if w.pace != nil {
+		w.pace.Forget()
+	}
 	w.uncountBuffer()
 	w.buffer = nil
 }

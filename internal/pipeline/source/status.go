@@ -88,7 +88,7 @@ func (st *StatusTable) Publish() {
 		tables = []connectapi.TableStatus{}
 	}
 
-	held := st.cascades.HeldBarriers(st.cascades)
+	held, waitingSince := st.cascades.HeldBarriers(st.cascades), st.cascades.WaitingSince(st.cascades)
 	st.showMigrations(held)
 	for _, s := range st.streams.sorted() {
 		if s.isSilent {
@@ -96,6 +96,9 @@ func (st *StatusTable) Publish() {
 		}
 		status := st.statusOf(s)
 		status.Barrier = min(status.Barrier, cmp.Or(held[status.Topic], status.Barrier))
+		if since, isWaiting := waitingSince[status.Topic]; isWaiting {
+			status.Lag = time.Since(since)
+		}
 		tables = append(tables, status)
 		for _, t := range s.members {
 			st.showFailures(t)

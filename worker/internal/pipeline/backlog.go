@@ -17,6 +17,9 @@ const (
 	smallTopicBytes = 1 << 20
 	sweepInterval   = time.Minute
 
+	// barrierInterval is the least time between two barriers for the sake of the backlogs.
+	barrierInterval = 5 * time.Second
+
 	// maxDeletions is how many topics are trimmed at once, the largest first. Each costs the broker a sync.
 	maxDeletions = 500
 )
@@ -51,14 +54,16 @@ type Backlogs struct {
 
 // Pacing is what the controller remembers of the backlogs of a flow. The zero value is ready to use.
 type Pacing struct {
-	IsThrottled bool // the source has to be paused
-	IsExhausted bool // the budget is used up, and this flow has to make room
-	Usage       Usage
+	IsThrottled  bool // the source has to be paused
+	IsExhausted  bool // the budget is used up, and this flow has to make room
+	NeedsBarrier bool // so that the targets commit the changes that they hold back
+	Usage        Usage
 
-	targets map[string]targetPace // never changed
-	excused map[Key]int64         // the bytes that a table has left to read because of its last load; never changed
-	givenUp map[Key]int64         // the offsets of the mirrors whose backlogs were given up; never changed
-	sweepAt time.Time
+	targets   map[string]targetPace // never changed
+	excused   map[Key]int64         // the bytes that a table has left to read because of its last load; never changed
+	givenUp   map[Key]int64         // the offsets of the mirrors whose backlogs were given up; never changed
+	sweepAt   time.Time
+	barrierAt time.Time // when one was last needed
 
 	hasMoreDeletions bool // than one call returns
 }
@@ -103,6 +108,11 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	}
 	next.Usage.IsHeld = next.IsThrottled
 
+	next.NeedsBarrier, next.barrierAt = now.Sub(p.barrierAt) >= barrierInterval && b.holdBackTooMuch(f, next.Usage), p.barrierAt
+	if next.NeedsBarrier {
+		next.barrierAt = now
+	}
+
 	deleteBefore = needs.deletions()
 	if next.sweepAt = p.sweepAt; !now.Before(p.sweepAt) {
 		next.sweepAt = now.Add(sweepInterval)
@@ -121,6 +131,28 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 		}
 	}
 	return next, deleteBefore
+}
+
+// holdBackTooMuch reports whether the changes that some target holds back to save commits have come halfway to a limit.
+func (b Backlogs) holdBackTooMuch(f Flow, usage Usage) bool {
+	const halfway = 50
+	return slices.ContainsFunc(f.Targets, func(target Side) bool {
+		var held int64
+		for topic := range target.Tables {
+			committed := b.Committed[Key{target.Name, topic}]
+			held += b.Topics[topic].bytesFrom(committed) - b.Topics[topic].bytesFrom(max(committed, target.heldBackUntil(topic)))
+		}
+		strainsBudget := b.Budget.excess(usage.Bytes, halfway) > 0 && held > b.Budget.negligibleBytes()
+		return strainsBudget || b.Limits.PausesSource && held > b.Limits.Bytes/2
+	})
+}
+
+// heldBackUntil returns the offset up to which a target has read the changes of a table and only waits to commit them, or 0.
+func (s Side) heldBackUntil(topic string) int64 {
+	if table := s.Tables[topic]; table.Commits.IsPaced {
+		return table.Taken
+	}
+	return 0
 }
 
 // Hold is like [Pace] for a flow that a user has paused. Its changes count toward the budget, and only those of mirrors are given up.
@@ -181,7 +213,7 @@ func (p *Pacing) followTargets(before Pacing, f Flow, b Backlogs, now time.Time)
 }
 
 // measure returns about how many bytes a target has left to read, and the sum of its offsets. Halted tables do not count. Nor do the
-// records in a transaction that the target has yet to commit, or the changes that have piled up during a load: a table is excused
+// records that the target has taken and has yet to commit, or the changes that have piled up during a load: a table is excused
 // for those while it catches up, and measure notes how many are left.
 func (b Backlogs) measure(f Flow, target Side, wasExcused, excused map[Key]int64) (bytes, committed int64) {
 	for name, table := range f.Source.Tables {

@@ -134,13 +134,13 @@ type candidate struct {
 }
 
 // candidates returns what giving up some backlogs would free in each topic, the largest first. It leaves a target alone
-// if all its backlogs of that kind together are negligible.
+// if all its backlogs of that kind together are negligible. The changes that it holds back do not count, since a barrier frees them.
 func (n needs) candidates(isOfKind func(topic string, own need) bool) (found []candidate) {
 	totals := map[string]int64{}
 	for topic, all := range n.byTopic {
 		for _, own := range all {
 			if isOfKind(topic, own) {
-				totals[own.target.Name] += n.Topics[topic].bytesFrom(own.from)
+				totals[own.target.Name] += n.Topics[topic].bytesFrom(max(own.from, own.target.heldBackUntil(topic)))
 			}
 		}
 	}

@@ -62,6 +62,10 @@ type Input struct {
 	FormerNames   []string // see [FormerNames]
 	Namespace     string   // with several servers, see [NamespaceOf]
 
+	// These are of the pipeline that the file replaces, if there is one.
+	StoredFile api.Pipeline
+	Stored     map[string]map[string]string // the configurations, by the names of their connectors
+
 	Unavailable []plugins.Problem // the files whose classes are not among Classes
 }
 
@@ -227,10 +231,14 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	addOptions(fixed, target)
 	in.addWaitingRules(fixed, sink)
 	in.addLayouts(fixed, sink)
+	in.addFreshness(fixed, sink)
 
 	config, err = merge(sink.Path+".config", config, target.Config, fixed)
 	if err == nil && in.HasServers {
 		in.addServers(config)
+	}
+	if err == nil {
+		in.addWriteBudget(config, sink)
 	}
 	return config, cmp.Or(checkKeep(sink), err)
 }

@@ -41,6 +41,8 @@ type Side struct {
 	Failure       string                            // why a task of it does not run
 	Tables        map[string]connectapi.TableStatus // by topic, and never changed; nil: no task has listed any
 
+	Traffic runtime.TrafficReport // of all tasks of a target
+
 	// These are for the source.
 	Log        runtime.LogReport
 	ReportedAt time.Time
@@ -61,8 +63,8 @@ func (f Flow) AllTables() map[string]connectapi.TableStatus {
 	return all
 }
 
-// HasSameStates reports whether two observations differ at most in what the source says of its log. That takes no time for
-// each table unless a task has reported in between.
+// HasSameStates reports whether two observations differ at most in what the source says of its log, and in traffic. That takes no
+// time for each table unless a task has reported in between.
 func (f Flow) HasSameStates(other Flow) bool {
 	if !f.Source.hasSameStates(other.Source) || !slices.EqualFunc(f.Targets, other.Targets, Side.hasSameStates) {
 		return false
@@ -77,6 +79,7 @@ func (s Side) hasSameStates(other Side) bool {
 		return false
 	}
 	s.Tables, other.Tables, s.Log, s.ReportedAt = nil, nil, other.Log, other.ReportedAt
+	s.Traffic = other.Traffic
 	return reflect.DeepEqual(s, other)
 }
 

@@ -10,11 +10,12 @@ import (
 )
 
 // The lag of a table is the age of the oldest committed change that its target lacks. No sink can tell that, since a sink that hangs,
-// has failed or has paused the table reads nothing. So the leader measures it. Such a change can be in three places.
+// has failed or has paused the table reads nothing. So the leader measures it. Such a change can be in four places.
 //
 //   - It is in the table's topic. Then it is the first change after the sink's committed offset, and its record has its time.
 //   - It is still in the source's log. Nobody knows which tables the unread log is about, so all tables have the source's lag. While
 //     the source is not being read, that counts from the last time at which it was known to have nothing more.
+//   - It is a cascade, which the log lacks. The source reports for how long that has waited for its repair.
 //   - It is only in the source's table, because the table is being loaded, or is paused or failed. The lag then counts from the
 //     oldest time that was known while the table was in one of these states.
 
@@ -40,9 +41,10 @@ type tableLag struct {
 	committed, end int64   // offsets
 	search         Finding // after committed
 
-	behind          time.Duration // of the topic
-	unreadableSince time.Time     // from when its searches have failed; zero: the last one has not
-	incompleteSince time.Time     // zero: it is streaming or dropped
+	behind          time.Duration // of the topic, or of a cascade
+	awaitsRepair    bool
+	unreadableSince time.Time // from when its searches have failed; zero: the last one has not
+	incompleteSince time.Time // zero: it is streaming or dropped
 }
 
 // Search asks for the first record between two offsets that [IsChange].
@@ -99,7 +101,11 @@ func MeasureLags(last Lags, f Flow, b Backlogs, now time.Time, find Finder) Lags
 			} else if _, wasSearched := searches[topic]; wasSearched {
 				t.unreadableSince = earliest(last.tables[key].unreadableSince, last.at)
 			}
-			next.tables[key] = t.measure(last, key, state, now)
+			t = t.measure(last, key, state, now)
+			if waited := f.Source.Tables[topic].Lag; waited > 0 {
+				t.behind, t.awaitsRepair = max(t.behind, waited+max(now.Sub(f.Source.ReportedAt), 0)), true
+			}
+			next.tables[key] = t
 		}
 	}
 	return next
@@ -166,7 +172,7 @@ func earliest(times ...time.Time) (first time.Time) {
 // IsCaughtUp reports whether no change waits in a topic, so that no lag of a topic grows with time.
 func (l Lags) IsCaughtUp() bool {
 	for _, t := range l.tables {
-		if t.search.Next < t.end || !t.search.Time.IsZero() {
+		if t.search.Next < t.end || !t.search.Time.IsZero() || t.awaitsRepair {
 			return false
 		}
 	}

@@ -49,8 +49,9 @@ func TestMalformedLayoutsAreRefused(t *testing.T) {
 		{rule: api.TableRule{PartitionBy: []string{"year(at)", "day(at)"}}, want: `the column "at" twice`},
 		{rule: api.TableRule{SortBy: []string{"at desc"}}, want: "in ascending order"},
 		{rule: api.TableRule{SortBy: []string{"day(at)"}}, want: "by whole columns"},
-		{freshness: "60", want: "targets.lake.freshness: it must be a time from 1s to 4m"},
-		{freshness: "1h", want: "from 1s to 4m"},
+		{freshness: "60", want: "targets.lake.freshness: it must be a time from 1s to 1h"},
+		{freshness: "2h", want: "or auto"},
+		{rule: api.TableRule{Freshness: "auto"}, want: "in rule 1, freshness: it must be a time"},
 	} {
 		p := api.Pipeline{Tables: []api.TableRule{c.rule}, Targets: map[string]api.PipelineTarget{"lake": {Freshness: c.freshness}}}
 

@@ -19,7 +19,8 @@ type Forecast struct {
 	Targets map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
 	Hints   map[string]Hints                               // by the name of the target or pipelinefile.SourceName
 
-	Resolved *features.Pipeline // the file with its plugins; without it, the plan proposes nothing
+	Resolved   *features.Pipeline           // the file with its plugins; without it, the plan proposes nothing
+	Connectors map[string]map[string]string // the configurations, by name
 }
 
 // Streams returns the tables that the targets are asked about.
@@ -40,6 +41,7 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 		f.addNumbersAsText(plan)
 		f.addCollisions(plan)
 		f.addProposals(plan)
+		f.addWrites(plan)
 	}
 
 	// Remove repeated warnings, and those with which the validation announces the problem of a table.

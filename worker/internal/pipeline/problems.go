@@ -12,7 +12,6 @@ import (
 
 // problemsOf returns what keeps a pipeline from following its source. A load is no problem, and neither is a user's pause.
 func problemsOf(status *api.PipelineStatus) (problems []string) {
-	maxLag := api.MaxHealthyLag + time.Duration(status.PollMillis)*time.Millisecond
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 
 	for i, side := range append(status.AllSources(), status.Targets...) {
@@ -55,7 +54,8 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		if names := namesOf(status.Tables, target.Name, isWrong); names != "" {
 			add("verify has found differences in target %s: %s", target.Name, names)
 		}
-		if lag := time.Duration(target.StreamingLagMillis) * time.Millisecond; lag > maxLag && !status.IsPaused {
+		if status.OverdueMillis(target.Name) > api.MaxHealthyLag.Milliseconds() && !status.IsPaused {
+			lag := time.Duration(target.StreamingLagMillis) * time.Millisecond
 			add("target %s is %s behind", target.Name, lag.Round(time.Second))
 		}
 	}

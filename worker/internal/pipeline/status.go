@@ -98,6 +98,21 @@ func describe(t connectapi.TableStatus) api.TableState {
 		LagMillis:     t.Lag.Milliseconds(),
 		Barrier:       t.Barrier,
 		NeedsApproval: t.Approval != "" && t.State == connectapi.TablePaused,
+
+		CommitIntervalMillis: t.Commits.Interval.Milliseconds(),
+		Files:                describeFiles(t.Files),
+	}
+}
+
+func describeFiles(f connectapi.TableFiles) *api.TableFiles {
+	if f == (connectapi.TableFiles{}) {
+		return nil
+	}
+	return &api.TableFiles{
+		DataFiles:    f.DataFiles,
+		DeleteFiles:  f.DeleteFiles,
+		DeletedRatio: min(float64(max(f.DeletedRows, 0))/float64(max(f.Rows, 1)), 1),
+		MaintainedAt: f.MaintainedAtMillis,
 	}
 }
 

@@ -176,6 +176,7 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 		section(title, []string{strings.TrimSuffix(columns.String(), "\n")})
 	}
 	section("Layouts", describeLayouts(plan))
+	section("Paid writes while all tables change", describeWrites(plan))
 	section("Values that a target can't hold", describeLosses(plan))
 	section("Left out", pipelineclient.DescribeLeftOut(plan))
 	section("Changes in the source", describeSourceChanges(plan))
@@ -267,6 +268,16 @@ func describeSlowLoads(plan api.PipelinePlan) (lines []string) {
 func describeRoundTrips(plan api.PipelinePlan) (lines []string) {
 	for _, name := range slices.Sorted(maps.Keys(plan.RoundTripMillis)) {
 		lines = append(lines, client.OneLine(fmt.Sprintf("%s: %.1f ms", name, plan.RoundTripMillis[name])))
+	}
+	return lines
+}
+
+func describeWrites(plan api.PipelinePlan) (lines []string) {
+	for _, w := range plan.Writes {
+		lines = append(lines, client.OneLine(fmt.Sprintf("%s: about %d a minute with freshness: %s", w.Target, w.PerMinute, w.Freshness)))
+		for _, advice := range w.Advice {
+			lines = append(lines, "  "+client.OneLine(advice)+".")
+		}
 	}
 	return lines
 }

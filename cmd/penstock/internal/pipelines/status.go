@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
@@ -24,11 +25,11 @@ var readersOf = map[string]string{
 // tablesTable returns the printed status of a pipeline, with its problems first. If it has more rows than a limit, those that
 // need no attention are only counted.
 func tablesTable(status api.PipelineStatus, limit int) *client.Table {
-	t := client.NewTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "VERIFIED", "CAUSE")
+	items := status.TablesInTargets()
+	t := client.NewTable("TABLE", "TARGET", "STATE", "ROWS", "LAG", "INTERVAL", "VERIFIED", "CAUSE")
 	var approvals []string
 	causes, readers, unlisted := statusCauses{}, pipelineclient.GroupedNames{}, unlistedTables{}
 
-	items := status.TablesInTargets()
 	for _, item := range items {
 		if len(items) > limit && !needsAttention(item) {
 			unlisted.add(item)
@@ -37,7 +38,8 @@ func tablesTable(status api.PipelineStatus, limit int) *client.Table {
 
 		r := pipelineclient.TableRow{TableState: item.TableState, Name: item.Name, Target: item.Target}
 		state, lag := pipelineclient.ShownStateOf(r.TableState), pipelineclient.DescribeLag(r.LagMillis)
-		t.Add(r.Name, r.Target, state, r.RowsCell(), lag, describeVerified(r.Verified), causes.cell(r))
+		interval := describeInterval(r.CommitIntervalMillis)
+		t.Add(r.Name, r.Target, state, r.RowsCell(), lag, interval, describeVerified(r.Verified), causes.cell(r))
 		if text := readersOf[r.VisibleRows]; text != "" {
 			readers.Add(text, r.Name+" in "+r.Target)
 		}
@@ -47,11 +49,24 @@ func tablesTable(status api.PipelineStatus, limit int) *client.Table {
 		}
 	}
 
+	if !slices.ContainsFunc(items, func(item api.TableInTarget) bool { return item.CommitIntervalMillis > 0 }) {
+		removeColumn(t, "INTERVAL") // only lakes have one
+	}
+
 	lines := slices.Concat(unlisted.lines(), []string{"", describeState(status)},
 		describeOutages(status, causes), causes.notes(), readers.Lines(pipelineclient.NamesFirst), approvals,
-		describeConditions(status, causes), describeServers(status), describeLog(status.Source), describeBacklog(status.Backlog))
+		describeConditions(status, causes), describeServers(status), describeTraffic(status),
+		describeLog(status.Source), describeBacklog(status.Backlog))
 	t.Footer = strings.Join(lines, "\n") + "\n"
 	return t
+}
+
+func removeColumn(t *client.Table, title string) {
+	column := slices.Index(t.Header, title)
+	t.Header = slices.Delete(t.Header, column, column+1)
+	for i, row := range t.Rows {
+		t.Rows[i] = slices.Delete(row, column, column+1)
+	}
 }
 
 // namesTable returns the names of all tables in their order, which scripts rely on.
@@ -72,21 +87,43 @@ func needsAttention(t api.TableInTarget) bool {
 
 // unlistedTables counts the tables that a status leaves out, by target and state.
 type unlistedTables map[[2]string]struct {
-	count     int
-	lagMillis int64 // the highest
+	count                     int
+	lagMillis, intervalMillis int64 // the highest
 }
 
 func (u unlistedTables) add(t api.TableInTarget) {
 	key := [2]string{t.Target, pipelineclient.ShownStateOf(t.TableState)}
 	group := u[key]
 	group.count, group.lagMillis = group.count+1, max(group.lagMillis, t.LagMillis)
+	group.intervalMillis = max(group.intervalMillis, t.CommitIntervalMillis)
 	u[key] = group
 }
 
 func (u unlistedTables) lines() (lines []string) {
 	for _, key := range slices.SortedFunc(maps.Keys(u), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-		lines = append(lines, fmt.Sprintf("%d %s in %s, with a lag of at most %s (--all lists them)",
-			u[key].count, key[1], key[0], pipelineclient.DescribeLag(u[key].lagMillis)))
+		group := u[key]
+		line := fmt.Sprintf("%d %s in %s, with a lag of at most %s", group.count, key[1], key[0], pipelineclient.DescribeLag(group.lagMillis))
+		if group.intervalMillis > 0 {
+			line += " and commit intervals of at most " + describeInterval(group.intervalMillis)
+		}
+		lines = append(lines, line+" (--all lists them)")
+	}
+	return lines
+}
+
+func describeInterval(millis int64) string {
+	if millis == 0 {
+		return ""
+	}
+	return (time.Duration(millis) * time.Millisecond).String()
+}
+
+// describeTraffic returns a line for each target that pays for its writes.
+func describeTraffic(status api.PipelineStatus) (lines []string) {
+	for _, target := range status.Targets {
+		if writes := target.Traffic.WritesPerMinute; writes > 0 {
+			lines = append(lines, fmt.Sprintf("%s: %d paid writes a minute to its object store", target.Name, writes))
+		}
 	}
 	return lines
 }

@@ -53,6 +53,16 @@ var Sink = logsink.Sink(connectapi.Info{
 			buckets.URLs{SchemePrefix: "delta+", LocationKey: locationKey, Settings: urlSettings}.Endpoints()...),
 		AppendsOnly: "delta.write.mode=append",
 		NeedsOrder:  connectapi.Always,
+
+		PaysForRequests:       locationKey + "=s3://*|gs://*|azure://*",
+		CommitIntervalSetting: "delta.commit.interval.ms",
+		WritesPerCommit:       3,
+		Advice: []connectapi.Advice{{
+			On:   connectapi.OnRewrites,
+			When: "delta.deletion.vectors!=true",
+			Text: "With deletion_vectors=true in the target's URL, new tables write only their changed rows. " +
+				"Check first that your query engines read deletion vectors",
+		}},
 	},
 }, Config.options)
 

@@ -22,6 +22,8 @@ type Config struct {
 	IntervalSeconds int32    `connect:"hoodie.kafka.commit.interval.secs,default=60,min=1" doc:"How long a change may wait for its commit."`
 	RetainedHours   int32    `connect:"hoodie.cleaner.hours.retained,default=1,min=1,max=876000" doc:"How long old versions and their files are kept."`
 
+	Freshness time.Duration `connect:"replica.freshness.ms,default=0,min=0,group=Replica,importance=low" doc:"How often replicas are committed, unless it is 0. Pipelines set it."`
+
 	logsink.Config
 }
 
@@ -52,6 +54,10 @@ var Sink = logsink.Sink(connectapi.Info{
 		YieldsToJar: true,
 		AppendsOnly: "hoodie.datasource.write.operation=*insert",
 		NeedsOrder:  connectapi.Always,
+
+		PaysForRequests:       locationKey + "=s3://*",
+		CommitIntervalSetting: "hoodie.kafka.commit.interval.secs",
+		WritesPerCommit:       5,
 	},
 }, Config.options)
 
@@ -64,6 +70,9 @@ func (c Config) options() (logsink.Options, error) {
 		Interval:    time.Duration(c.IntervalSeconds) * time.Second,
 		IsOneTable:  c.TableName != "",
 		OnlyAppends: c.Operation != "upsert",
+	}
+	if c.IsEnabled && c.Freshness > 0 {
+		o.Interval = c.Freshness
 	}
 	if !o.OnlyAppends {
 		o.KeyFields = c.KeyFields

@@ -34,5 +34,8 @@ type Config struct {
 	Servers       []string `connect:"replica.servers,default=,group=Replica,importance=low" doc:"Names of the sources whose tables are merged. Pipelines set it."`
 	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`
 
+	WritesPerMinute int32  `connect:"replica.writes.per.minute,default=0,min=0,group=Replica,importance=low" doc:"Paid writes to an object store that each task aims at, by committing less often; 0: no limit. Pipelines set it."`
+	FreshnessRules  string `connect:"replica.freshness.rules,default=,group=Replica,importance=low" doc:"JSON array with the commit intervals of single tables. Pipelines set it."`
+
 	casts []tablestream.TypeRule // see UseTypes
 }

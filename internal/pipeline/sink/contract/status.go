@@ -31,6 +31,14 @@ const (
 	RowsMetric     = "replica_rows"
 	DeletesMetric  = "replica_deletes"
 	BufferedMetric = "replica_buffered"
+
+	// These are for a target with [Traits.Traffic]. The runtime passes them on to the pipeline's status.
+	StoreWritesMetric  = "replica_store_writes"
+	StoreReadsMetric   = "replica_store_reads"
+	StoreDeletesMetric = "replica_store_deletes"
+	StoreWrittenMetric = "replica_store_sent"
+	StoreReadMetric    = "replica_store_received"
+	WriteRateMetric    = "replica_store_writes_per_minute"
 )
 
 // Metrics returns the metrics that a task from replica.Open reports, for connectapi.Info.
@@ -39,5 +47,17 @@ func Metrics() []connectapi.Metric {
 		{Name: RowsMetric, Counter: true, Help: "Rows that were written to replicas."},
 		{Name: DeletesMetric, Counter: true, Help: "Rows that were deleted from replicas."},
 		{Name: BufferedMetric, Unit: "bytes", Help: "Memory of the rows that wait to be written to replicas."},
+	}
+}
+
+// TrafficMetrics returns the further metrics of a task whose target has [Traits.Traffic].
+func TrafficMetrics() []connectapi.Metric {
+	return []connectapi.Metric{
+		{Name: StoreWritesMetric, Counter: true, Help: "Requests to the object store that write or list."},
+		{Name: StoreReadsMetric, Counter: true, Help: "Requests to the object store that read."},
+		{Name: StoreDeletesMetric, Counter: true, Help: "Requests to the object store that delete."},
+		{Name: StoreWrittenMetric, Counter: true, Unit: "bytes", Help: "Bytes that were sent to the object store."},
+		{Name: StoreReadMetric, Counter: true, Unit: "bytes", Help: "Bytes that were received from the object store."},
+		{Name: WriteRateMetric, Help: "Requests a minute that write or list, over the last ten minutes."},
 	}
 }

@@ -27,6 +27,7 @@ type forwarded interface {
 	contract.Converter
 	contract.Indexer
 	contract.Loader
+	contract.Maintainer
 	contract.RangeCommitter
 }
 
@@ -38,7 +39,6 @@ type declined interface {
 	contract.Transactor
 
 	// These would remove or tag the rows of other servers too. See [Target.Erasable].
-	contract.Maintainer
 	contract.Purger
 	contract.Remover
 	contract.Rewriter
@@ -74,6 +74,9 @@ func (g *Target) Abilities() *abilities.Target {
 	if g.real.Loader == nil {
 		can.Loader = nil
 	}
+	if g.real.Maintainer == nil {
+		can.Maintainer = nil
+	}
 	if g.real.RangeCommitter == nil {
 		can.RangeCommitter = nil
 	}
@@ -99,6 +102,12 @@ func (g *Target) ConversionOf(name tablestream.ColumnName, t *table.Type, l cont
 
 // Close closes the real target.
 func (g *Target) Close(ctx context.Context) error { return g.real.Close(ctx) }
+
+// Maintenance describes the files of the shared table.
+func (g *Target) Maintenance(name contract.Name) (contract.Maintenance, bool) {
+	name.Table, _ = tablestream.CutPartName(name.Table)
+	return g.real.Maintainer.Maintenance(name)
+}
 
 // FoldsTableNames asks the real target.
 func (g *Target) FoldsTableNames() bool {

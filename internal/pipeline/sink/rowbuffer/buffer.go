@@ -17,6 +17,8 @@ type Buffer struct {
 	Stamp   []byte // the encoded _synced_at of all rows; nil: null
 	data    []byte // rows with all columns
 
+	Changes int // that were added, including those that later ones have replaced
+
 	loaded  []int // the ends of rows whose keys are new. They are first in data
 	entries []entry
 	byKey   map[string]int

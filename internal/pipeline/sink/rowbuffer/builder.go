@@ -129,6 +129,7 @@ func (rb *Builder) AddChanges(r *tablestream.Record) error {
 		if len(rb.Hidden) > 0 {
 			c.Unavailable = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Unavailable, rb.Hidden))))
 		}
+		rb.Buffer.Changes++
 		add := rb.addChange
 		if enc := rb.State.Load; enc != nil && c.Position.Compare(enc.Snapshot) <= 0 {
 			add = rb.addEarlyChange

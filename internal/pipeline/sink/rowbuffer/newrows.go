@@ -18,6 +18,7 @@ func (rb *Builder) AddNewRows(r *tablestream.Record) error {
 			continue
 		}
 		s.Position, s.MayOverlap = c.Position, true
+		rb.Buffer.Changes++
 
 		in := connectapi.NewReader(c.Row)
 		if enc.copyUnhashedRow(&in); in.Err() != nil {

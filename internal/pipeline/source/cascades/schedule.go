@@ -23,23 +23,33 @@ type Taker interface {
 }
 
 // Due returns the cascade that the worker should take now, or nil. barrier is the last one that was sent. A cascade that reaches a
-// table which is being loaded into all its targets has to wait, since no target can be compared.
-func (q *Queue) Due(tables Tables, barrier int64, now time.Time) (due *Cascade) {
-	for _, c := range slices.Backward(q.queue) {
+// table which is being loaded into all its targets has to wait, since no target can be compared. So does one that reaches a table
+// which the repair of another may change.
+func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
+	var inRepair []TableID
+	for _, c := range q.queue {
 		if c.taker != nil && c.taker.HasEnded() {
 			c.taker = nil
 		}
 		if c.taker != nil {
-			return nil
-		}
-
-		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= quietTime || now.Sub(c.queuedAt) >= maxLinger)
-		isAwaited := c.origin.barrier < barrier || c.origin.serial <= q.awaited
-		if (isRipe || isAwaited) && now.Sub(c.failedAt) >= retryPause && !slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading) {
-			due = c
+			for _, l := range q.linksReachedBy(c) {
+				inRepair = append(inRepair, l.Table)
+			}
 		}
 	}
-	return due
+	isInRepair := func(l *Link) bool { return slices.Contains(inRepair, l.Table) }
+
+	for _, c := range q.queue {
+		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= quietTime || now.Sub(c.queuedAt) >= maxLinger)
+		isAwaited := c.origin.barrier < barrier || c.origin.serial <= q.awaited
+		if !isRipe && !isAwaited || now.Sub(c.failedAt) < retryPause {
+			continue
+		}
+		if !slices.ContainsFunc(q.linksReachedBy(c), isInRepair) && !slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading) {
+			return c
+		}
+	}
+	return nil
 }
 
 // Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile. It returns
@@ -76,6 +86,7 @@ func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int
 	if c.IsWhole() {
 		rest *= 4
 	}
+	rest = max(rest, time.Duration(o.RestMillis)*time.Millisecond)
 	if q.restUntil == nil {
 		q.restUntil = map[TableID]time.Time{}
 	}
@@ -138,4 +149,15 @@ func (q *Queue) HeldBarriers(tables Tables) map[string]int64 {
 		}
 	}
 	return held
+}
+
+// WaitingSince returns, for the topics of the tables that wait for a repair, when its first cause was queued.
+func (q *Queue) WaitingSince(tables Tables) map[string]time.Time {
+	since := map[string]time.Time{}
+	for _, c := range slices.Backward(q.queue) { // the oldest is first
+		for _, topic := range q.topicsReachedBy(tables, c) {
+			since[topic] = c.queuedAt
+		}
+	}
+	return since
 }

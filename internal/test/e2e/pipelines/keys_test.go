@@ -77,6 +77,7 @@ var keyEntries = []keyEntry{
 		effect: metadataHas(`"transform":"identity"`, `"direction":"asc"`),
 	},
 	{name: "tables.sort_by", rule: "sort_by: [document]"}, // SQLite has no layouts
+	{name: "tables.freshness", rule: "freshness: 1s", url: "iceberg://FOLDER", effect: metadataHas("people")},
 	{
 		name: "models", effect: selects("v IS NOT NULL FROM loose"),
 		top: "tables: [{match: loose, key: [document], vectors: {v: {model: m, text: row.document}}}], " + modelWithLimits,

@@ -346,7 +346,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 		return in, nil
 	}
 
-	in.Skipped = map[string]string{}
+	in.StoredFile, in.Stored, in.Skipped = before.File, before.Connectors, map[string]string{}
 	for name := range file.Targets {
 		config := before.Connectors[pipelinefile.ConnectorName(file.Name, name)]
 		in.Approved[name], in.Skipped[name] = config[pipeline.ApprovedKey], config[tablestream.SkippedKey]

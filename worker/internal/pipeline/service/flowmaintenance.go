@@ -132,6 +132,10 @@ func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaus
 
 	lifted := len(f.retentions.isLifted)
 	err = errors.Join(s.pace(ctx, f, flow, backlogs, isPaused), s.liftRetention(ctx, f, flow, backlogs))
+	if !isPaused && s.pacingOf(m.source).NeedsBarrier {
+		_, failure := s.requestBarrierFrom(ctx, m, 0)
+		err = errors.Join(err, failure)
+	}
 	if mayLiftMore := len(f.retentions.isLifted) > lifted; err == nil && !mayLiftMore {
 		s.noteIdleness(f, flow, backlogs, began)
 	}

@@ -256,7 +256,7 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 			side.Failure = cmp.Or(side.Failure, err.Error())
 			continue
 		}
-		side.Log, side.ReportedAt = report.Log, report.At
+		side.Log, side.ReportedAt, side.Traffic = report.Log, report.At, side.Traffic.Plus(report.Traffic)
 		current, tasks = append(current, report), append(tasks, task.Status)
 	}
 

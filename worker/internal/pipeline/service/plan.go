@@ -71,7 +71,7 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 		stored[server] = request
 	}
 	forecast := e.forecast(ctx, after, stored, &plan)
-	forecast.Resolved = resolved
+	forecast.Resolved, forecast.Connectors = resolved, after.Connectors
 	e.planObjects(ctx, after, forecast, &plan)
 	forecast.Complete(&plan)
 	if !exists {

@@ -67,6 +67,8 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	for _, target := range flow.Targets {
 		described := e.describeTarget(p, target)
 		described.Conditions = append(described.Conditions, pipeline.Unmatched(flow, target)...)
+		config := p.Connectors[target.Connector]
+		described.Conditions = append(described.Conditions, pipeline.CostAdvice(target, config, e.herder.Capabilities(config))...)
 		warnIfUnverified(&described)
 		status.Targets = append(status.Targets, described)
 	}
@@ -177,6 +179,7 @@ func (e *editor) describeSide(side pipeline.Side, url string) api.PipelineConnec
 		Mode:      side.Mode,
 		HasListed: side.Tables != nil,
 		Problem:   side.Failure,
+		Traffic:   api.StoreTraffic(side.Traffic),
 	}
 	info, err := e.herder.Status(side.Connector)
 	if err != nil { // it has not started yet
@@ -211,7 +214,7 @@ var (
 		"Age of the oldest change that a target lacks. A table that is being loaded counts from the start of its load.",
 		[]string{"pipeline", "target"}, nil)
 	pipelineStreamingLag = prometheus.NewDesc("penstock_pipeline_streaming_lag_seconds",
-		"Age of the oldest change that a streaming table lacks in a target, minus the interval of polling. "+
+		"Age of the oldest change that a streaming table lacks in a target, minus its intervals of polling and of commits. "+
 			"It is missing while a user has paused the pipeline.",
 		[]string{"pipeline", "target"}, nil)
 	pipelineTableLag = prometheus.NewDesc("penstock_pipeline_table_lag_seconds",
@@ -245,6 +248,7 @@ func (collector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- pipelineTableVerified
 	descs <- pipelineRetentionUsed
 	descs <- pipelineSlotUnwatched
+	describeStorage(descs)
 }
 
 // Collect implements [prometheus.Collector].
@@ -288,14 +292,16 @@ func collectTarget(values chan<- prometheus.Metric, status api.PipelineStatus, s
 		if isRepeated := i > 0 && status.Tables[i-1].Name == table.Name; i < maxTablesInMetrics && !isRepeated {
 			values <- seconds(pipelineTableLag, state.LagMillis, status.Name, target, table.Name)
 			values <- gauge(pipelineTableVerified, int(verified.EqualAt/1000), status.Name, target, table.Name)
+			collectTableStorage(values, state, status.Name, target, table.Name)
 		}
 	}
 
+	collectTraffic(values, side.Traffic, status.Name, target)
 	values <- gauge(pipelineFailingTables, side.FailedTables, status.Name, target)
 	values <- gauge(pipelineWrongTables, wrong, status.Name, target)
 	values <- seconds(pipelineLag, side.LagMillis, status.Name, target)
 	if !status.IsPaused {
-		values <- seconds(pipelineStreamingLag, max(side.StreamingLagMillis-status.PollMillis, 0), status.Name, target)
+		values <- seconds(pipelineStreamingLag, status.OverdueMillis(target), status.Name, target)
 	}
 	for _, state := range []string{
 		api.TableLoading, api.TableStreaming, api.TableResyncing, api.TablePaused, api.TableFailed, api.TableDropped,

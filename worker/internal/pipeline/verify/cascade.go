@@ -23,6 +23,9 @@ const (
 	// With more rows in one step of a cascade, or with more levels, its tables are verified whole.
 	maxCascadeRows, maxCascadeLevels = 250_000, 64
 
+	// maxRest bounds the time between two repairs. The other targets of the table wait as long, and must not count as behind.
+	maxRest = api.MaxHealthyLag - 30*time.Second
+
 	cascadeReason = "a foreign key has changed rows that the binlog does not have"
 )
 
@@ -42,7 +45,7 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 	case r.lateFailure != nil:
 		r.outcome.Failure, r.outcome.Unchecked = r.lateFailure.Error(), slices.Compact(slices.Sorted(slices.Values(r.unchecked)))
 	default:
-		r.outcome.Reloads = r.findReloads(c)
+		r.outcome.Reloads, r.outcome.RestMillis = r.findReloads(c), r.longestInterval().Milliseconds()
 	}
 
 	hasEnded, err := session.EndCascade(ctx, r.outcome)
@@ -53,6 +56,20 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 	r.outcome.IsEverywhere, r.outcome.Reloads = true, nil
 	_, err = session.EndCascade(ctx, r.outcome)
 	return err
+}
+
+// longestInterval returns for how long a target holds back the changes of a table that the cascade reaches, in order to save
+// commits. The barriers of a repair make all targets commit, so the next repair waits that long too.
+func (r *cascadeRepair) longestInterval() (longest time.Duration) {
+	flow, _ := r.pipeline.Observe()
+	for _, topic := range r.topicsFrom(0) {
+		for _, target := range flow.Targets {
+			if commits := target.Tables[topic].Commits; commits.IsPaced {
+				longest = max(longest, commits.Interval)
+			}
+		}
+	}
+	return min(longest, maxRest)
 }
 
 // findReloads returns the histories of each table that the repair may have missed. A history can't be read, so it gets the rows

@@ -30,6 +30,7 @@ export interface Side {
   failed_tables?: number;
   unread_bytes?: number;
   retained_bytes?: number;
+  traffic?: { writes: number; reads: number; bytes_written: number; bytes_read: number; writes_per_minute: number };
   conditions?: Condition[];
 }
 
@@ -62,6 +63,8 @@ export interface TableInTarget extends Progress {
   cause?: string;
   failure?: string;
   lag_ms: number;
+  commit_interval_ms?: number;
+  files?: { data_files: number; delete_files: number; deleted_ratio: number; maintained_at_ms?: number };
   starting?: boolean;
   behind?: boolean;
   waiting?: boolean;

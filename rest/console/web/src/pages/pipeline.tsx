@@ -113,10 +113,13 @@ function SideBadge({ of: side }: { of: Side }) {
 
 function SideCard({ side, label, pipeline }: { side: Side; label: string; pipeline: Pipeline }) {
   const backlog = side === pipeline.source ? pipeline.backlog : undefined;
-  const { unread_bytes, retained_bytes } = side;
+  const { unread_bytes, retained_bytes, traffic } = side;
   const facts = [
     unread_bytes && t('Not read yet: {size}', { size: bytes(unread_bytes) }),
     retained_bytes && t('WAL kept for the slot: {size}', { size: bytes(retained_bytes) }),
+    traffic?.writes_per_minute && t('Paid writes a minute: {count}', { count: count(traffic.writes_per_minute) }),
+    traffic && t('Writes: {count}, {size}', { count: count(traffic.writes), size: bytes(traffic.bytes_written) }),
+    traffic && t('Reads: {count}, {size}', { count: count(traffic.reads), size: bytes(traffic.bytes_read) }),
   ].filter(Boolean);
 
   return (

@@ -1,4 +1,4 @@
-import { count, moment } from '../../lib/format';
+import { count, duration, moment, percent } from '../../lib/format';
 import { t } from '../../lib/language';
 import { isLoading, type PipelineTables, type TableInTarget } from '../../lib/pipeline';
 import { parameter, setParameters } from '../../lib/route';
@@ -24,9 +24,10 @@ export function Tables({ list }: { list: PipelineTables }) {
   // The failure of a whole target is a problem of the pipeline, and is not repeated for each table. Neither is a notice.
   const isTold = ({ cause }: TableInTarget) =>
     pipeline.targets.some(({ problem }) => problem === cause) || isInNotices(pipeline, cause);
-  const describeName = ({ name, target }: TableInTarget) => (
+  const describeName = (table: TableInTarget) => (
     <>
-      <bdi>{name}</bdi> {pipeline.targets.length > 1 && <small class="inline">→ {target}</small>}
+      <bdi>{table.name}</bdi> {pipeline.targets.length > 1 && <small class="inline">→ {table.target}</small>}
+      {describeStorage(table)}
     </>
   );
 
@@ -62,6 +63,17 @@ export function Tables({ list }: { list: PipelineTables }) {
       <Pager total={list.total} />
     </Card>
   );
+}
+
+/** describeStorage says how often a lake commits a table, and what its files are like. */
+function describeStorage({ commit_interval_ms, files }: TableInTarget) {
+  const facts = [
+    commit_interval_ms && t('Commit interval: {time}', { time: duration(commit_interval_ms / 1000) }),
+    files && t('Files: {count}', { count: count(files.data_files + files.delete_files) }),
+    files && t('Deleted rows: {share}', { share: percent(files.deleted_ratio) }),
+    files?.maintained_at_ms && t('Last maintained: {time}', { time: moment(files.maintained_at_ms) }),
+  ].filter(Boolean);
+  return facts.length > 0 && <small>{facts.join(' · ')}</small>;
 }
 
 function describeVerified({ verified }: TableInTarget) {

@@ -1,0 +1,156 @@
+package sink
+
+import (
+	"context"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/objstore/traffic"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
+)
+
+// In an object store each commit costs money, so the changes of a streaming table may wait longer than Traits.Linger. Package pace
+// says for how long. Nothing else is delayed: a barrier, a schema change or a full buffer commits the table as it always does.
+
+// planInterval is the least time between two plans, each of which looks at all tables.
+const planInterval = time.Second
+
+// pacer measures the commits of a task's tables, and has them planned.
+type pacer struct {
+	planner *pace.Planner
+	rules   []tablestream.FreshnessRule
+	traffic *traffic.Counter // may be nil
+
+	plannedAt  time.Time
+	shownBytes int // that were buffered when the status was last updated for their sake
+	writes     pace.Rate
+}
+
+func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
+	rules, err := tablestream.ParseFreshnessRules(cfg.FreshnessRules)
+	if err != nil {
+		return nil, connectapi.ConfigError(tablestream.FreshnessRulesKey, err)
+	}
+	return &pacer{planner: pace.NewPlanner(int(cfg.WritesPerMinute), traits.Linger), rules: rules, traffic: traits.Traffic}, nil
+}
+
+// isCharged reports whether a target has sent requests to an object store.
+func isCharged(counter *traffic.Counter) bool { return counter.Usage() != traffic.Usage{} }
+
+// newTable returns the pace of a table, or nil if its commits neither cost anything nor have an interval of their own.
+func (p *pacer) newTable(source contract.Name) *pace.Table {
+	fixed := tablestream.FreshnessOf(p.rules, source)
+	if fixed == 0 && p.traffic == nil {
+		return nil
+	}
+	return pace.NewTable(time.Now(), fixed)
+}
+
+// decides reports whether the plan says when a table commits its changes. The table may be nil.
+func (p *pacer) decides(t *pace.Table) bool {
+	return t != nil && (t.IsFixed() || p.planner.IsLimiting())
+}
+
+func (p *pacer) noteTraffic(now time.Time) {
+	if isCharged(p.traffic) {
+		p.planner.NoteTraffic(now, p.traffic.Usage().Writes)
+	}
+}
+
+// noteChanges tells the pace of a streaming table that its buffer has got changes.
+func (w *tableWriter) noteChanges() {
+	if w.pace != nil && w.buffer != nil && isStreaming(&w.table.state) && isStreaming(&w.table.stored) {
+		w.pace.NoteChanges(time.Now(), max(w.buffer.Changes, 1))
+	}
+}
+
+// writeMeasured writes the buffer, and tells the planner what that has cost.
+func (w *tableWriter) writeMeasured(ctx context.Context) error {
+	if w.pace == nil || !w.pace.IsWaiting() {
+		return w.writeBuffer(ctx)
+	}
+
+	c := pace.Commit{
+		Began:     time.Now(),
+		RowBytes:  int64(w.buffer.Size() + w.buffer.SpooledBytes),
+		IsAwaited: w.table.state.Barrier > w.table.stored.Barrier,
+	}
+	var counter traffic.Counter
+	if err := w.writeBuffer(traffic.WithCounter(ctx, &counter)); err != nil {
+		return err
+	}
+
+	c.Ended, c.Writes, c.BytesWritten = time.Now(), counter.Usage().Writes, counter.Usage().BytesWritten
+	w.pacer.planner.NoteCommit(w.pace, c)
+	return nil
+}
+
+// isPaced reports whether the table has changes that wait for their time in the plan.
+func (d *dispatcher) isPaced(t *topic) bool {
+	if t.replica == nil || t.failure != nil || d.transactions != nil || !isStreaming(&t.replica.table.state) {
+		return false
+	}
+	return d.pacer.decides(t.replica.writer.pace) && t.replica.writer.pace.IsWaiting()
+}
+
+// mayHoldBack reports whether nobody waits for a record that the table has taken. A source repeats its last barrier with each
+// definition that it sends.
+func (t *storedTable) mayHoldBack(r *tablestream.Record) bool {
+	isRepeat := r.Kind == tablestream.Describe && r.Ranges == nil && r.Scope == nil && t.state.Barrier == t.stored.Barrier
+	return r.Kind == tablestream.Changes || isRepeat
+}
+
+// schedulePaced leaves the commit of a table to the plan. The time that it sets is only a bound.
+func (d *dispatcher) schedulePaced(t *topic) {
+	if w := t.replica.writer; w.pace.Due().IsZero() {
+		d.flushAt(t, time.Now().Add(tablestream.MaxFreshness))
+		d.task.FlushAt(d.pacer.plannedAt.Add(planInterval))
+	}
+
+	// The worker has to know which records only wait, or it would take them for a backlog.
+	const minGrowth = 16 << 10
+	d.pacer.shownBytes = min(d.pacer.shownBytes, d.memory.bufferedBytes)
+	if d.memory.bufferedBytes-d.pacer.shownBytes > max(d.pacer.shownBytes/8, minGrowth) {
+		d.pacer.shownBytes = d.memory.bufferedBytes
+		d.status.noteChange()
+	}
+}
+
+// followPlan makes the tables due whose time in the plan has come.
+func (d *dispatcher) followPlan() {
+	now := time.Now()
+	d.pacer.noteTraffic(now)
+	if now.Sub(d.pacer.plannedAt) >= planInterval {
+		d.plan(now)
+		d.reviewStorage(now)
+	}
+
+	for _, t := range d.topicsInOrder() {
+		if !d.isPaced(t) {
+			continue
+		}
+
+		switch due := t.replica.writer.pace.Due(); {
+		case due.IsZero():
+			d.task.FlushAt(d.pacer.plannedAt.Add(planInterval))
+		case now.Before(due):
+			d.task.FlushAt(due)
+		default:
+			d.flushAt(t, now)
+		}
+	}
+}
+
+func (d *dispatcher) plan(now time.Time) {
+	var tables []*pace.Table
+	for _, t := range d.topicsInOrder() {
+		if t.replica != nil && d.pacer.decides(t.replica.writer.pace) {
+			tables = append(tables, t.replica.writer.pace)
+		}
+	}
+
+	d.pacer.plannedAt = now
+	d.pacer.planner.Plan(now, tables)
+}
