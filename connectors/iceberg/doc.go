@@ -26,6 +26,7 @@
 //	receipts      which records it had
 //	status        conditions and activity
 //	rows          rows in memory, their types, and Parquet
+//	bytecache     a cache with a bound in bytes
 //	sorting       more rows than fit into memory
 //	tables        catalogs, files and snapshots
 //	keyindex      where the row with a key is

@@ -111,6 +111,9 @@ func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(le
 	return x, nil
 }
 
+// Lacking returns the files of a table whose keys are not in its index.
+func Lacking[F File](s *Store, t *Table[F]) ([]F, error) { return newIndex(s, t).loadFiles(t) }
+
 func newIndex[F File](s *Store, t *Table[F]) *Index[F] {
 	return &Index[F]{store: s, db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
 }

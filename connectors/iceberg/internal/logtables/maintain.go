@@ -112,7 +112,7 @@ func describeFiles(v *Version) *replica.Maintenance {
 
 // Maintenance describes the files that a table had when it was loaded or committed last. It may be called at any time.
 func (w *Warehouse) Maintenance(folder string) (_ replica.Maintenance, isKnown bool) {
-	t, isCached := w.tables.peek(folder)
+	t, isCached := w.tables.Peek(folder)
 	if !isCached {
 		return replica.Maintenance{}, false
 	}

@@ -88,7 +88,7 @@ func (t *Table) prefetch(ctx context.Context, files []*File) (count int, _ error
 	var missing []*File
 	for size := int64(0); count < len(files) && size < min(prefetchBytes, t.warehouse.FileCacheBytes/2+1); count++ {
 		if f := files[count]; t.mayCache(f) {
-			if _, isCached := t.warehouse.files.get(t.cacheKey(f.Path)); !isCached {
+			if _, isCached := t.warehouse.files.Get(t.cacheKey(f.Path)); !isCached {
 				missing = append(missing, f)
 			}
 			size += f.Size
@@ -111,12 +111,12 @@ func (t *Table) cacheKey(location string) string { return t.name + "/" + path.Ba
 
 func (t *Table) keep(f *File, contents []byte) {
 	if key := t.cacheKey(f.Path); t.mayCache(f) {
-		t.warehouse.files.add(key, contents, int64(cap(contents)+len(key)))
+		t.warehouse.files.Add(key, contents, int64(cap(contents)+len(key)))
 	}
 }
 
 func (t *Table) readSmall(ctx context.Context, f *File) ([]byte, error) {
-	if contents, isCached := t.warehouse.files.get(t.cacheKey(f.Path)); isCached {
+	if contents, isCached := t.warehouse.files.Get(t.cacheKey(f.Path)); isCached {
 		return contents, nil
 	}
 

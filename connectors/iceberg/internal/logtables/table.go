@@ -17,6 +17,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/bytecache"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
@@ -48,8 +49,8 @@ type Warehouse struct {
 	Options
 	isInBucket bool
 
-	tables *cache[*Table]
-	files  *cache[[]byte] // see Table.cacheKey
+	tables *bytecache.Cache[*Table]
+	files  *bytecache.Cache[[]byte] // see Table.cacheKey
 
 	keyRanges *lru.Cache[string, keyRange] // of files that this process has written, by their names, which are unique
 
@@ -64,7 +65,7 @@ func Open(options Options) *Warehouse {
 		w.FileCacheBytes = 0 // the kernel has a cache
 	}
 
-	w.tables, w.files = newCache[*Table](cmp.Or(w.TableCacheBytes, defaultTableCacheBytes)), newCache[[]byte](w.FileCacheBytes)
+	w.tables, w.files = bytecache.New[*Table](cmp.Or(w.TableCacheBytes, defaultTableCacheBytes)), bytecache.New[[]byte](w.FileCacheBytes)
 	w.keyRanges, _ = lru.New[string, keyRange](maxCachedRanges) // fails only for a size below 1
 	return w
 }
@@ -116,13 +117,13 @@ func (t *Table) note(v *Version) {
 	w := t.warehouse
 	for location := range t.newest {
 		if v.Files[location] == nil && v.Files[path.Base(location)] == nil { // see cacheKey
-			w.files.remove(t.cacheKey(location))
+			w.files.Remove(t.cacheKey(location))
 		}
 	}
 	t.newest = v.Files
 
-	if cached, _ := w.tables.peek(t.name); cached == t {
-		w.tables.add(t.name, t, bytesPerTable+t.MemoryBytes())
+	if cached, _ := w.tables.Peek(t.name); cached == t {
+		w.tables.Add(t.name, t, bytesPerTable+t.MemoryBytes())
 	}
 }
 
@@ -131,11 +132,11 @@ func (t *Table) Shape() *Contents { return t.shape.Load() }
 
 // Table returns the table in a folder of the warehouse.
 func (w *Warehouse) Table(folder string) *Table {
-	t, isCached := w.tables.get(folder)
+	t, isCached := w.tables.Get(folder)
 	if !isCached {
 		t = &Table{warehouse: w, name: folder, folder: w.Root.Sub(folder)}
 		t.Log = w.Format.OpenLog(t.folder, path.Base(t.folder.URL()))
-		w.tables.add(folder, t, bytesPerTable)
+		w.tables.Add(folder, t, bytesPerTable)
 	}
 	return t
 }
@@ -225,7 +226,7 @@ func (e *Edit) Continue(earlier *Edit) {
 func (e *Edit) Discard(ctx context.Context) {
 	e.closeUploads()
 	for _, path := range e.written {
-		e.table.warehouse.files.remove(e.table.cacheKey(path))
+		e.table.warehouse.files.Remove(e.table.cacheKey(path))
 	}
 	_ = filestore.RemoveEach(ctx, e.table.folder, e.written) // Log.Clean finds the rest later
 }

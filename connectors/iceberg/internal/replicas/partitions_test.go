@@ -32,6 +32,8 @@ type partitioned struct {
 	target   *replicas.Target
 	table    *replica.Table
 	revision int64
+
+	partitionBy string
 }
 
 // tableWith returns a table with the key id, and with columns that are given as pairs of a name and a schema.
@@ -52,19 +54,24 @@ func inFolder(t *testing.T) tables.Options {
 }
 
 func newPartitioned(t *testing.T, options tables.Options, partitionBy string, of *replica.Table) *partitioned {
-	catalog, err := tables.Open(t.Context(), options)
-	must(t, err)
-	p := &partitioned{t: t, catalog: catalog, table: of}
-	p.target = replicas.New(catalog, replicas.Options{
-		Properties:  map[string]string{"format-version": "2"},
-		IndexFolder: t.TempDir(),
-		PartitionBy: func(name string) string { return map[string]string{"shop.t": partitionBy}[name] },
-	})
-	t.Cleanup(func() { must(t, p.target.Close(t.Context())) })
-
+	p := reopen(&partitioned{t: t, table: of, partitionBy: partitionBy}, options)
 	must(t, p.step(of, func(s *replica.Step) error { return p.target.Create(t.Context(), s) }))
 	must(t, p.write(of, 1))
 	return p
+}
+
+// reopen returns the same replica in a new task.
+func reopen(earlier *partitioned, options tables.Options) *partitioned {
+	p, t := *earlier, earlier.t
+	catalog, err := tables.Open(t.Context(), options)
+	must(t, err)
+	p.catalog, p.target = catalog, replicas.New(catalog, replicas.Options{
+		Properties:  map[string]string{"format-version": "2"},
+		IndexFolder: t.TempDir(),
+		PartitionBy: func(name string) string { return map[string]string{"shop.t": p.partitionBy}[name] },
+	})
+	t.Cleanup(func() { must(t, p.target.Close(t.Context())) })
+	return &p
 }
 
 func (p *partitioned) step(to *replica.Table, take func(*replica.Step) error) error {

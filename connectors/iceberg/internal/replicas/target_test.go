@@ -43,6 +43,16 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 	}
 }
 
+// The model's reader compacts the tables and expires their snapshots, as another process would.
+func TestReplicasEqualTheirSourcesWithWarmCaches(t *testing.T) {
+	tier.In(t, tier.Full)
+	seed := testenv.Seed(t)
+	forEachRemote(t, func(t *testing.T, r *remote) {
+		r.options.CacheBytes = []int64{0, 40_000}[seed/2%2]
+		runModel(t, seed, replica.Mirror, r.options, []string{"2", "3"}[seed%2])
+	})
+}
+
 func TestReplicasInEachStoreEqualTheirSources(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	testenv.ForEachObjectStore(t, func(t *testing.T, store testenv.ObjectStore) {
@@ -72,8 +82,9 @@ func runModel(t *testing.T, seed uint64, mode string, options tables.Options, ve
 			rules, err := replica.NewLayouts(layouts(), replicarows.CanUse)
 			must(t, err)
 			return replicas.New(open(t), replicas.Options{
-				Layouts:    rules,
-				Properties: map[string]string{"format-version": version}, IndexFolder: indexes,
+				Layouts:     rules,
+				Properties:  map[string]string{"format-version": version, "history.expire.max-snapshot-age-ms": "0"},
+				IndexFolder: indexes,
 				PartitionBy: func(string) string { return "" },
 			})
 		},

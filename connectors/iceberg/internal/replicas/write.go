@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/apache/iceberg-go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -67,10 +69,17 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 				return table.Reject(err)
 			}
 		}
-		if err := c.deleteReplaced(ctx, layout, key, ch); err != nil {
+		replaced, err := c.findReplaced(ctx, layout, key, ch)
+		if err != nil {
 			return err
 		}
-		return c.addRows(ctx, layout, ch.added)
+
+		var deleting errgroup.Group
+		var deletes tables.Change
+		deleting.Go(func() error { return c.tx.WriteDeletes(ctx, c.table, replaced, &deletes) })
+		err = cmp.Or(c.addRows(ctx, layout, ch.added), deleting.Wait())
+		c.Added, c.Removed = append(c.Added, deletes.Added...), deletes.Removed
+		return err
 	})
 }
 
@@ -123,10 +132,12 @@ func (ch *changes) add(t *replica.Table, key *rows.Projection, b *replica.Batch)
 	return nil
 }
 
-// deleteReplaced plans to delete the rows with the keys of changes, and completes the patches from them.
-func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *rows.Projection, ch *changes) error {
+// findReplaced returns the positions of the rows with the keys of changes, and completes the patches from them.
+func (c *commit) findReplaced(
+	ctx context.Context, layout *rows.Layout, key *rows.Projection, ch *changes,
+) (map[*tables.File][]uint32, error) {
 	if len(ch.replaced) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	deleted, patches := map[*tables.File][]uint32{}, map[*tables.File]map[uint32]*patch{}
@@ -139,11 +150,14 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 			patches[at.File][at.Position] = p
 		}
 	}
+	if err := c.fetchUnindexed(ctx, key); err != nil {
+		return nil, err
+	}
 	err := c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) error {
 		return keyindex.Find(ctx, c.indexes, indexed, slices.Collect(maps.Keys(ch.replaced)), found)
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	for file := range c.table.ReadAhead(slices.Collect(maps.Keys(patches))) {
@@ -155,10 +169,26 @@ func (c *commit) deleteReplaced(ctx context.Context, layout *rows.Layout, key *r
 			return nil
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return c.deletePositions(ctx, deleted)
+	return deleted, nil
+}
+
+// fetchUnindexed puts the small files that the index lacks into the cache. The index serves one table at a time, so all other tables
+// would wait for these requests.
+func (c *commit) fetchUnindexed(ctx context.Context, key *rows.Projection) error {
+	if !c.table.IsInBucket() {
+		return nil
+	}
+
+	var lacking []*tables.File
+	err := c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) (err error) {
+		lacking, err = keyindex.Lacking(c.indexes, indexed)
+		return err
+	})
+	c.table.FetchFirst(lacking)
+	return err
 }
 
 // withIndex calls use while c.indexes is open, and no other commit uses it.

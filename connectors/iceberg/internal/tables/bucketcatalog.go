@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/penstockio/penstock/connectors/iceberg/internal/bytecache"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
 )
@@ -28,8 +30,8 @@ type bucketCatalog struct {
 	properties iceberg.Properties
 	isReadOnly bool
 
-	versions *cache[string, *version] // the last that was seen, by the prefixes of folders
-	locks    sync.Map                 // of *sync.Mutex, likewise
+	versions *bytecache.Cache[*version] // the last that was seen, by the prefixes of folders
+	locks    sync.Map                   // of *sync.Mutex, likewise
 }
 
 func newBucketCatalog(warehouse filestore.Bucket, o Options) *bucketCatalog {
@@ -37,7 +39,7 @@ func newBucketCatalog(warehouse filestore.Bucket, o Options) *bucketCatalog {
 		warehouse:  warehouse,
 		properties: o.Properties,
 		isReadOnly: o.CreatesNothing,
-		versions:   newCache[string, *version](maxVersionBytes), // they share their metadata with those of the Catalog
+		versions:   bytecache.New[*version](cmp.Or(o.CacheBytes, maxVersionBytes)), // they share their metadata with those of the Catalog
 	}
 }
 
@@ -59,15 +61,16 @@ func (c *bucketCatalog) lock(f versionFolder) (unlock func()) {
 // note keeps the result of a load or a commit.
 func (c *bucketCatalog) note(f versionFolder, v *version, err error) {
 	if err != nil {
-		c.versions.remove(f.prefix)
+		c.versions.Remove(f.prefix)
 	} else {
-		c.versions.add(f.prefix, v, sizeOfMetadata(v.metadata))
+		c.versions.Add(f.prefix, v, sizeOfMetadata(v.metadata))
 	}
 }
 
 // load returns the newest version. The caller has locked the folder.
 func (c *bucketCatalog) load(ctx context.Context, f versionFolder) (*version, error) {
-	v, err := f.load(ctx, c.versions.get(f.prefix))
+	known, _ := c.versions.Get(f.prefix)
+	v, err := f.load(ctx, known)
 	c.note(f, v, err)
 	return v, err
 }
@@ -147,7 +150,7 @@ func (c *bucketCatalog) CommitTable(
 		return updated, folder.urlOf(v.object.Name), nil
 	}
 
-	known := c.versions.get(folder.prefix)
+	known, _ := c.versions.Get(folder.prefix)
 	if known != nil {
 		if updated, location, err := commitOn(known); !errors.Is(err, errOutdatedBase) {
 			return updated, location, err
@@ -173,7 +176,7 @@ func (c *bucketCatalog) PurgeTable(ctx context.Context, id table.Identifier) err
 	}
 	folder := c.folderOf(id)
 	defer c.lock(folder)()
-	c.versions.remove(folder.prefix)
+	c.versions.Remove(folder.prefix)
 
 	prefix, hint := c.locationOf(id).Prefix(), folder.prefix+hintName
 	if !loaded.Properties().GetBool("gc.enabled", true) {

@@ -12,6 +12,7 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 
+	"github.com/penstockio/penstock/connectors/iceberg/internal/bytecache"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
@@ -50,7 +51,7 @@ type bucketFS struct {
 	// given out only then, and a load or a compaction can take longer than they last. It may be nil.
 	reopen func(context.Context) (iceio.IO, error)
 
-	cached                  *cache[string, []byte] // may be nil
+	cached                  *bytecache.Cache[[]byte] // may be nil
 	readsCache, writesCache bool
 }
 
@@ -104,7 +105,7 @@ const headBytes = 1 << 20
 
 func (fs bucketFS) Open(name string) (iceio.File, error) {
 	if fs.readsCache {
-		if content := fs.cached.get(name); content != nil {
+		if content, isCached := fs.cached.Get(name); isCached {
 			return cachedFile{objstore.Bytes(content), name}, nil
 		}
 	}
@@ -231,7 +232,7 @@ func (fs bucketFS) put(name string, content *io.SectionReader) error {
 	if err == nil && fs.writesCache && content.Size() <= maxCachedFileBytes {
 		kept := make([]byte, content.Size())
 		if n, _ := content.ReadAt(kept, 0); n == len(kept) {
-			fs.cached.add(name, kept, content.Size())
+			fs.cached.Add(name, kept, content.Size())
 		}
 	}
 	return err
@@ -239,7 +240,7 @@ func (fs bucketFS) put(name string, content *io.SectionReader) error {
 
 func (fs bucketFS) Remove(name string) error {
 	if fs.cached != nil {
-		fs.cached.remove(name)
+		fs.cached.Remove(name)
 	}
 	return fs.with("remove", name, func(b filestore.Bucket) error { return b.Delete(fs.ctx, b.Folder.Path) })
 }

@@ -2,71 +2,24 @@ package tables
 
 import (
 	"context"
-	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/apache/iceberg-go/catalog"
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
-	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // A request to a store takes tens of milliseconds, and costs money. So a catalog remembers what its process has written and read
 // last: the version of each table, the contents of its branches, and small files. Files never change, so only the version can be
 // outdated. A commit on an outdated version fails (I1), and is then planned again. Nothing is deleted by such a version (I6).
 
-// The bounds of the caches. The sizes of versions and contents are estimates.
+// The usual bounds of the caches. The sizes of versions and contents are estimates.
 const (
 	maxVersionBytes  = 128 << 20
 	maxContentsBytes = 128 << 20
 	maxFileBytes     = 48 << 20
 )
-
-// cache keeps the values that were used last, up to a total size. It keeps the last one whatever its size is, since a table that
-// had to be read for each commit would take that memory anyway. It is safe for concurrent use.
-type cache[K comparable, V any] struct {
-	mu              sync.Mutex
-	entries         *simplelru.LRU[K, sized[V]]
-	bytes, maxBytes int64
-}
-
-type sized[V any] struct {
-	value V
-	bytes int64
-}
-
-func newCache[K comparable, V any](maxBytes int64) *cache[K, V] {
-	c := &cache[K, V]{maxBytes: maxBytes}
-	c.entries, _ = simplelru.NewLRU(math.MaxInt, func(_ K, e sized[V]) { c.bytes -= e.bytes }) // fails only for a size below 1
-	return c
-}
-
-// get returns the zero value for a key that the cache lacks.
-func (c *cache[K, V]) get(key K) V {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e, _ := c.entries.Get(key)
-	return e.value
-}
-
-func (c *cache[K, V]) add(key K, value V, bytes int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	c.entries.Remove(key)
-	c.entries.Add(key, sized[V]{value, bytes})
-	for c.bytes += bytes; c.bytes > c.maxBytes && c.entries.Len() > 1; {
-		c.entries.RemoveOldest()
-	}
-}
-
-func (c *cache[K, V]) remove(key K) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.entries.Remove(key)
-}
 
 // sizeOfMetadata estimates the memory that metadata takes.
 func sizeOfMetadata(m table.Metadata) int64 {
@@ -93,7 +46,7 @@ const maxCredentialsAge = 10 * time.Minute
 // table since then. [Transaction.Commit] allows for that.
 func (c *Catalog) Recent(ctx context.Context, name, branch string) (*Table, error) {
 	commits := c.recordOf(name).commits.Load()
-	v := c.versions.get(name)
+	v, _ := c.versions.Get(name)
 	if v == nil || c.kind == REST && time.Since(v.loadedAt) > maxCredentialsAge {
 		return c.Load(ctx, name, branch)
 	}
@@ -134,12 +87,12 @@ func (t *Table) remember(metadata table.Metadata, location string) {
 	} else if t.catalog.kind != REST {
 		return
 	}
-	t.catalog.versions.add(t.Name, &recentVersion{metadata, location, fs, t.loadedAt}, sizeOfMetadata(metadata))
+	t.catalog.versions.Add(t.Name, &recentVersion{metadata, location, fs, t.loadedAt}, sizeOfMetadata(metadata))
 }
 
 // forget is called for a name that no table has any more.
 func (c *Catalog) forget(name string) {
-	c.versions.remove(name)
+	c.versions.Remove(name)
 	c.records.Delete(name)
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	_ "modernc.org/sqlite" // registers the driver
 
+	"github.com/penstockio/penstock/connectors/iceberg/internal/bytecache"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
@@ -58,6 +59,9 @@ type Options struct {
 	// CreatesNothing keeps Open from creating a missing catalog in a folder or a database. Such a catalog then has no tables,
 	// and the caller must not create any.
 	CreatesNothing bool
+
+	// CacheBytes bounds each of the caches in cache.go, unless it is 0.
+	CacheBytes int64
 }
 
 // backend is what this package uses of the library's catalogs.
@@ -86,10 +90,10 @@ type Catalog struct {
 	writeProperties map[string]string
 
 	// These are described in cache.go.
-	versions *cache[string, *recentVersion] // by the names of tables
-	contents *cache[[2]string, *Contents]   // by the names of tables and branches
-	files    *cache[string, []byte]         // by path
-	records  sync.Map                       // of *tableRecord, by the names of tables
+	versions *bytecache.Cache[*recentVersion] // by the names of tables
+	contents *bytecache.Cache[*Contents]      // by the names of tables and branches
+	files    *bytecache.Cache[[]byte]         // by path
+	records  sync.Map                         // of *tableRecord, by the names of tables
 }
 
 // Open connects to a catalog. It creates one in SQLite or in a folder if there is none.
@@ -101,9 +105,9 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 		isS3Tables:      IsS3Tables(properties),
 		location:        o.Location,
 		writeProperties: o.WriteProperties,
-		versions:        newCache[string, *recentVersion](maxVersionBytes),
-		contents:        newCache[[2]string, *Contents](maxContentsBytes),
-		files:           newCache[string, []byte](maxFileBytes),
+		versions:        bytecache.New[*recentVersion](cmp.Or(o.CacheBytes, maxVersionBytes)),
+		contents:        bytecache.New[*Contents](cmp.Or(o.CacheBytes, maxContentsBytes)),
+		files:           bytecache.New[[]byte](cmp.Or(o.CacheBytes, maxFileBytes)),
 	}
 
 	switch {
@@ -303,7 +307,7 @@ func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error)
 
 	t, err := newTable(ctx, c, loaded, branch)
 	if err != nil {
-		c.versions.remove(name)
+		c.versions.Remove(name)
 		return nil, err
 	}
 	t.countCatalogRequest(ctx, traffic.Usage{Reads: 1})
@@ -350,7 +354,7 @@ func (c *Catalog) CreateNew(ctx context.Context, name string, d Definition) erro
 	ctx, cancel := context.WithTimeout(c.withClients(ctx), catalogTimeout)
 	defer cancel()
 	id, properties := catalog.ToIdentifier(name), d.Properties
-	c.versions.remove(name)
+	c.versions.Remove(name)
 
 	// A user may be allowed to create tables but no namespaces, so this error counts only if the next step fails.
 	namespaceErr := c.createNamespaces(ctx, id)

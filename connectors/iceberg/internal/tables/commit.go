@@ -81,7 +81,7 @@ func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 	}
 
 	for _, f := range change.Removed {
-		t.catalog.files.remove(f.FilePath())
+		t.catalog.files.Remove(f.FilePath())
 	}
 	if change.Publishes {
 		t.removeStagedFiles(snapshot)

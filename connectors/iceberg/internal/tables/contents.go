@@ -105,8 +105,11 @@ func (t *Table) Contents(ctx context.Context) (*Contents, error) {
 
 // cachedContents returns contents that the branch has had, or empty ones.
 func (t *Table) cachedContents() *Contents {
-	return cmp.Or(t.catalog.contents.get([2]string{t.Name, t.Branch}), &Contents{})
+	cached, _ := t.catalog.contents.Get(t.contentsKey())
+	return cmp.Or(cached, &Contents{})
 }
+
+func (t *Table) contentsKey() string { return t.Name + "\x00" + t.Branch }
 
 // keepContents puts contents into the cache, where they take the place of the files from which they were decoded.
 func (t *Table) keepContents(c, earlier *Contents) {
@@ -114,13 +117,13 @@ func (t *Table) keepContents(c, earlier *Contents) {
 		return
 	}
 
-	t.catalog.contents.add([2]string{t.Name, t.Branch}, c, c.size(t.Schema().NumFields()))
-	t.catalog.files.remove(c.listPath)
+	t.catalog.contents.Add(t.contentsKey(), c, c.size(t.Schema().NumFields()))
+	t.catalog.files.Remove(c.listPath)
 	for _, m := range c.list {
-		t.catalog.files.remove(m.FilePath())
+		t.catalog.files.Remove(m.FilePath())
 	}
 	for _, f := range c.PositionDeletes {
-		t.catalog.files.remove(f.FilePath())
+		t.catalog.files.Remove(f.FilePath())
 	}
 }
 

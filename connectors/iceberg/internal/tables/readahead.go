@@ -43,7 +43,7 @@ func (t *Table) ReadAhead(files []*File) iter.Seq[*File] {
 		fetched := 0
 		for i, f := range files {
 			if i == fetched {
-				fetched += t.fetchFirst(files[i:])
+				fetched += t.FetchFirst(files[i:])
 			}
 			if !yield(f) {
 				return
@@ -52,8 +52,8 @@ func (t *Table) ReadAhead(files []*File) iter.Seq[*File] {
 	}
 }
 
-// fetchFirst puts the first of some files into the cache, as far as they are small, and returns how many it has dealt with.
-func (t *Table) fetchFirst(files []*File) (count int) {
+// FetchFirst puts the first of some files into the cache, as far as they are small, and returns how many it has dealt with.
+func (t *Table) FetchFirst(files []*File) (count int) {
 	if !t.IsInBucket() {
 		return len(files)
 	}
@@ -64,7 +64,8 @@ func (t *Table) fetchFirst(files []*File) (count int) {
 		if bytes += min(f.FileSizeBytes(), headBytes); bytes > maxReadAheadBytes {
 			break
 		}
-		if count++; f.FileSizeBytes() <= headBytes && t.catalog.files.get(f.FilePath()) == nil {
+		count++
+		if _, isCached := t.catalog.files.Get(f.FilePath()); !isCached && f.FileSizeBytes() <= headBytes {
 			lacking = append(lacking, f)
 		}
 	}
@@ -78,7 +79,7 @@ func (t *Table) fetchFirst(files []*File) (count int) {
 
 		content := make([]byte, f.FileSizeBytes())
 		if _, err = io.ReadFull(file, content); err == nil {
-			t.catalog.files.add(f.FilePath(), content, f.FileSizeBytes())
+			t.catalog.files.Add(f.FilePath(), content, f.FileSizeBytes())
 		}
 		return err
 	})

@@ -155,7 +155,7 @@ func (t *Table) apply(ctx context.Context, updates []table.Update, requirements 
 	t.countCatalogRequest(ctx, traffic.Usage{Writes: 1})
 	defer t.catalog.recordOf(t.Name).commits.Add(1)
 	if err != nil {
-		t.catalog.versions.remove(t.Name)
+		t.catalog.versions.Remove(t.Name)
 		return nil, err
 	}
 
