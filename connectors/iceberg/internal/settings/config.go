@@ -75,7 +75,7 @@ type Config struct {
 	BufferBytes    int64         `connect:"iceberg.buffer.bytes,default=134217728,min=1048576,group=Commits" doc:"The memory of a task for rows that wait. When it is used up, the tables with the most rows are committed early."`
 	OnRollback     string        `connect:"iceberg.tables.on-rollback,default=fail,one_of=fail|continue,importance=low,group=Commits" doc:"What happens if a table was rolled back to before the connector's last commit."`
 
-	UpkeepInterval time.Duration `connect:"iceberg.upkeep.interval-ms,default=300000,min=-1,group=Upkeep" doc:"How often (ms) a table that is written is compacted, and its snapshots expire. -1: never."`
+	UpkeepInterval time.Duration `connect:"iceberg.upkeep.interval-ms,default=300000,min=-1,group=Upkeep" doc:"How often (ms) a table that is written is compacted, and its snapshots expire. -1: never. If it is not set, a pipeline goes by the need of each table."`
 	UpkeepBytes    int64         `connect:"iceberg.upkeep.max-bytes,default=1073741824,min=1,importance=low,group=Upkeep" doc:"About how many bytes of data files one compaction reads at most."`
 	OrphanAge      time.Duration `connect:"iceberg.upkeep.orphan-age-ms,default=259200000,min=3600000,importance=low,group=Upkeep" doc:"The age (ms) at which files of commits that never took place are removed."`
 	OrphanInterval time.Duration `connect:"iceberg.upkeep.orphan-interval-ms,default=86400000,min=1,importance=low,group=Upkeep" doc:"How often (ms), on average, maintenance lists a table's files to find orphans."`
