@@ -256,7 +256,7 @@ var rules = []*rule{
 		when:     streamingLag.longerThan(5 * time.Minute).and(delta(streamingLag, 5*time.Minute).above(0)),
 		lasting:  3 * time.Minute,
 		summary:  "A target is more than five minutes behind, and falls further behind",
-		message:  "Target {target} of pipeline {pipeline} lacks changes that are more than five minutes old.",
+		message:  "Target {target} of pipeline {pipeline} lacks changes that are more than five minutes overdue.",
 		advice:   "Run penstock pipeline status. It says if the source or the target does not respond. Otherwise one of them is too slow.",
 	},
 	{

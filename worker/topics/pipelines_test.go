@@ -121,6 +121,21 @@ func TestTablesRecordKeepsItsFormat(t *testing.T) {
 	}
 }
 
+func TestTablesRecordOfALakeKeepsItsFormat(t *testing.T) {
+	table := connectapi.TableStatus{Topic: "p.table.db.t", Table: "db.t", State: connectapi.TableStreaming, Taken: 9}
+	table.Commits = connectapi.TableCommits{Interval: time.Minute, IsPaced: true, RewrittenBytes: 1}
+	table.Files = connectapi.TableFiles{DataFiles: 2, DeleteFiles: 3, Rows: 5, DeletedRows: 4, MaintainedAtMillis: 6}
+	traffic := runtime.TrafficReport{Writes: 1, Reads: 2, Deletes: 3, BytesWritten: 4, BytesRead: 5, WritesPerMinute: 6}
+
+	value := encodeTables(runtime.TableReport{Tables: []connectapi.TableStatus{table}, Traffic: traffic}, Author{"w:1", 3}, time.UnixMilli(1000))
+	report, err := decodeTableReport(value)
+
+	golden.Compare(t, "pipelines/tables-lake-1.json", value)
+	if got, _ := tablesIn(t, value); err != nil || report.Traffic != traffic || !slices.Equal(got, []connectapi.TableStatus{table}) {
+		t.Errorf("it is read as %+v with %+v (%v)", got, report, err)
+	}
+}
+
 func TestThousandsOfFailedTablesFitIntoARecord(t *testing.T) {
 	tables := make([]connectapi.TableStatus, 5000)
 	for i := range tables {

@@ -17,6 +17,7 @@
 //	transactions   comes before the dispatcher if the target keeps transactions whole, and commits the tables together
 //	caller         groups and overlaps the calls of the tables that work in the same wave (package wave)
 //	background     lets a slow step of one table go on while the others stream
+//	pacer          measures what commits cost, and holds changes back for as long as package pace says
 //	reporter       shows conditions and the list of tables
 //
 // A session (session.go) uses the catalog and stored tables to write ranges, to scan, to plan and to cut over.

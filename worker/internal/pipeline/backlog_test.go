@@ -147,3 +147,26 @@ func TestTheLastRecordOfAnIgnoredTableIsKeptForTransactionalTargets(t *testing.T
 		}
 	}
 }
+
+func TestChangesThatATargetHoldsBackAreCommittedBeforeTheyReachALimit(t *testing.T) {
+	w, b := newWorld(t, "b"), topicOf("b")
+	waiting := connectapi.TableStatus{Topic: b, State: connectapi.TableStreaming, Taken: 100}
+	waiting.Commits.IsPaced = true
+	w.sink("all").Tables = map[string]connectapi.TableStatus{b: waiting}
+
+	for name, backlogs := range map[string]Backlogs{
+		"the limit of a target": {Limits: Limits{Bytes: 4 << 20, Wait: patience, PausesSource: true}},
+		"the budget":            {Budget: Budget{Bytes: 4 << 20}},
+	} {
+		for bytes, needsBarrier := range map[int64]bool{1 << 20: false, 3 << 20: true, 8 << 20: true} {
+			backlogs.Topics = map[string]Topic{b: {End: 100, Bytes: bytes}}
+
+			pacing, deleted := Pace(Pacing{}, w.flow, backlogs, w.now)
+			next, _ := Pace(pacing, w.flow, backlogs, w.now.Add(time.Second))
+
+			if pacing.NeedsBarrier != needsBarrier || next.NeedsBarrier || next.IsThrottled || len(deleted) > 0 {
+				t.Errorf("%s, with %d bytes: it deletes %v, with %+v and then %+v", name, bytes, deleted, pacing, next)
+			}
+		}
+	}
+}

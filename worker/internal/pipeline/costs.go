@@ -31,7 +31,10 @@ const (
 	autoAdvice = "With freshness: auto, the tables that cost most commit less often, at least every 5 minutes"
 )
 
-func isAuto(config map[string]string) bool { return config[tablestream.WriteBudgetKey] != "" }
+func isAuto(config map[string]string) bool {
+	budget, _ := strconv.Atoi(config[tablestream.WriteBudgetKey]) // 0 if it is not set
+	return budget > 0
+}
 
 // CostAdvice returns conditions about a target whose commits cost much more than they would with another setting.
 func CostAdvice(target Side, config map[string]string, can *connectapi.Capabilities) (conditions []api.ConditionGroup) {

@@ -32,10 +32,33 @@ func TestTheLagBetweenTwoRoundsOfPollingIsNoProblem(t *testing.T) {
 	for lag, want := range map[time.Duration]int{64 * time.Minute: 0, 66 * time.Minute: 1} {
 		status := api.PipelineStatus{
 			PollMillis: PollInterval(file).Milliseconds(),
-			Targets:    []api.PipelineConnector{{Name: "copy", StreamingLagMillis: lag.Milliseconds()}},
+			Targets:    []api.PipelineConnector{{Name: "copy"}},
+			Tables:     streamingIn("copy", api.TableState{LagMillis: lag.Milliseconds()}),
 		}
 		if got := problemsOf(&status); len(got) != want {
 			t.Errorf("a lag of %s gives the problems %q", lag, got)
+		}
+	}
+}
+
+func streamingIn(target string, states ...api.TableState) (tables []api.PipelineTable) {
+	for _, state := range states {
+		state.State = api.TableStreaming
+		tables = append(tables, api.PipelineTable{Targets: map[string]api.TableState{target: state}})
+	}
+	return tables
+}
+
+func TestEachTableMayLagByItsOwnCommitInterval(t *testing.T) {
+	hourly := api.TableState{LagMillis: (64 * time.Minute).Milliseconds(), CommitIntervalMillis: time.Hour.Milliseconds()}
+
+	for lag, want := range map[time.Duration]int{5 * time.Minute: 0, 6 * time.Minute: 1} {
+		status := api.PipelineStatus{
+			Targets: []api.PipelineConnector{{Name: "lake"}},
+			Tables:  streamingIn("lake", hourly, api.TableState{LagMillis: lag.Milliseconds(), CommitIntervalMillis: 10_000}),
+		}
+		if Summarize(&status); len(status.Problems) != want || status.Targets[0].TroubledTables != want {
+			t.Errorf("a lag of %s gives the problems %q, and %+v", lag, status.Problems, status.Targets[0])
 		}
 	}
 }

@@ -56,7 +56,7 @@ var Sink = logsink.Sink(connectapi.Info{
 
 		PaysForRequests:       locationKey + "=s3://*|gs://*|azure://*",
 		CommitIntervalSetting: "delta.commit.interval.ms",
-		WritesPerCommit:       3,
+		WritesPerCommit:       2,
 		Advice: []connectapi.Advice{{
 			On:   connectapi.OnRewrites,
 			When: "delta.deletion.vectors!=true",

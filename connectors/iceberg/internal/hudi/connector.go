@@ -57,7 +57,7 @@ var Sink = logsink.Sink(connectapi.Info{
 
 		PaysForRequests:       locationKey + "=s3://*",
 		CommitIntervalSetting: "hoodie.kafka.commit.interval.secs",
-		WritesPerCommit:       5,
+		WritesPerCommit:       7,
 	},
 }, Config.options)
 

@@ -249,3 +249,41 @@ func TestOnlyUncheckedTargetsAreComparedUntilACascadeGrows(t *testing.T) {
 		t.Errorf("the unchecked targets are %v, and after another change of a parent %v (%v)", afterFailure, c.Unchecked(), err)
 	}
 }
+
+func TestTheNextCascadeRestsAsTheRepairAsksUnlessABarrierAwaitsIt(t *testing.T) {
+	q, taker, tables, now := newQueue(), &session{}, loadingTopics{}, time.Now()
+	q.deleteOrders(1)
+	q.Take(tables, q.Due(tables, 0, now.Add(time.Minute)), taker)
+
+	_, err := q.End(tables, taker, tablescan.Outcome{RestMillis: (4 * time.Minute).Milliseconds()}, 0)
+	q.Add(q.LinksFrom(orders)[0], q.NewOrigin(0), tablescan.TupleOf([]byte("1")), false)
+
+	if err != nil || q.Due(tables, 0, now.Add(3*time.Minute)) != nil || q.WaitingSince(tables)["items"].IsZero() {
+		t.Errorf("it does not wait (%v)", err)
+	}
+	if q.Due(tables, 0, now.Add(5*time.Minute)) == nil || q.Due(tables, 1, time.Now()) == nil {
+		t.Error("it is not due after its rest, or after a barrier")
+	}
+}
+
+func TestOnlyCascadesThatReachDifferentTablesAreRepairedAtOnce(t *testing.T) {
+	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
+	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
+	key := func(table, parent TableID) ForeignKey {
+		return ForeignKey{Table: table, Parent: parent, Columns: []string{"p"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true}
+	}
+	q.SetForeignKeys([]ForeignKey{key(items, orders), key(parts, items), key(notes, orders)})
+	for _, l := range slices.Concat(q.LinksFrom(orders)[:1], q.LinksFrom(items), q.LinksFrom(orders)[1:]) {
+		q.Add(l, Origin{}, tablescan.TupleOf([]byte("1")), false)
+	}
+
+	var taken []TableID
+	for c := q.Due(tables, 0, later); c != nil; c = q.Due(tables, 0, later) {
+		q.Take(tables, c, &session{})
+		taken = append(taken, c.Table)
+	}
+
+	if !slices.Equal(taken, []TableID{items, notes}) {
+		t.Errorf("the cascades into %v are taken", taken)
+	}
+}

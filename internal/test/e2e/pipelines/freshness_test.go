@@ -58,7 +58,7 @@ func TestTablesInABucketWaitAsTheirFreshnessSaysUntilSomebodyNeedsThem(t *testin
 	tier.In(t, tier.Full)
 	db, store := newDatabase(t, postgres), testenv.StartMinIO(t, "lake")
 	db.exec("CREATE TABLE notes (id INT PRIMARY KEY)", "CREATE TABLE logs (id INT PRIMARY KEY)", "INSERT INTO notes VALUES (0)")
-	p := newPipelineOf(t, db.url, postgres, bucketTarget(store, delta, "a"), bucketTarget(store, delta, "b"), bucketTarget(store, hudi, "c"))
+	p := newPipelineOf(t, db.url, postgres, bucketTarget(store, delta, "a"), bucketTarget(store, iceberg, "b"), bucketTarget(store, hudi, "c"))
 	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, tables: [{match: logs, freshness: 1h}, {match: notes}], targets: {
   auto: {url: "TARGET0"}, poor: {url: "TARGET1", config: {replica.writes.per.minute: "1"}}, fixed: {url: "TARGET2", freshness: 2s}}}`)
 	p.start()
