@@ -147,3 +147,18 @@ func TestATableWaitsForTheFreshnessOfItsRuleUnlessItsBufferIsFull(t *testing.T) 
 		})
 	}
 }
+
+// The leader sends another barrier if a table takes its answer back, and that one would commit all tables.
+func TestABarrierThatAnIdleTableHasAnsweredStaysAnsweredWhileChangesWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newBucketPipeline(t, 1, 0, `[{"match":"*","ms":3600000}]`)
+		p.sendBarrier(1)
+
+		p.change(p.tables, 10*time.Minute)
+		p.sendBarrier(1)
+
+		if status := p.statusOf("t0"); status.Barrier != 1 || status.Taken == 0 {
+			t.Errorf("the status is %+v", status)
+		}
+	})
+}

@@ -298,7 +298,7 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 		if r.Barrier != 0 { // one report after this batch of records answers all its barriers
 			d.task.FlushAt(time.Now())
 		}
-	case d.isPaced(t) && t.replica.table.mayHoldBack(r):
+	case d.isPaced(t) && t.replica.writer.mayHoldBack(r):
 		d.schedulePaced(t)
 		return nil
 	case r.Barrier != 0: // one commit after this batch of records answers all its barriers

@@ -48,6 +48,21 @@ func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt tim
 	s.Offset, s.Barrier = w.table.stored.Offset, w.table.stored.Barrier
 	isUnchanged := !s.IsApplying() && reflect.DeepEqual(s, w.table.stored)
 	w.isIdle = isUnchanged && isRecent && (wasIdle || w.due.IsZero()) && w.table.stillExists(ctx)
+	if w.isIdle {
+		w.idleBarrier = w.table.state.Barrier
+	}
+}
+
+// answeredBarrier returns the last barrier before which the target has all records. One that an idle table has answered stays so
+// while later changes wait. Otherwise the leader would send another, and that would commit all tables.
+func (w *tableWriter) answeredBarrier() int64 {
+	if w.isIdle {
+		return w.table.state.Barrier
+	}
+	if isStreaming(&w.table.state) && isStreaming(&w.table.stored) && w.idleBarrier <= w.table.state.Barrier {
+		return max(w.idleBarrier, w.table.stored.Barrier)
+	}
+	return w.table.stored.Barrier
 }
 
 // moveHoldOfIdleTable lets the offset pass what an idle table has stored. A step such as a swap or a new column stores the earlier

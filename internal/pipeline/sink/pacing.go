@@ -75,7 +75,7 @@ func (w *tableWriter) writeMeasured(ctx context.Context) error {
 	c := pace.Commit{
 		Began:     time.Now(),
 		RowBytes:  int64(w.buffer.Size() + w.buffer.SpooledBytes),
-		IsAwaited: w.table.state.Barrier > w.table.stored.Barrier,
+		IsAwaited: w.table.state.Barrier > w.answeredBarrier(),
 	}
 	var counter traffic.Counter
 	if err := w.writeBuffer(traffic.WithCounter(ctx, &counter)); err != nil {
@@ -97,8 +97,8 @@ func (d *dispatcher) isPaced(t *topic) bool {
 
 // mayHoldBack reports whether nobody waits for a record that the table has taken. A source repeats its last barrier with each
 // definition that it sends.
-func (t *storedTable) mayHoldBack(r *tablestream.Record) bool {
-	isRepeat := r.Kind == tablestream.Describe && r.Ranges == nil && r.Scope == nil && t.state.Barrier == t.stored.Barrier
+func (w *tableWriter) mayHoldBack(r *tablestream.Record) bool {
+	isRepeat := r.Kind == tablestream.Describe && r.Ranges == nil && r.Scope == nil && w.table.state.Barrier == w.answeredBarrier()
 	return r.Kind == tablestream.Changes || isRepeat
 }
 

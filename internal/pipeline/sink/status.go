@@ -146,8 +146,8 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 
 	t.writer.describeStorage(status)
 
-	if t.writer.isIdle {
-		status.Barrier = t.table.state.Barrier
+	if t.writer.shown == nil {
+		status.Barrier = t.writer.answeredBarrier()
 	}
 	if s.NeedsScope() && !s.IsDropped {
 		need := &load.Need{Scope: s.Stale, Epoch: s.Live.Epoch}

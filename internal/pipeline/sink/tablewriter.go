@@ -49,8 +49,9 @@ type tableWriter struct {
 	shownFiles   connectapi.TableFiles
 
 	// These are for idle.go.
-	isIdle    bool      // only the offset and the barrier differ, and need not be stored yet
-	idleSince time.Time // of the first record that is not stored
+	isIdle      bool      // only the offset and the barrier differ, and need not be stored yet
+	idleSince   time.Time // of the first record that is not stored
+	idleBarrier int64     // the last that the table has answered without a commit
 }
 
 // flush stores the buffer and the state.
