@@ -19,6 +19,11 @@ import (
 // IsReplica reports whether a connector writes or reads a table stream.
 func IsReplica(cfg map[string]string) bool { return policy.Is(cfg[tablestream.EnabledKey], "true") }
 
+// commitsSeldom reports whether a sink keeps replicas in an object store.
+func commitsSeldom(class *plugins.ConnectorClass, cfg map[string]string) bool {
+	return IsReplica(cfg) && class != nil && class.Capabilities != nil && class.Capabilities.PaysForRequests.Holds(cfg)
+}
+
 // noticesGaps reports whether a sink deals with records that it has missed. A mirror is resynced. A table with past rows also has to
 // report its gap, which the plugins do that can skip records.
 func noticesGaps(class *plugins.ConnectorClass, cfg map[string]string) bool {

@@ -302,6 +302,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 
 		CommitInterval: b.rt.commitIntervalOf(b.connectorConfig),
 		StoresOffsets:  IsReplica(b.connectorConfig),
+		CommitsSeldom:  commitsSeldom(b.task.class, b.connectorConfig),
 		DrainTimeout:   b.rt.drainTimeout,
 		OnTopicUsed:    b.rt.trackTopics(b.connector, b.task.id),
 		OrdersByOffset: ordersByOffset(b.task.class, b.connectorConfig),

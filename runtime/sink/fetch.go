@@ -59,7 +59,7 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 			return nil
 		}
 
-		pause := fetchPause(t.fetchedPartitions(), fetches)
+		pause := t.cfg.fetchPause(t.fetchedPartitions(), fetches)
 		err = t.checkFetchErrors(ctx, fetches)
 		if err == nil {
 			err = t.sendRecords(ctx, batch, fetches)

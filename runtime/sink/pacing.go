@@ -16,6 +16,9 @@ const (
 	smallFetchBytes    = 768 << 10
 )
 
+// A task whose plugin commits only every few seconds gains little from frequent fetches, so it pauses sooner and longer.
+const patientPausePerPartition, maxPatientPause = time.Millisecond, 200 * time.Millisecond
+
 // pauseFor returns how long a task with so many partitions waits after a commit, or after a small fetch.
 func pauseFor(partitions int) time.Duration {
 	if partitions < minPacedPartitions {
@@ -25,8 +28,12 @@ func pauseFor(partitions int) time.Duration {
 }
 
 // fetchPause returns how long a task with so many partitions waits after some fetches.
-func fetchPause(partitions int, fetches kgo.Fetches) time.Duration {
-	if partitions < minPacedPartitions {
+func (c *Config) fetchPause(partitions int, fetches kgo.Fetches) time.Duration {
+	pause := pauseFor(partitions)
+	if c.CommitsSeldom {
+		pause = max(pause, min(time.Duration(partitions)*patientPausePerPartition, maxPatientPause))
+	}
+	if pause == 0 {
 		return 0
 	}
 
@@ -35,5 +42,5 @@ func fetchPause(partitions int, fetches kgo.Fetches) time.Duration {
 	if count := fetches.NumRecords(); count == 0 || count >= maxPollRecords || bytes >= smallFetchBytes {
 		return 0
 	}
-	return pauseFor(partitions)
+	return pause
 }

@@ -66,6 +66,9 @@ type Config struct {
 	// StoresOffsets says that the plugin stores its offsets in its target, so that a late commit repeats no record there.
 	StoresOffsets bool
 
+	// CommitsSeldom says that the plugin keeps records for seconds, so that it does not matter if they come a little later.
+	CommitsSeldom bool
+
 	// DrainTimeout returns how long the task may take to stop. Its argument is the context of Run, whose cause tells
 	// why the task has to stop.
 	DrainTimeout func(stopped context.Context) time.Duration

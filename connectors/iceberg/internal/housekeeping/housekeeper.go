@@ -28,7 +28,7 @@ const (
 	// after each commit.
 	minPause = 45 * time.Second
 
-	// A pipeline that only runs briefly must not leave ever more small files. So a task that ends merges them, for so long at most.
+	// A pipeline that only runs briefly must not leave ever more small files. So a task that ends merges them, for at most this long.
 	maxLastRunsTime = 3 * time.Second
 )
 
@@ -83,7 +83,7 @@ func (h *Housekeeper) Stop(ctx context.Context) {
 		slots <- struct{}{}
 		h.running.Go(func() {
 			defer func() { <-slots }()
-			if t, err := h.catalog.Recent(ctx, name, s.branch); err == nil {
+			if t, err := h.catalog.Load(ctx, name, s.branch); err == nil {
 				_, _ = h.run(ctx, t, upkeep.Options{MaxBytes: h.settings.UpkeepBytes, Urgency: upkeep.Quick}) // the next task goes on
 			}
 		})
@@ -121,7 +121,7 @@ func (h *Housekeeper) NoticeCommit(t *tables.Table) {
 	}
 }
 
-// NoticeTable is called for a table that may get no commit. An earlier task may have ended before it has maintained that.
+// NoticeTable is called for a table that may get no commit. An earlier task may have ended before it has maintained the table.
 func (h *Housekeeper) NoticeTable(t *tables.Table) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -205,14 +205,9 @@ func (h *Housekeeper) startDueRuns(ctx context.Context) (next time.Time) {
 
 // visit does what is due for a table.
 func (h *Housekeeper) visit(ctx context.Context, name string, v visit) outcome {
-	t, err := h.catalog.Recent(ctx, name, v.branch)
-	if err != nil {
+	t, err := h.loadIfDue(ctx, name, v)
+	if t == nil || err != nil {
 		return outcome{err: err}
-	}
-
-	// Reading the manifests of a new, small table would cost as much as writing it has, and there may be thousands of those.
-	if t.Total("total-data-files") == 1 && t.Total("total-delete-files") == 0 && len(t.Metadata().Snapshots()) <= 1 {
-		return outcome{}
 	}
 
 	options := upkeep.Options{MaxBytes: h.settings.UpkeepBytes, Urgency: upkeep.Urgent}
@@ -234,6 +229,27 @@ func (h *Housekeeper) visit(ctx context.Context, name string, v visit) outcome {
 		}
 	}
 	return o
+}
+
+// loadIfDue returns nil if a table needs no run. The version in the cache is enough to tell that. But a run must see a rollback,
+// and may outlast the credentials of that version.
+func (h *Housekeeper) loadIfDue(ctx context.Context, name string, v visit) (*tables.Table, error) {
+	t, err := h.catalog.Recent(ctx, name, v.branch)
+	if err != nil {
+		return nil, err
+	}
+
+	// Reading the manifests of a new, small table would cost as much as writing it has, and there may be thousands of those.
+	if t.Total("total-data-files") == 1 && t.Total("total-delete-files") == 0 && len(t.Metadata().Snapshots()) <= 1 {
+		return nil, nil
+	}
+
+	if !v.isRoutine {
+		if isUrgent, err := upkeep.IsUrgent(ctx, t); err == nil && !isUrgent { // after an error, the loaded version decides
+			return nil, nil
+		}
+	}
+	return t.Confirm(ctx)
 }
 
 func (h *Housekeeper) run(ctx context.Context, t *tables.Table, options upkeep.Options) (upkeep.Result, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -60,6 +61,23 @@ func TestACommitKeepsWhatOthersHaveChangedWithoutAConflict(t *testing.T) {
 			if version.Tags()["audit"] != "m" || version.Properties()["owner"] != "sales" {
 				t.Errorf("the table has the tags %v and the properties %v", version.Tags(), version.Properties())
 			}
+		}
+		p.expect("1 2", "")
+	})
+}
+
+func TestACommitKeepsTheRetentionThatOthersHaveGivenItsBranch(t *testing.T) {
+	const snapshots = 500
+	forEachRemote(t, func(t *testing.T, r *remote) {
+		p := newPartitioned(t, r.options, "", tableWith())
+		other := r.load(t)
+		update := table.NewSetSnapshotRefUpdate("main", other.HeadID(), table.BranchRef, 0, 0, snapshots)
+		must(t, other.Update(t.Context(), []table.Update{update}))
+
+		must(t, p.write(p.table, 2))
+
+		if kept := maps.Collect(r.load(t).Metadata().Refs())["main"].MinSnapshotsToKeep; kept == nil || *kept != snapshots {
+			t.Errorf("the branch keeps %v snapshots, want %d", kept, snapshots)
 		}
 		p.expect("1 2", "")
 	})
@@ -184,6 +202,36 @@ func TestAVersionThatAKilledCommitHasLeftInADroppedTableIsNoTable(t *testing.T) 
 	reopen(next, r.options).expect("1 2", "")
 }
 
+func TestAVersionThatAKilledCommitHasLeftDoesNotReplaceTheNextTable(t *testing.T) {
+	r := newRemote(t, tables.Folder)
+	p := newPartitioned(t, r.options, "", tableWith())
+	must(t, p.write(p.table, 2))
+	must(t, r.open(t).Drop(t.Context(), "shop.t"))
+	next := newPartitioned(t, r.options, "", tableWith())
+	ctx, kill := context.WithCancel(t.Context())
+	r.onNext(http.MethodHead, "/v3.metadata.json", func(http.ResponseWriter, *http.Request, http.Handler) { kill() })
+	_ = p.target.Write(ctx, &replica.Step{Table: p.table, State: replica.State{Revision: 4}}, nil)
+
+	must(t, next.write(next.table, 3))
+	must(t, next.write(next.table, 4))
+
+	reopen(next, r.options).expect("1 3 4", "")
+}
+
+func TestAThrottledHintIsWrittenAgain(t *testing.T) {
+	r := newRemote(t, tables.Folder)
+	p := newPartitioned(t, r.options, "", tableWith())
+	r.onNext(http.MethodPut, "/version-hint.text", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.WriteHeader(http.StatusTooManyRequests)
+	})
+
+	got := r.during(func() { must(t, p.write(p.table, 2)) })
+
+	if r.hint(t) != "3" || got.listings > 0 {
+		t.Errorf("the hint is %s after %+v", r.hint(t), got)
+	}
+}
+
 func TestAHintThatArrivesLateHidesNoCommit(t *testing.T) {
 	r := newRemote(t, tables.Folder)
 	p := newPartitioned(t, r.options, "", tableWith())
@@ -208,7 +256,7 @@ func TestAHintThatArrivesLateHidesNoCommit(t *testing.T) {
 func TestAnInspectionRepairsAHintThatHasGoneBack(t *testing.T) {
 	r := newRemote(t, tables.Folder)
 	p := newPartitioned(t, r.options, "", tableWith())
-	_, err := r.objects.PutObject("lake", "w/shop/t/metadata/version-hint.text", map[string]string{}, strings.NewReader("1"), 1, nil)
+	_, err := r.objects.PutObject("lake", "w/shop/t/metadata/version-hint.text", fileHeaders(), strings.NewReader("1"), 1, nil)
 	must(t, err)
 
 	_, _, err = p.target.Inspect(t.Context(), p.table.Name)

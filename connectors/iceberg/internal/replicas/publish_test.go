@@ -53,6 +53,13 @@ func TestAResyncIsAnOverwriteOfThePresentSnapshot(t *testing.T) {
 		}
 		p.expect("1 40 50", "truncate[10](id)")
 		expectNoGarbage(t, after)
+		contents, err := after.Contents(t.Context())
+		must(t, err)
+		for _, f := range contents.Data {
+			if version == "3" && *f.FirstRowID() < *head.FirstRowID || len(f.LowerBoundValues()) == 0 {
+				t.Errorf("a file has no bounds, or rows with ids of an earlier snapshot: %+v", f.DataFile)
+			}
+		}
 
 		must(t, p.write(p.table, 40, 60))
 		p.expect("1 40 50 60", "truncate[10](id)")
@@ -82,15 +89,16 @@ func TestAResyncKeepsNoBoundOfTheRowsThatItReplaces(t *testing.T) {
 	}
 }
 
-func TestAResyncRepairsATableThatHasLostItsManifests(t *testing.T) {
-	for _, losesList := range []bool{false, true} {
+func TestAResyncRepairsATableWhoseManifestsAreLostOrDamaged(t *testing.T) {
+	for i := range 4 {
+		losesList, damage := i%2 == 0, []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 100) }}[i/2]
 		options := inFolder(t)
 		p := newPartitioned(t, options, "", tableWith())
 		list := p.load().Head().ManifestList
 		lost, _ := filepath.Glob(filepath.Join(filepath.Dir(tables.LocalFolder(list)), "*.avro"))
 		for _, path := range lost {
 			if losesList || filepath.Base(path) != filepath.Base(list) {
-				must(t, os.Remove(path))
+				must(t, damage(path))
 			}
 		}
 

@@ -1,6 +1,7 @@
 package replicas_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -46,7 +48,7 @@ func newRemote(t *testing.T, kind string) *remote {
 		"warehouse": "s3://lake/w", "s3.endpoint": server.URL, "s3.access-key-id": "id", "s3.secret-access-key": "secret",
 	}}
 	if kind == tables.REST {
-		catalog := httptest.NewServer(&restCatalog{tables: map[string]restTable{}})
+		catalog := httptest.NewServer(&restCatalog{tables: map[string]restTable{}, objects: r.objects})
 		t.Cleanup(catalog.Close)
 		r.options.Properties["uri"] = catalog.URL
 	}
@@ -116,6 +118,11 @@ func (r *remote) open(t *testing.T) *tables.Catalog {
 	return catalog
 }
 
+// fileHeaders returns what the store needs of an object that is put into it without a request.
+func fileHeaders() map[string]string {
+	return map[string]string{"Last-Modified": time.Now().UTC().Format(http.TimeFormat)}
+}
+
 // names returns those of all objects.
 func (r *remote) names(t *testing.T) (names []string) {
 	listed, err := r.objects.ListBucket("lake", nil, gofakes3.ListBucketPage{})
@@ -126,11 +133,12 @@ func (r *remote) names(t *testing.T) (names []string) {
 	return names
 }
 
-// restCatalog stands in for a REST catalog, since there is none in Go. It keeps the metadata in memory.
+// restCatalog stands in for a REST catalog, since there is none in Go.
 type restCatalog struct {
 	mu      sync.Mutex
 	tables  map[string]restTable
 	created int
+	objects *s3mem.Backend
 }
 
 type restTable struct {
@@ -219,5 +227,13 @@ func (c *restCatalog) create(path string, body restRequest) (status int, respons
 func (c *restCatalog) store(path string, metadata table.Metadata) (status int, response any) {
 	c.created++
 	c.tables[path] = restTable{fmt.Sprintf("%s/metadata/%d.metadata.json", metadata.Location(), c.created), metadata}
+	text, err := json.Marshal(metadata)
+	if err == nil {
+		name := strings.TrimPrefix(c.tables[path].Location, "s3://lake/")
+		_, err = c.objects.PutObject("lake", name, fileHeaders(), bytes.NewReader(text), int64(len(text)), nil)
+	}
+	if err != nil {
+		return http.StatusInternalServerError, err
+	}
 	return http.StatusOK, c.tables[path]
 }

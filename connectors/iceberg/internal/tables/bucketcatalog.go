@@ -31,7 +31,7 @@ type bucketCatalog struct {
 	isReadOnly bool
 
 	versions *bytecache.Cache[*version] // the last that was seen, by the prefixes of folders
-	locks    sync.Map                   // of *sync.Mutex, likewise
+	locks    sync.Map                   // of *sync.Mutex, by the prefixes of folders
 }
 
 func newBucketCatalog(warehouse filestore.Bucket, o Options) *bucketCatalog {
@@ -144,9 +144,10 @@ func (c *bucketCatalog) CommitTable(
 		}
 
 		v, err := folder.commit(ctx, base, updated)
-		if c.note(folder, v, err); err != nil {
+		if err != nil { // the next load compares the base with what it finds
 			return nil, "", err
 		}
+		c.note(folder, v, nil)
 		return updated, folder.urlOf(v.object.Name), nil
 	}
 

@@ -13,12 +13,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Version N of a table in a bucket is metadata/vN.metadata.json, and metadata/version-hint.text has the newest N for readers. A
@@ -133,6 +135,13 @@ func (f versionFolder) load(ctx context.Context, known *version) (*version, erro
 	} else if v.metadata, err = f.readMetadata(ctx, v.object.Name); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", f.urlOf(v.object.Name), f.explain(err))
 	}
+	if isStray, err := f.isOfDroppedTable(ctx, v, known); err != nil {
+		return nil, err
+	} else if isStray && f.isReadOnly {
+		return known, nil
+	} else if isStray {
+		return known, f.remove(ctx, []string{v.object.Name})
+	}
 
 	hinted, hint, err := f.readHint(ctx)
 	if err == nil && hinted == v.number {
@@ -144,6 +153,16 @@ func (f versionFolder) load(ctx context.Context, known *version) (*version, erro
 		err = nil
 	}
 	return v, err
+}
+
+// isOfDroppedTable reports whether the version after a known one is a stray from an earlier table of the same name. The present
+// table may have reached its number without a listing.
+func (f versionFolder) isOfDroppedTable(ctx context.Context, v, known *version) (bool, error) {
+	if known == nil || v.number != known.number+1 || v.metadata.TableUUID() == known.metadata.TableUUID() {
+		return false, nil
+	}
+	found, err := f.stat(ctx, known.object.Name)
+	return found != "" && found == known.object.Version, err
 }
 
 func (f versionFolder) readMetadata(ctx context.Context, name string) (table.Metadata, error) {
@@ -185,7 +204,15 @@ func (f versionFolder) repairHint(ctx context.Context, v *version, hinted int, h
 // writeHint makes the hint name a version, if it is still the one that the caller knows. That is empty if there is to be none.
 func (f versionFolder) writeHint(ctx context.Context, v *version, replaces string) error {
 	name, content := f.prefix+hintName, objstore.Bytes([]byte(strconv.Itoa(v.number)))
-	err := f.bucket.Put(ctx, name, content, objstore.PutOptions{IsNew: replaces == "", Replaces: replaces, Version: &v.hint})
+	options := objstore.PutOptions{IsNew: replaces == "", Replaces: replaces, Version: &v.hint}
+	err := f.bucket.Put(ctx, name, content, options)
+
+	// Some stores take only one write a second for an object. If a failed write has had its effect, the next finds the hint changed.
+	for _, delay := range []time.Duration{200 * time.Millisecond, time.Second, 2 * time.Second} {
+		if errors.Is(err, objstore.ErrUnavailable) && wait.Sleep(ctx, delay) {
+			err = f.bucket.Put(ctx, name, content, options)
+		}
+	}
 	if errors.Is(err, objstore.ErrUnsupported) { // some stores know If-None-Match, but not If-Match
 		err = f.bucket.Put(ctx, name, content, objstore.PutOptions{Version: &v.hint})
 	}

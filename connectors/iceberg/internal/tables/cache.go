@@ -70,6 +70,14 @@ func (t *Table) Recent(ctx context.Context) (*Table, error) {
 	return t.catalog.Recent(ctx, t.Name, t.Branch)
 }
 
+// Confirm returns the table itself if it was loaded, and its present version if it is from the cache.
+func (t *Table) Confirm(ctx context.Context) (*Table, error) {
+	if !t.isRemembered {
+		return t, nil
+	}
+	return t.Reload(ctx)
+}
+
 // IsInBucket reports whether the files of the table are in an object store.
 func (t *Table) IsInBucket() bool {
 	_, isInBucket := t.fs.(bucketFS)
@@ -128,7 +136,7 @@ func (t *Table) takeTurn(ctx context.Context) (end func(), _ error) {
 // isOvertaken reports whether this process has committed a later version of the table.
 func (t *Table) isOvertaken() bool { return t.commits != t.catalog.recordOf(t.Name).commits.Load() }
 
-// Totals returns those of the main branch, as the process has last seen them. It returns nil if they are not known.
+// Totals returns the file and row counts of a table's main branch, as the process has last seen them, or nil.
 func (c *Catalog) Totals(name string) *Totals {
 	if record, exists := c.records.Load(name); exists {
 		return record.(*tableRecord).totals.Load()

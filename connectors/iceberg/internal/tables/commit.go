@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -76,7 +75,11 @@ func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 		updates = append(updates, table.NewSetPropertiesUpdate(change.Properties))
 	}
 
-	if err := t.update(ctx, updates, requirements...); err != nil {
+	updated, err := t.apply(ctx, updates, requirements)
+	if err == nil {
+		err = t.restoreRetention(ctx, updated, w.Branch)
+	}
+	if err != nil {
 		return w.attempt, fmt.Errorf("committing to table %s: %w", t.Name, err)
 	}
 
@@ -91,9 +94,7 @@ func (t *Table) Commit(ctx context.Context, change Change) (*Attempt, error) {
 
 // moveBranch returns the update that moves a branch to a snapshot, and keeps its settings.
 func (t *Table) moveBranch(branch string, id int64) table.Update {
-	ref := maps.Collect(t.Metadata().Refs())[branch]
-	return table.NewSetSnapshotRefUpdate(branch, id, table.BranchRef,
-		valueOf(ref.MaxRefAgeMs), valueOf(ref.MaxSnapshotAgeMs), valueOf(ref.MinSnapshotsToKeep))
+	return retentionOf(t.Metadata(), branch).update(branch, id)
 }
 
 func valueOf[T any](pointer *T) (value T) {

@@ -20,7 +20,7 @@ import (
 //   - If the child of an expired snapshot is a plain step, only the files that the child has deleted can be garbage.
 //   - A plain step that is newer than all expired snapshots has none of their files, unless its parent has them too.
 
-// isPlainStep reports whether a snapshot is one in the sense above.
+// isPlainStep reports whether a snapshot has only the files of its parent and new ones, and lists those that it has removed.
 func (t *Table) isPlainStep(s table.Snapshot) bool {
 	isOurs := strings.HasPrefix(path.Base(s.ManifestList), t.FilePrefix())
 	return isOurs && valueOf(s.Summary).Properties[publishedProperty] == ""

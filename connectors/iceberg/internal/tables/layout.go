@@ -89,7 +89,7 @@ func (t *Table) SetLayout(ctx context.Context, spec iceberg.PartitionSpec, order
 		return false, nil
 	}
 
-	err = t.update(ctx, append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{LayoutProperty: property})),
+	err = t.Update(ctx, append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{LayoutProperty: property})),
 		table.AssertCurrentSchemaID(t.Table.Schema().ID),
 		table.AssertDefaultSpecID(t.Metadata().DefaultPartitionSpec()),
 		table.AssertLastAssignedPartitionID(valueOf(t.Metadata().LastPartitionSpecID())),

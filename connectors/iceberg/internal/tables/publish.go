@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // Readers such as Snowflake follow a table only while each snapshot has the last one as its parent. So the main branch is not moved
@@ -31,9 +32,14 @@ func (w *snapshotWriter) planPublication(ctx context.Context) error {
 	isRemoved := idsOf(w.change.Removed)
 	w.change.Added, w.change.Removed = slices.Clone(w.change.Added), nil
 	for _, f := range staged.All() {
-		if !isRemoved[idOf(f)] {
-			w.change.Added = append(w.change.Added, f.DataFile)
+		if isRemoved[idOf(f)] {
+			continue
 		}
+		added, err := w.withoutRowID(f.DataFile)
+		if err != nil {
+			return err
+		}
+		w.change.Added = append(w.change.Added, added)
 	}
 
 	w.change.Properties = maps.Clone(w.change.Properties)
@@ -44,27 +50,27 @@ func (w *snapshotWriter) planPublication(ctx context.Context) error {
 }
 
 // overwrittenEntries returns the files of the branch by their kinds of manifests. It leaves out what can't be read any more, since
-// a resync must also repair a table that has lost files. It also leaves out the files of partition specs that the commit removes.
+// a resync must also repair a damaged table. It also leaves out the files of partition specs that the commit removes.
 func (w *snapshotWriter) overwrittenEntries() (map[manifestKind][]iceberg.ManifestEntry, error) {
 	manifests, err := w.manifests()
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, objstore.ErrUnavailable) {
 		return nil, err
 	}
-	misfits := w.Misfits(w.Schema())
+	removedSpecs := w.SpecsToRemove(w.Schema())
 	manifests = slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool {
-		return slices.Contains(misfits, int(m.PartitionSpecID()))
+		return slices.Contains(removedSpecs, int(m.PartitionSpecID())) || w.SpecByID(int(m.PartitionSpecID())) == nil
 	})
 
 	found := make([][]iceberg.ManifestEntry, len(manifests))
 	err = forEach(manifests, func(i int, m iceberg.ManifestFile) error {
 		for entry, err := range w.liveEntries(m) {
 			if err == nil {
-				entry, err = withoutStatistics(entry, *w.SpecByID(int(m.PartitionSpecID())))
+				entry, err = w.withoutStatistics(entry)
 			}
-			if errors.Is(err, fs.ErrNotExist) {
-				return nil
-			} else if err != nil {
+			if errors.Is(err, objstore.ErrUnavailable) {
 				return fmt.Errorf("reading %s: %w", m.FilePath(), err)
+			} else if err != nil {
+				break
 			}
 			found[i] = append(found[i], entry)
 		}
@@ -80,12 +86,35 @@ func (w *snapshotWriter) overwrittenEntries() (map[manifestKind][]iceberg.Manife
 	return byKind, err
 }
 
+// rebuild returns a builder that has only the required fields of a file.
+func (t *Table) rebuild(f iceberg.DataFile) (*iceberg.DataFileBuilder, error) {
+	spec := *t.SpecByID(int(f.SpecID()))
+	return iceberg.NewDataFileBuilder(spec, f.ContentType(), f.FilePath(), f.FileFormat(), f.Partition(), nil, nil, f.Count(), f.FileSizeBytes())
+}
+
+// withoutRowID returns a staged file as a new one. In format version 3, its rows get their ids from the snapshot that adds it.
+func (t *Table) withoutRowID(f iceberg.DataFile) (iceberg.DataFile, error) {
+	if f.FirstRowID() == nil {
+		return f, nil
+	}
+	b, err := t.rebuild(f)
+	if err != nil {
+		return nil, err
+	}
+
+	b.ColumnSizes(f.ColumnSizes()).ValueCounts(f.ValueCounts()).NullValueCounts(f.NullValueCounts()).NaNValueCounts(f.NaNValueCounts())
+	b.LowerBoundValues(f.LowerBoundValues()).UpperBoundValues(f.UpperBoundValues()).SplitOffsets(f.SplitOffsets())
+	if id := f.SortOrderID(); id != nil {
+		b.SortOrderID(*id)
+	}
+	return b.Build(), nil
+}
+
 // withoutStatistics returns an entry without the bounds of its file. Those are values of rows, which the resync may be meant to
 // hide, and the overwrite stays the newest snapshot for as long as the table gets no change.
-func withoutStatistics(entry iceberg.ManifestEntry, spec iceberg.PartitionSpec) (iceberg.ManifestEntry, error) {
+func (t *Table) withoutStatistics(entry iceberg.ManifestEntry) (iceberg.ManifestEntry, error) {
 	f := entry.DataFile()
-	b, err := iceberg.NewDataFileBuilder(spec, f.ContentType(), f.FilePath(), f.FileFormat(), f.Partition(), nil, nil,
-		f.Count(), f.FileSizeBytes())
+	b, err := t.rebuild(f)
 	if err != nil {
 		return nil, err
 	}

@@ -124,5 +124,5 @@ func (tr *tracer) expire(ctx context.Context, t *Table, paths map[string]bool) e
 	if len(ids) == 0 {
 		return nil
 	}
-	return t.update(ctx, []table.Update{table.NewRemoveSnapshotsUpdate(ids, false)})
+	return t.Update(ctx, []table.Update{table.NewRemoveSnapshotsUpdate(ids, false)})
 }

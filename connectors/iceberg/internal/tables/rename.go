@@ -23,7 +23,7 @@ func (t *Table) PrepareRename(ctx context.Context, properties iceberg.Properties
 	if t.SnapshotByName(StagingBranch) != nil {
 		updates = append(updates, table.NewRemoveSnapshotRefUpdate(StagingBranch))
 	}
-	return t.update(ctx, updates, t.branchRequirements()...)
+	return t.Update(ctx, updates, t.branchRequirements()...)
 }
 
 // Rename gives a table another name. Its files stay where they are. The error wraps [ErrUnsupported] if the catalog refuses that.
@@ -66,7 +66,7 @@ func (t *Table) LeaveSharedFolder(ctx context.Context) error {
 	if !isShared {
 		return nil
 	}
-	return t.update(ctx, []table.Update{table.NewSetLocationUpdate(t.Location() + uniqueSuffix())})
+	return t.Update(ctx, []table.Update{table.NewSetLocationUpdate(t.Location() + uniqueSuffix())})
 }
 
 func uniqueSuffix() string { return "-" + uuid.NewString()[:8] }

@@ -131,7 +131,7 @@ func (t *Table) Alter(ctx context.Context, schema *iceberg.Schema, properties ma
 		updates = append(updates, table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(lastAdded))
 	}
 
-	err := t.update(ctx, updates,
+	err := t.Update(ctx, updates,
 		table.AssertCurrentSchemaID(t.Schema().ID), table.AssertLastAssignedFieldID(t.Metadata().LastColumnID()))
 	if err != nil {
 		return fmt.Errorf("changing the schema of table %s: %w", t.Name, err)
@@ -139,7 +139,8 @@ func (t *Table) Alter(ctx context.Context, schema *iceberg.Schema, properties ma
 	return nil
 }
 
-func (t *Table) update(ctx context.Context, updates []table.Update, requirements ...table.Requirement) error {
+// Update commits updates of the metadata if it meets some requirements.
+func (t *Table) Update(ctx context.Context, updates []table.Update, requirements ...table.Requirement) error {
 	_, err := t.apply(ctx, updates, requirements)
 	return err
 }

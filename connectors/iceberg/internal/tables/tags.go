@@ -43,7 +43,7 @@ func (t *Table) SetTag(ctx context.Context, tag replica.Tag) error {
 		for _, s := range t.Metadata().Snapshots() {
 			if momentOf(&s) == tag.Moment {
 				update := table.NewSetSnapshotRefUpdate(tag.Name, s.SnapshotID, table.TagRef, tag.Keep.Milliseconds(), 0, 0)
-				return t.update(ctx, []table.Update{update}, table.AssertRefSnapshotID(tag.Name, nil))
+				return t.Update(ctx, []table.Update{update}, table.AssertRefSnapshotID(tag.Name, nil))
 			}
 		}
 		return replica.ErrNoVersion
@@ -56,7 +56,7 @@ func (t *Table) RemoveTag(ctx context.Context, name string) error {
 		if _, isTag := t.Tags()[name]; !isTag {
 			return nil
 		}
-		return t.update(ctx, []table.Update{table.NewRemoveSnapshotRefUpdate(name)})
+		return t.Update(ctx, []table.Update{table.NewRemoveSnapshotRefUpdate(name)})
 	})
 }
 
@@ -88,7 +88,7 @@ func (t *Table) RemoveOverdueTags(ctx context.Context) error {
 		if len(updates) == 0 {
 			return nil
 		}
-		return t.update(ctx, updates, requirements...)
+		return t.Update(ctx, updates, requirements...)
 	})
 }
 

@@ -31,6 +31,12 @@ func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, 
 	return compact(ctx, t, Options{MaxBytes: maxBytes})
 }
 
+// IsUrgent reports whether a run with the urgency [Urgent] has work to do.
+func IsUrgent(ctx context.Context, t *tables.Table) (bool, error) {
+	c, err := newCompactor(ctx, t, Urgent)
+	return err == nil && (len(c.groups()) > 0 || c.hasDeletesToMerge()), err
+}
+
 func compact(ctx context.Context, t *tables.Table, o Options) (Compaction, error) {
 	c, err := newCompactor(ctx, t, o.Urgency)
 	if err != nil {
