@@ -161,16 +161,16 @@ func (t *icebergTables) sumUp(list string) (Commit, error) {
 }
 
 func (t *icebergTables) readMetadata(name string, file []byte) ([]Commit, error) {
-	list, err := currentManifestList(file)
+	current, err := currentSnapshot(file)
 	if err != nil {
 		return nil, err
 	}
-	commit, err := t.sumUp(list)
+	commit, err := t.sumUp(current.List)
 	if err != nil {
 		return nil, err
 	}
 	folder := path.Dir(name)
-	commit.Table, commit.Metadata = path.Base(path.Dir(folder)), urlOf(name)
+	commit.Table, commit.Snapshot = path.Base(path.Dir(folder)), current.ID
 
 	match := folderVersionName.FindStringSubmatch(name)
 	if match == nil {
@@ -181,32 +181,34 @@ func (t *icebergTables) readMetadata(name string, file []byte) ([]Commit, error)
 	return nil, err
 }
 
-// currentManifestList returns "" for a table without a snapshot.
-func currentManifestList(file []byte) (_ string, err error) {
+type snapshotEntry struct {
+	ID   int64  `json:"snapshot-id"`
+	List string `json:"manifest-list"`
+}
+
+// currentSnapshot returns the zero value for a table without a snapshot.
+func currentSnapshot(file []byte) (none snapshotEntry, err error) {
 	var in io.Reader = bytes.NewReader(file)
 	if bytes.HasPrefix(file, []byte("\x1f\x8b")) {
 		if in, err = gzip.NewReader(in); err != nil {
-			return "", err
+			return none, err
 		}
 	}
 
 	var metadata struct {
 		Current   int64 `json:"current-snapshot-id"`
-		Snapshots []struct {
-			ID   int64  `json:"snapshot-id"`
-			List string `json:"manifest-list"`
-		}
+		Snapshots []snapshotEntry
 	}
 	if err := json.NewDecoder(in).Decode(&metadata); err != nil {
-		return "", err
+		return none, err
 	}
 
 	for _, snapshot := range metadata.Snapshots {
 		if snapshot.ID == metadata.Current {
-			return snapshot.List, nil
+			return snapshot, nil
 		}
 	}
-	return "", nil
+	return none, nil
 }
 
 func (t *icebergTables) readHint(name string, file []byte) (commits []Commit, _ error) {

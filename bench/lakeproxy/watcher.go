@@ -25,7 +25,7 @@ func isWatchedFile(path string) bool {
 // Commit is a version of a table that readers can see.
 type Commit struct {
 	Table    string // the last part of its folder
-	Metadata string // the URL of an Iceberg table's metadata file
+	Snapshot int64  // the id of an Iceberg table's current snapshot
 	At       time.Time
 
 	Highest   int64 // the upper bound of the watched column in the table's data files, or 0 if that is higher

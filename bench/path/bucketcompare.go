@@ -13,7 +13,8 @@ import (
 const (
 	checksumInMySQL = "select concat(count(*), '|', sum(cast(conv(left(sha2(concat_ws('|', id, v, s, " +
 		"cast(unix_timestamp(%s) * 1000000 as signed)), 256), 8), 16, 10) as unsigned))) from %s"
-	checksumInDuckDB = `SELECT count(*) || '|' || sum(('0x' || left(sha256(concat_ws('|', id, v, s, epoch_us("%s"))), 8))::BIGINT) FROM %s`
+	checksumInDuckDB = `SELECT count(*) || '|' ||
+		sum(('0x' || left(sha256(concat_ws('|', id, v, s, epoch_us("%s"))), 8))::BIGINT) FROM %s`
 )
 
 const queryDeltaWithDuckDB = `

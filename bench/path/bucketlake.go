@@ -126,9 +126,8 @@ func (l *bucketLake) counts() lakeCounts {
 func (l *bucketLake) target(format string) map[string]any {
 	if !l.hasCatalog() {
 		keys := url.UserPassword(l.store.AccessKey, l.store.SecretKey)
-		return map[string]any{
-			"url": fmt.Sprintf("%s+s3://%s@%s/%s?region=us-east-1&endpoint=%s", format, keys, lakeBucket, l.folder, l.writerToStore.URL),
-		}
+		query := "region=us-east-1&endpoint=" + l.writerToStore.URL
+		return map[string]any{"url": fmt.Sprintf("%s+s3://%s@%s/%s?%s", format, keys, lakeBucket, l.folder, query)}
 	}
 
 	return map[string]any{

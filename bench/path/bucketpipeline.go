@@ -95,5 +95,6 @@ func (p *bucketPipeline) describeStatus() string {
 	if err != nil {
 		return err.Error()
 	}
-	return strings.TrimSpace(fmt.Sprintf("%s, lag %d s %.300s", status.State, status.LagMillis/1000, strings.Join(status.Problems, "; ")))
+	problems := strings.Join(status.Problems, "; ")
+	return strings.TrimSpace(fmt.Sprintf("%s, lag %d s %.300s", status.State, status.LagMillis/1000, problems))
 }

@@ -19,11 +19,11 @@ import (
 
 var (
 	bucketChoice = flag.String("workloads", "", "the workloads of sync-bucket, such as tables,idle@rest (default: all)")
-	catalogs     = flag.String("catalogs", "folder,rest", "the catalogs for each workload of sync-bucket that names none after an @")
+	catalogs     = flag.String("catalogs", "folder,rest", "the catalogs for the workloads of sync-bucket that have no @")
 	runsTogether = flag.Bool("together", false, "whether the workloads of sync-bucket run at the same time")
 	sharesMySQL  = flag.Bool("share-mysql", false, "whether workloads that run together have one MySQL server. "+
 		"Each pipeline then spends CPU time on skipping the changes of the others")
-	dropsTables = flag.Bool("drop", false, "whether sync-bucket measures when dropped idle tables are noticed, which takes up to 20 minutes")
+	dropsTables = flag.Bool("drop", false, "whether sync-bucket measures when dropped idle tables are noticed")
 	warmUp      = flag.Duration("warm-up", 30*time.Second, "the time from the first update of sync-bucket until its -length begins")
 )
 

@@ -3,65 +3,10 @@ package main
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/penstockio/penstock/bench/process"
 )
-
-// bucketMark is a moment from which the figures of a run are counted.
-type bucketMark struct {
-	at         time.Time
-	counts     lakeCounts
-	visibility visibilityMark
-	usage      usageMark
-	benchCPU   time.Duration
-}
-
-// bucketFigures describe a run in the time since a mark.
-type bucketFigures struct {
-	lakeCounts
-	visibilityFigures
-	usage
-	elapsed  time.Duration
-	benchCPU time.Duration // of this program, for all runs
-}
-
-func (r *bucketRun) mark() bucketMark {
-	return bucketMark{
-		at:         time.Now(),
-		counts:     r.lake.counts(),
-		visibility: r.lake.visible.mark(),
-		usage:      r.pipeline.mark(),
-		benchCPU:   process.CPU(os.Getpid()),
-	}
-}
-
-func (r *bucketRun) since(m bucketMark) bucketFigures {
-	return bucketFigures{
-		lakeCounts:        r.lake.counts().minus(m.counts),
-		visibilityFigures: r.lake.visible.since(m.visibility),
-		usage:             r.pipeline.since(m.usage),
-		elapsed:           time.Since(m.at),
-		benchCPU:          process.CPU(os.Getpid()) - m.benchCPU,
-	}
-}
-
-func (f bucketFigures) dollars() float64 { return f.store.DollarsPerMonth(f.elapsed) }
-
-func (f bucketFigures) percentOfCore(cpu time.Duration) float64 {
-	return 100 * cpu.Seconds() / f.elapsed.Seconds()
-}
-
-func (f bucketFigures) corePercent() float64 { return f.percentOfCore(f.cpu) }
-
-func (f bucketFigures) String() string {
-	return fmt.Sprintf("$%.0f, %d+%d commits, %d writes, %d reads, lag %.0f and %.0f s, %.1f %% CPU, %.0f MB, %d files",
-		f.dollars(), f.commits, f.allCommits-f.commits, f.store.Writes(), f.store.Reads(),
-		f.medianLag.Seconds(), f.worstLag.Seconds(), f.corePercent(), f.peakMB, f.mostFiles)
-}
 
 // judge returns a line with a figure, and with its limit unless that is 0.
 func judge(title string, value, limit float64) string {

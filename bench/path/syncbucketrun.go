@@ -34,9 +34,7 @@ type bucketRun struct {
 	pipeline *bucketPipeline
 }
 
-func (r *bucketRun) printf(format string, args ...any) {
-	fmt.Printf("%s %-21s %s\n", time.Now().Format(time.TimeOnly), r.name, fmt.Sprintf(format, args...))
-}
+func (r *bucketRun) printf(format string, args ...any) { printProgress(r.name, format, args...) }
 
 // load creates the tables, starts the pipeline, and waits until the lake has all rows.
 func (r *bucketRun) load() (err error) {
@@ -68,8 +66,9 @@ func (r *bucketRun) load() (err error) {
 		return err
 	}
 
-	r.printf("the first load: %.0f s, %d requests, %.0f MB of memory; processes %v, REST API %s, log %s", time.Since(began).Seconds(),
-		r.lake.counts().store.Total(), r.pipeline.since(usageMark{}).peakMB, r.pipeline.pids(), r.pipeline.client.Base, r.pipeline.log)
+	r.printf("the first load: %.0f s, %d requests, %.0f MB of memory; processes %v, REST API %s, log %s",
+		time.Since(began).Seconds(), r.lake.counts().store.Total(), r.pipeline.since(usageMark{}).peakMB,
+		r.pipeline.pids(), r.pipeline.client.Base, r.pipeline.log)
 	return r.lake.watcher.Err()
 }
 
@@ -132,7 +131,8 @@ func (r *bucketRun) watch(ctx context.Context) (bucketFigures, error) {
 	}
 	slices.Sort(moments)
 
-	minute, window := r.mark(), bucketMark{}
+	meter := lakeMeter{r.lake, r.pipeline.watchedProcess}
+	minute, window := meter.mark(), bucketMark{}
 	for _, at := range slices.Compact(moments) {
 		if !wait.Sleep(ctx, time.Until(began.Add(at))) {
 			return bucketFigures{}, ctx.Err()
@@ -141,17 +141,18 @@ func (r *bucketRun) watch(ctx context.Context) (bucketFigures, error) {
 			return bucketFigures{}, err
 		}
 
-		line := r.since(minute).String()
-		minute = r.mark()
+		line := meter.since(minute).String()
+		minute = meter.mark()
 		if at == windowStart {
 			window = minute
 		} else if at > windowStart {
-			soFar := r.since(window)
-			line += fmt.Sprintf(" | window: $%.0f, %.1f %%, lag %.0f s", soFar.dollars(), soFar.corePercent(), soFar.worstLag.Seconds())
+			soFar := meter.since(window)
+			line += fmt.Sprintf(" | window: $%.0f, %.1f %%, lag %.0f s",
+				soFar.dollars(), soFar.corePercent(), soFar.worstLag.Seconds())
 		}
 		r.printf("%4.1f min: %s | status: %s", at.Minutes(), line, r.pipeline.describeStatus())
 	}
-	return r.since(window), nil
+	return meter.since(window), nil
 }
 
 func (r *bucketRun) measureWait() error {

@@ -13,7 +13,7 @@ const (
 	smallTableRows         = 1000
 	largeTable             = "orders"
 
-	// versionColumn has the number of a row's last change. Changes are numbered from 1, and loaded rows have no higher value than 0.
+	// versionColumn has the number of a row's last change. Changes are numbered from 1. Loaded rows have at most 0.
 	versionColumn = "v"
 )
 
@@ -102,12 +102,13 @@ func (w bucketWorkload) createTables(database string, largeRows int) []string {
 	for i, table := range slices.Backward(w.tables()) { // parents come first
 		columns, values := "", ""
 		if i < w.children {
-			columns = fmt.Sprintf(", parent int, foreign key (parent) references %s (id) on delete cascade", smallTable(i+w.children))
+			columns = ", parent int, foreign key (parent) references " + smallTable(i+w.children) + " (id) on delete cascade"
 			values = ", i"
 		}
 		statements = append(statements,
 			fmt.Sprintf("create table %s (id int primary key, v int, s text, at timestamp(6) null%s)", table, columns),
-			fmt.Sprintf("insert into %s %s select i, -i, left(sha2(i, 256), 32), now(6)%s from n", table, numbers(smallTableRows), values))
+			fmt.Sprintf("insert into %s %s select i, -i, left(sha2(i, 256), 32), now(6)%s from n",
+				table, numbers(smallTableRows), values))
 	}
 	return statements
 }
@@ -138,7 +139,8 @@ type bucketChanges struct {
 // statements returns what the application does at one of its steps, which are numbered from 0.
 func (c *bucketChanges) statements(step int) []string {
 	if c.hasLargeTable() {
-		return []string{fmt.Sprintf("update %s set v = %d where id = %d", largeTable, c.visible.next(largeTable), recentID(c.largeRows))}
+		id := recentID(c.largeRows)
+		return []string{fmt.Sprintf("update %s set v = %d where id = %d", largeTable, c.visible.next(largeTable), id)}
 	}
 
 	statements := []string{c.updateSmallTable()}
@@ -178,6 +180,7 @@ func (c *bucketChanges) replaceParent(child int) []string {
 	return []string{
 		fmt.Sprintf("delete from %s where id = %d", parents, oldID),
 		fmt.Sprintf("insert into %s values (%d, %d, left(sha2(%[2]d, 256), 32), now(6))", parents, newID, c.visible.next(parents)),
-		fmt.Sprintf("insert into %s values (%d, %d, left(sha2(%[2]d, 256), 32), now(6), %[2]d)", children, newID, c.visible.next(children)),
+		fmt.Sprintf("insert into %s values (%d, %d, left(sha2(%[2]d, 256), 32), now(6), %[2]d)",
+			children, newID, c.visible.next(children)),
 	}
 }

@@ -405,12 +405,20 @@ from pyiceberg.catalog.sql import SqlCatalog
 
 catalog = SqlCatalog("fresh", uri="sqlite://", **options)
 catalog.create_namespace("shop")
-rows = __main__.db.execute("SELECT * FROM iceberg_scan('%s')" % location).to_arrow_table()
+rows = __main__.db.execute(location).to_arrow_table()
 table = catalog.create_table("shop.orders", rows.schema)
 table.append(rows)
 result = pyarrow.table({"metadata": [table.metadata_location]})
 del rows
 `
+
+// copyIntoIceberg writes the result of a query of DuckDB into a new table in a folder, and returns its metadata file.
+func copyIntoIceberg(store *testenv.MinIO, query, folder string) (string, error) {
+	return firstValue(testenv.RunLakeScript(copyWithPyIceberg, query, map[string]string{
+		"warehouse": "s3://lake/" + folder, "s3.endpoint": store.URL, "s3.region": "us-east-1",
+		"s3.access-key-id": store.AccessKey, "s3.secret-access-key": store.SecretKey,
+	}))
+}
 
 func (l *lakeSetup) measureQueries() {
 	var customerBytes []float64
@@ -444,10 +452,7 @@ func (b *lakeBench) printFiles() error {
 }
 
 func (b *lakeBench) measureScan() error {
-	fresh, err := testenv.RunLakeScript(copyWithPyIceberg, b.table(), map[string]string{
-		"warehouse": "s3://lake/fresh-" + b.name, "s3.endpoint": b.store.URL, "s3.region": "us-east-1",
-		"s3.access-key-id": b.store.AccessKey, "s3.secret-access-key": b.store.SecretKey,
-	})
+	fresh, err := copyIntoIceberg(b.store, "SELECT * FROM iceberg_scan('"+b.table()+"')", "fresh-"+b.name)
 	if err != nil {
 		return err
 	}
@@ -455,7 +460,7 @@ func (b *lakeBench) measureScan() error {
 
 	var seconds, cpu [2][]float64
 	for range 5 {
-		for i, table := range []string{b.table(), fresh.Rows[0][0]} {
+		for i, table := range []string{b.table(), fresh} {
 			result, err := testenv.DuckDB("SELECT max(COLUMNS(*)) FROM iceberg_scan('" + table + "')")
 			if err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 	"syscall"
@@ -47,7 +48,12 @@ type usage struct {
 
 // startWatched starts a command, with its output in the file log of a folder. The caller has to stop it.
 func startWatched(command *exec.Cmd, dir string) (*watchedProcess, error) {
-	p := &watchedProcess{command: command, log: filepath.Join(dir, "log"), done: make(chan struct{}), usages: map[int]processUsage{}}
+	p := &watchedProcess{
+		command: command,
+		log:     filepath.Join(dir, "log"),
+		done:    make(chan struct{}),
+		usages:  map[int]processUsage{},
+	}
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
@@ -120,8 +126,12 @@ func (p *watchedProcess) checkRunning() error {
 	return fmt.Errorf("%s has ended with %v: %s", filepath.Base(p.command.Path), p.command.ProcessState, p.tail())
 }
 
+var javaStackFrame = regexp.MustCompile(`(?m)^\s+at .*\n`)
+
+// tail returns the end of the output, without Java's stack traces.
 func (p *watchedProcess) tail() []byte {
 	log, _ := os.ReadFile(p.log) // it only explains an error
+	log = javaStackFrame.ReplaceAll(log, nil)
 	return log[max(0, len(log)-3000):]
 }
 
