@@ -51,7 +51,8 @@ func CostAdvice(target Side, config map[string]string, can *connectapi.Capabilit
 
 	var largest connectapi.TableStatus
 	for _, table := range target.Tables {
-		if cmp.Or(cmp.Compare(table.Commits.RewrittenBytes, largest.Commits.RewrittenBytes), cmp.Compare(largest.Table, table.Table)) > 0 {
+		bySize := cmp.Compare(table.Commits.RewrittenBytes, largest.Commits.RewrittenBytes)
+		if cmp.Or(bySize, cmp.Compare(largest.Table, table.Table)) > 0 {
 			largest = table
 		}
 	}
@@ -60,7 +61,8 @@ func CostAdvice(target Side, config map[string]string, can *connectapi.Capabilit
 		if !largest.Commits.IsPaced {
 			advice = append(advice, autoAdvice)
 		}
-		add(CodeLargeRewrites, fmt.Sprintf("the last commit of %s has rewritten %d MB of unchanged rows", largest.Table, bytes/1e6), advice...)
+		problem := fmt.Sprintf("the last commit of %s has rewritten %d MB of unchanged rows", largest.Table, bytes/1e6)
+		add(CodeLargeRewrites, problem, advice...)
 	}
 	return conditions
 }

@@ -102,7 +102,8 @@ func (u unlistedTables) add(t api.TableInTarget) {
 func (u unlistedTables) lines() (lines []string) {
 	for _, key := range slices.SortedFunc(maps.Keys(u), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		group := u[key]
-		line := fmt.Sprintf("%d %s in %s, with a lag of at most %s", group.count, key[1], key[0], pipelineclient.DescribeLag(group.lagMillis))
+		lag := pipelineclient.DescribeLag(group.lagMillis)
+		line := fmt.Sprintf("%d %s in %s, with a lag of at most %s", group.count, key[1], key[0], lag)
 		if group.intervalMillis > 0 {
 			line += " and commit intervals of at most " + describeInterval(group.intervalMillis)
 		}
