@@ -95,6 +95,9 @@ type TableCommits struct {
 	RewrittenBytes int64 // of unchanged rows, by the last commit; 0 if they were few
 }
 
+// HoldsBack reports whether a change may wait for much longer than a commit takes. [TableStatus.Taken] then covers those that wait.
+func (c TableCommits) HoldsBack() bool { return c.IsPaced || c.Interval > 10*time.Second }
+
 // TableFiles describes the files of a table, as a sink has last seen them. It is zero if the sink has not.
 type TableFiles struct {
 	DataFiles, DeleteFiles int64

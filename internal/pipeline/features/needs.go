@@ -3,6 +3,7 @@ package features
 import (
 	"maps"
 	"slices"
+	"time"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -136,6 +137,13 @@ var (
 		cause: ranges.cause, ofPlugin: true,
 	}
 )
+
+// longFreshness keeps a freshness that is close to the limit of the lag from the plugins that do not report their interval. Their
+// tables would count as behind.
+var longFreshness = plugin(ofTarget, func(t *Part) bool {
+	freshness, _ := pipelinefile.ParseFreshness(t.Target.Freshness) // 0 for auto
+	return freshness <= api.MaxHealthyLag-time.Minute || t.HasSetting(tablestream.FreshnessRulesKey)
+}).or("choose at most 4m, or upgrade the plugin {plugin}")
 
 func hasCursor(r api.TableRule) bool { return r.Cursor != "" }
 

@@ -258,7 +258,7 @@ var All = []*Feature{
 	},
 	{
 		Name: "freshness", Page: "pipelines/layouts.md", in: targetKey("freshness"),
-		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey)}, wants: []need{pipeline},
+		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey), longFreshness}, wants: []need{pipeline},
 	},
 	{
 		Name: "freshness: auto", Page: "pipelines/layouts.md", in: targetKey("freshness: auto"),

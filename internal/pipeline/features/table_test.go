@@ -5,8 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 func parse(t *testing.T, text string) api.Pipeline {
@@ -65,5 +67,26 @@ func TestANewKindOfSourceHasNoFeatureThatItDoesNotDeclare(t *testing.T) {
 	}
 	if p.Check() == nil { // which also looks up the key of each row
 		t.Error("documents are not refused")
+	}
+}
+
+func TestAReleasedPluginGetsNoFreshnessThatWouldCountAsLag(t *testing.T) {
+	settings, err := connectapi.ConfigOf[struct {
+		Freshness string `connect:"replica.freshness.ms,default=" doc:"Freshness."`
+	}]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	released := &plugins.ConnectorClass{}
+	released.Name, released.Sink, released.Config = "lake", true, settings
+	released.Capabilities = &connectapi.Capabilities{Endpoints: []connectapi.Endpoint{{Schemes: []string{"files"}}}}
+
+	for freshness, want := range map[string]bool{"4m": true, "5m": false} {
+		file := parse(t, `{name: p, source: {url: "mysql://a/b"}, targets: {t: {url: "files:///d", freshness: `+freshness+`}}}`)
+		p := Resolve(file, []*plugins.ConnectorClass{released})
+
+		if got := longFreshness.isMet(p, p.Targets[0]); got != want {
+			t.Errorf("a freshness of %s is accepted: %t", freshness, got)
+		}
 	}
 }

@@ -311,6 +311,8 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 		linger = min(linger, maxMarkLinger)
 	case r.Kind == tablestream.Changes && linger <= shortLinger:
 		linger = max(linger-time.Since(d.flushedAt), linger/10)
+	case t.replica.writer.shownCommits.HoldsBack():
+		d.showHeldChanges()
 	}
 
 	d.flushAt(t, time.Now().Add(linger))

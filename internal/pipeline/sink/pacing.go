@@ -24,7 +24,7 @@ type pacer struct {
 	traffic *traffic.Counter // may be nil
 
 	plannedAt  time.Time
-	shownBytes int // that were buffered when the status was last updated for their sake
+	shownBytes int // see showHeldChanges
 	writes     pace.Rate
 }
 
@@ -95,8 +95,8 @@ func (d *dispatcher) isPaced(t *topic) bool {
 	return d.pacer.decides(t.replica.writer.pace) && t.replica.writer.pace.IsWaiting()
 }
 
-// mayHoldBack reports whether nobody waits for a record that the table has taken. A source repeats its last barrier with each
-// definition that it sends.
+// mayHoldBack reports whether the commit of a record can wait. That is so for changes, and for a definition that only repeats a
+// barrier which the table has answered.
 func (w *tableWriter) mayHoldBack(r *tablestream.Record) bool {
 	isRepeat := r.Kind == tablestream.Describe && r.Ranges == nil && r.Scope == nil && w.table.state.Barrier == w.answeredBarrier()
 	return r.Kind == tablestream.Changes || isRepeat
@@ -108,8 +108,12 @@ func (d *dispatcher) schedulePaced(t *topic) {
 		d.flushAt(t, time.Now().Add(tablestream.MaxFreshness))
 		d.task.FlushAt(d.pacer.plannedAt.Add(planInterval))
 	}
+	d.showHeldChanges()
+}
 
-	// The worker has to know which records only wait, or it would take them for a backlog.
+// showHeldChanges updates the status whenever the buffers have grown by an eighth. The worker has to know which records only wait,
+// or it would take them for a backlog.
+func (d *dispatcher) showHeldChanges() {
 	const minGrowth = 16 << 10
 	d.pacer.shownBytes = min(d.pacer.shownBytes, d.memory.bufferedBytes)
 	if d.memory.bufferedBytes-d.pacer.shownBytes > max(d.pacer.shownBytes/8, minGrowth) {
@@ -145,12 +149,22 @@ func (d *dispatcher) followPlan() {
 
 func (d *dispatcher) plan(now time.Time) {
 	var tables []*pace.Table
+	partsOf := map[contract.Name][]*pace.Table{}
 	for _, t := range d.topicsInOrder() {
-		if t.replica != nil && d.pacer.decides(t.replica.writer.pace) {
-			tables = append(tables, t.replica.writer.pace)
+		if t.replica == nil || !d.pacer.decides(t.replica.writer.pace) {
+			continue
+		}
+
+		tables = append(tables, t.replica.writer.pace)
+		if name := t.replica.table.name; d.shared != nil {
+			name.Table, _ = tablestream.CutPartName(name.Table)
+			partsOf[name] = append(partsOf[name], t.replica.writer.pace)
 		}
 	}
 
 	d.pacer.plannedAt = now
 	d.pacer.planner.Plan(now, tables)
+	for _, parts := range partsOf {
+		pace.Align(parts)
+	}
 }

@@ -35,7 +35,7 @@ func (d *dispatcher) reviewStorage(now time.Time) {
 func (w *tableWriter) describeStorage(status *connectapi.TableStatus) {
 	status.Commits, status.Files = w.describeCommits(), w.describeFiles()
 	w.shownCommits, w.shownFiles = status.Commits, status.Files
-	if status.Commits.IsPaced && w.pace.IsWaiting() {
+	if status.Commits.HoldsBack() && w.pace != nil && w.pace.IsWaiting() {
 		status.Taken = w.table.state.Offset
 	}
 }

@@ -149,10 +149,22 @@ func (b Backlogs) holdBackTooMuch(f Flow, usage Usage) bool {
 
 // heldBackUntil returns the offset up to which a target has read the changes of a table and only waits to commit them, or 0.
 func (s Side) heldBackUntil(topic string) int64 {
-	if table := s.Tables[topic]; table.Commits.IsPaced {
+	if table := s.Tables[topic]; table.Commits.HoldsBack() {
 		return table.Taken
 	}
 	return 0
+}
+
+// HoldsBack reports whether some target lets changes wait to save commits, so that a barrier costs money.
+func (f Flow) HoldsBack() bool {
+	for _, target := range f.Targets {
+		for _, table := range target.Tables {
+			if table.Commits.HoldsBack() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Hold is like [Pace] for a flow that a user has paused. Its changes count toward the budget, and only those of mirrors are given up.

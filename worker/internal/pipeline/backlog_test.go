@@ -151,7 +151,7 @@ func TestTheLastRecordOfAnIgnoredTableIsKeptForTransactionalTargets(t *testing.T
 func TestChangesThatATargetHoldsBackAreCommittedBeforeTheyReachALimit(t *testing.T) {
 	w, b := newWorld(t, "b"), topicOf("b")
 	waiting := connectapi.TableStatus{Topic: b, State: connectapi.TableStreaming, Taken: 100}
-	waiting.Commits.IsPaced = true
+	waiting.Commits.Interval = time.Minute
 	w.sink("all").Tables = map[string]connectapi.TableStatus{b: waiting}
 
 	for name, backlogs := range map[string]Backlogs{

@@ -16,7 +16,7 @@ import (
 
 const (
 	firstResendDelay = time.Second
-	maxResendDelay   = 30 * time.Second
+	maxResendDelay   = 30 * time.Second     // unless a target holds changes back
 	timePerTable     = 5 * time.Millisecond // that is added, since a barrier makes each table commit
 	manyTables       = 100                  // with fewer, a barrier that is needed is sent at once
 
@@ -297,7 +297,11 @@ func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
 	}
 
 	s.sentAt, s.isSettled = now, false
-	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), maxResendDelay)
+	longest := maxResendDelay
+	if f.HoldsBack() { // while another target is away, each barrier would commit all tables of this one
+		longest = longestAutoInterval
+	}
+	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), longest)
 	s.postponeResend(f, now)
 	return tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: s.Barrier}
 }

@@ -277,6 +277,25 @@ func TestBarriersPassThoseOfALeaderWithAFasterClock(t *testing.T) {
 	}
 }
 
+func TestATargetThatIsAwayDoesNotMakeALakeCommitAllTheTime(t *testing.T) {
+	w := newWorld(t, "a")
+	w.run(time.Second)
+	lake := w.sink("all").Tables[topicOf("a")]
+	lake.Commits.IsPaced = true
+	w.sink("all").Tables[topicOf("a")] = lake
+
+	w.state, _ = Request(w.state, w.flow, w.now)
+	w.sent = 0
+	for range 3600 {
+		w.now = w.now.Add(time.Second)
+		w.control()
+	}
+
+	if w.sent < 12 || w.sent > 20 {
+		t.Errorf("a barrier without an answer is sent %d more times in an hour", w.sent)
+	}
+}
+
 func TestNamesWithDotsAreMatched(t *testing.T) {
 	for _, name := range []tablestream.Name{{Namespace: "a.b", Table: "c"}, {Namespace: "a", Table: "b.c"}, {Namespace: "Ä", Table: "x y"}} {
 		if got := (Flow{Prefix: "p"}).NameOf(connectapi.TableStatus{Topic: tablestream.TopicOf("p", name), Table: name.String()}); got != name {

@@ -36,6 +36,16 @@ func isAuto(config map[string]string) bool {
 	return budget > 0
 }
 
+// budgetOf returns the writes a minute at which all tasks of a sink aim with freshness: auto.
+func budgetOf(config map[string]string) float64 {
+	if !isAuto(config) {
+		return WriteBudget
+	}
+	budget, _ := strconv.Atoi(config[tablestream.WriteBudgetKey])
+	tasks, _ := strconv.Atoi(config["tasks.max"]) // 0 if it is not set
+	return float64(budget * max(tasks, 1))
+}
+
 // CostAdvice returns conditions about a target whose commits cost much more than they would with another setting.
 func CostAdvice(target Side, config map[string]string, can *connectapi.Capabilities) (conditions []api.ConditionGroup) {
 	add := func(code, problem string, advice ...string) {
@@ -102,7 +112,7 @@ func (f Forecast) planWrites(target string, config map[string]string, can *conne
 
 	interval := commitInterval(config, can)
 	fixed := ofRules + perMinute(others, interval)
-	auto := max(min(ofRules+perMinute(others, usualInterval), WriteBudget), ofRules+perMinute(others, longestAutoInterval))
+	auto := max(min(ofRules+perMinute(others, usualInterval), budgetOf(config)), ofRules+perMinute(others, longestAutoInterval))
 
 	planned := api.PlannedWrites{Target: target, Freshness: interval.String(), PerMinute: int64(math.Ceil(fixed))}
 	if isAuto(config) {

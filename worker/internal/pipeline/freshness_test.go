@@ -108,6 +108,7 @@ func TestAPlanCountsWritesAndSaysWhatWouldSaveMuch(t *testing.T) {
 		{keys: inBucket, tables: 5, want: "[{lake auto 240 []}]"},
 		{keys: inBucket, tables: 50, want: "[{lake auto 300 []}]"},
 		{keys: inBucket, tables: 500, want: "[{lake auto 800 []}]"},
+		{keys: inBucket + ", tasks: 2, config: {replica.writes.per.minute: 500}", tables: 50, want: "[{lake auto 1000 []}]"},
 		{keys: inBucket + ", freshness: 10s", tables: 5, want: "[{lake 10s 240 []}]"},
 		{keys: inBucket + ", config: {interval.ms: 30000}", tables: 50, want: "[{lake 30s 800 [With freshness: auto"},
 		{keys: inBucket, tables: 1, bytes: 1 << 30, want: "[{lake auto 48 [Use vectors]}]"},

@@ -49,7 +49,8 @@ func (p *Planner) NoteTraffic(now time.Time, writes int64) {
 	}
 
 	if p.isCharged {
-		const maxBurst = 4 // as a multiple of the most that counts. A larger one would count for minutes
+		// A burst of other writes, as in a load, is cut off, or it would lower the tables' budget for minutes.
+		const maxBurst = 4
 		rate := min(float64(max(writes-p.sampledWrites, 0))/span.Minutes(), maxBurst*maxBackgroundShare*p.budget)
 		p.background += (rate - p.background) * (1 - math.Exp(-span.Seconds()/smoothing.Seconds()))
 	}
@@ -136,6 +137,29 @@ func (p *Planner) Plan(now time.Time, tables []*Table) {
 	}
 	const slack = 0.8 // without it, commits that are spread out already would still move
 	p.spread(held, min(seconds(slack*60/commits), maxSpacing))
+}
+
+// Align follows a plan, and gives one interval and one time to the parts of a table that several servers share. Parts that are due
+// together share their commits.
+func Align(parts []*Table) {
+	var interval time.Duration
+	var first, due time.Time
+	for _, t := range parts {
+		interval = max(interval, t.interval)
+		if t.IsWaiting() && (first.IsZero() || t.firstChange.Before(first)) {
+			first = t.firstChange
+		}
+		if t.IsWaiting() && t.due.After(due) {
+			due = t.due
+		}
+	}
+
+	if latest := first.Add(interval); due.After(latest) {
+		due = latest
+	}
+	for _, t := range parts {
+		t.interval, t.due = interval, due
+	}
 }
 
 // fairShare returns the most writes a minute that each table may make, so that all of them stay within a budget.

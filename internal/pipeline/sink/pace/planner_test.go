@@ -263,3 +263,18 @@ func TestARateForgetsABurstAfterTenMinutes(t *testing.T) {
 		t.Errorf("the rate is %d at first, and %d at the end", early, late)
 	}
 }
+
+func TestThePartsOfATableAreDueTogetherWithinTheLongestInterval(t *testing.T) {
+	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
+	for costlyDue, want := range map[int]int{40: 40, 90: 60} {
+		cheap := &Table{changes: 1, firstChange: at(0), interval: minimum, due: at(10)}
+		costly := &Table{changes: 1, firstChange: at(30), interval: time.Minute, due: at(costlyDue)}
+		idle := &Table{interval: minimum, due: at(500)}
+
+		Align([]*Table{cheap, costly, idle})
+
+		if !cheap.Due().Equal(at(want)) || !costly.Due().Equal(at(want)) || cheap.Interval() != time.Minute {
+			t.Errorf("the parts are %+v and %+v, want both due after %d s", cheap, costly, want)
+		}
+	}
+}

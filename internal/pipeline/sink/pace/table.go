@@ -3,7 +3,8 @@ package pace
 import "time"
 
 const (
-	// A commit may write freeBytes, and its changed rows rowCopies times. Each bytesPerChange beyond that need a change.
+	// What a commit writes beyond freeBytes and rowCopies times its changed rows counts as rewritten. The table then waits until it
+	// has one change for each bytesPerChange of that.
 	freeBytes      = 2 << 20
 	rowCopies      = 2
 	bytesPerChange = 1 << 10

@@ -269,21 +269,50 @@ func TestTheNextCascadeRestsAsTheRepairAsksUnlessABarrierAwaitsIt(t *testing.T) 
 func TestOnlyCascadesThatReachDifferentTablesAreRepairedAtOnce(t *testing.T) {
 	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
 	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
-	key := func(table, parent TableID) ForeignKey {
-		return ForeignKey{Table: table, Parent: parent, Columns: []string{"p"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true}
-	}
-	q.SetForeignKeys([]ForeignKey{key(items, orders), key(parts, items), key(notes, orders)})
+	q.SetForeignKeys([]ForeignKey{deletingKey(items, orders), deletingKey(parts, items), deletingKey(notes, orders)})
 	for _, l := range slices.Concat(q.LinksFrom(orders)[:1], q.LinksFrom(items), q.LinksFrom(orders)[1:]) {
 		q.Add(l, Origin{}, tablescan.TupleOf([]byte("1")), false)
 	}
 
-	var taken []TableID
-	for c := q.Due(tables, 0, later); c != nil; c = q.Due(tables, 0, later) {
+	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []TableID{items, notes}) {
+		t.Errorf("the cascades into %v are taken", taken)
+	}
+}
+
+func TestLaterCascadesDoNotOvertakeOneThatWaitsForTheirTables(t *testing.T) {
+	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
+	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
+	q.SetForeignKeys([]ForeignKey{deletingKey(items, orders), deletingKey(parts, items), deletingKey(notes, items)})
+	for _, l := range []*Link{q.LinksFrom(items)[0], q.LinksFrom(orders)[0], q.LinksFrom(items)[1]} {
+		q.Add(l, Origin{}, tablescan.TupleOf([]byte("1")), false)
+	}
+
+	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []TableID{parts}) {
+		t.Errorf("the cascades into %v are taken", taken)
+	}
+}
+
+func TestWholeTablesAreVerifiedOneAtATime(t *testing.T) {
+	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
+	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
+	q.SetForeignKeys([]ForeignKey{deletingKey(items, orders), deletingKey(parts, orders), deletingKey(notes, orders)})
+	q.AddWhole(items, Origin{})
+	q.AddWhole(parts, Origin{})
+	q.Add(q.LinksFrom(orders)[2], Origin{}, tablescan.TupleOf([]byte("1")), false)
+
+	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []TableID{items, notes}) {
+		t.Errorf("the cascades into %v are taken", taken)
+	}
+}
+
+func deletingKey(table, parent TableID) ForeignKey {
+	return ForeignKey{Table: table, Parent: parent, Columns: []string{"p"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true}
+}
+
+func takeAllDue(q *Queue, tables Tables, now time.Time) (taken []TableID) {
+	for c := q.Due(tables, 0, now); c != nil; c = q.Due(tables, 0, now) {
 		q.Take(tables, c, &session{})
 		taken = append(taken, c.Table)
 	}
-
-	if !slices.Equal(taken, []TableID{items, notes}) {
-		t.Errorf("the cascades into %v are taken", taken)
-	}
+	return taken
 }

@@ -24,28 +24,35 @@ type Taker interface {
 
 // Due returns the cascade that the worker should take now, or nil. barrier is the last one that was sent. A cascade that reaches a
 // table which is being loaded into all its targets has to wait, since no target can be compared. So does one that reaches a table
-// which the repair of another may change.
+// which the repair of another may change, or for which an earlier one waits. Whole tables are verified one at a time.
 func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
-	var inRepair []TableID
+	reserved, isVerifying := map[TableID]bool{}, false
+	isReserved := func(l *Link) bool { return reserved[l.Table] }
+	reserve := func(c *Cascade) {
+		for _, l := range q.linksReachedBy(c) {
+			reserved[l.Table] = true
+		}
+	}
+
 	for _, c := range q.queue {
 		if c.taker != nil && c.taker.HasEnded() {
 			c.taker = nil
 		}
 		if c.taker != nil {
-			for _, l := range q.linksReachedBy(c) {
-				inRepair = append(inRepair, l.Table)
-			}
+			isVerifying = isVerifying || c.IsWhole()
+			reserve(c)
 		}
 	}
-	isInRepair := func(l *Link) bool { return slices.Contains(inRepair, l.Table) }
 
 	for _, c := range q.queue {
 		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= quietTime || now.Sub(c.queuedAt) >= maxLinger)
 		isAwaited := c.origin.barrier < barrier || c.origin.serial <= q.awaited
-		if !isRipe && !isAwaited || now.Sub(c.failedAt) < retryPause {
-			continue
-		}
-		if !slices.ContainsFunc(q.linksReachedBy(c), isInRepair) && !slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading) {
+		switch {
+		case !isRipe && !isAwaited, now.Sub(c.failedAt) < retryPause, isVerifying && c.IsWhole():
+		case slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading):
+		case slices.ContainsFunc(q.linksReachedBy(c), isReserved):
+			reserve(c)
+		default:
 			return c
 		}
 	}

@@ -26,6 +26,19 @@ type retentions struct {
 	topic  string
 	period time.Duration // 0: there is no limit
 	readAt time.Time
+
+	barrierAt time.Time // see needsBarrier
+}
+
+// needsBarrier reports whether the targets should commit the changes that they hold back, since the oldest has used up much of the
+// retention. That change may also wait for a target that is away, so the answer is yes at most five times in a period.
+func (r *retentions) needsBarrier(usedRatio float64, now time.Time) bool {
+	const maxUsedRatio, perPeriod = 0.4, 5
+	if usedRatio <= maxUsedRatio || now.Sub(r.barrierAt) < r.period/perPeriod {
+		return false
+	}
+	r.barrierAt = now
+	return true
 }
 
 // waitingBytes returns the size of the waiting changes of all flows. The caller holds s.mu.
@@ -125,8 +138,9 @@ func retentionOf(topic kadm.ResourceConfig) *kadm.Config {
 	return nil
 }
 
-// measureRetention compares the age of a flow's oldest waiting change with the retention of its topic on a Kafka cluster.
-func (s *flowSet) measureRetention(ctx context.Context, f *flow) {
+// measureRetention compares the age of a flow's oldest waiting change with the retention of its topic on a Kafka cluster. It
+// returns their ratio.
+func (s *flowSet) measureRetention(ctx context.Context, f *flow) (usedRatio float64) {
 	const minAge, rereadAfter = 10 * time.Second, time.Minute
 	s.mu.Lock()
 	topic, at := f.lags.Oldest()
@@ -147,6 +161,7 @@ func (s *flowSet) measureRetention(ctx context.Context, f *flow) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f.backlog = backlog
+	return backlog.UsedRatio
 }
 
 // readRetention returns for how long a topic keeps its records. It returns 0 if there is no limit, or if the cluster

@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -96,4 +97,19 @@ func TestOnAKafkaClusterTheRetentionIsTheBudget(t *testing.T) {
 		w.equal("used", fmt.Sprintf("%.1f", w.status().Backlog.UsedRatio), 0.5)
 		w.equal("first offset", w.firstOffset(), 0)
 	})
+}
+
+func TestHeldChangesAreCommittedBeforeKafkaDeletesThem(t *testing.T) {
+	r, began := retentions{period: time.Hour}, time.Now()
+
+	var minutes []int
+	for minute := range 60 { // the change stays, as if a target were away
+		if r.needsBarrier(float64(minute)/60, began.Add(time.Duration(minute)*time.Minute)) {
+			minutes = append(minutes, minute)
+		}
+	}
+
+	if !slices.Equal(minutes, []int{25, 37, 49}) {
+		t.Errorf("barriers are sent after %v minutes", minutes)
+	}
 }

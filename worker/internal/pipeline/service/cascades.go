@@ -34,7 +34,7 @@ func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline, server
 
 	v.runs.running.Go(func() {
 		defer v.runs.cascading.Delete(p.ID + server)
-		f := &cascadeFollower{verifier: v, server: server, places: make(chan struct{}, maxRepairs), readers: map[string]*localPipeline{}}
+		f := &cascadeFollower{verifier: v, server: server, slots: make(chan struct{}, maxRepairs), readers: map[string]*localPipeline{}}
 		defer f.closeIdleReaders(0)
 		defer f.repairs.Wait()
 
@@ -67,7 +67,7 @@ type cascadeFollower struct {
 	*verifier
 	server string
 
-	places  chan struct{} // has an element for each repair, and for the wait for the next cascade
+	slots   chan struct{} // has an element for each repair, and for the wait for the next cascade
 	repairs sync.WaitGroup
 
 	mu      sync.Mutex
@@ -78,17 +78,17 @@ type cascadeFollower struct {
 
 // startNextRepair waits for a cascade, and begins to repair it.
 func (f *cascadeFollower) startNextRepair(ctx context.Context, p topics.Pipeline) error {
-	f.places <- struct{}{}
+	f.slots <- struct{}{}
 	scanner, err := f.open(p).OpenSource(ctx)
 	if err != nil {
-		<-f.places
+		<-f.slots
 		f.closeIdleReaders(0)
 		return err
 	}
 	session := tablescan.Client{Scanner: scanner}
 	end := func() {
 		_ = session.Close(context.WithoutCancel(ctx)) // it has nothing to store
-		<-f.places
+		<-f.slots
 	}
 
 	cascade, err := f.awaitCascade(ctx, session)

@@ -126,8 +126,10 @@ func (s *flowSet) followBacklogs(ctx context.Context, f *flow, m members, isPaus
 
 	s.measureLags(ctx, f, flow, backlogs, began) // before records are deleted
 	if !s.hasBundledBroker {
-		s.measureRetention(ctx, f)
-		return nil
+		if used := s.measureRetention(ctx, f); !isPaused && flow.HoldsBack() && f.retentions.needsBarrier(used, began) {
+			_, err = s.requestBarrierFrom(ctx, m, 0)
+		}
+		return err
 	}
 
 	lifted := len(f.retentions.isLifted)
