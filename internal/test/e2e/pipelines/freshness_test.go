@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,11 +90,42 @@ func TestTablesInABucketWaitAsTheirFreshnessSaysUntilSomebodyNeedsThem(t *testin
 		t.Errorf("the plan is:\n%s", printed)
 	}
 
+	metrics := metricsOf(t, "http://"+p.running.Args[slices.Index(p.running.Args, "--rest-listen")+1])
+	for _, series := range []string{
+		`table_commit_interval_seconds\{[^}]*logs",target="poor"\} 3600`, `table_files\{kind="data"[^}]*logs",target="poor"\} [1-9]`,
+		`table_deleted_rows_ratio\{[^}]*target="poor"\} 0`, `table_maintained_timestamp_seconds\{[^}]*target="poor"\}`,
+		`store_requests_total\{kind="write"[^}]*target="auto"\} [1-9]`, `store_bytes_total\{kind="write"[^}]*target="fixed"\} [1-9]`,
+	} {
+		if !regexp.MustCompile("penstock_pipeline_" + series).MatchString(metrics) {
+			t.Errorf("the metrics lack %s", series)
+		}
+	}
+
 	db.exec("INSERT INTO logs VALUES (2)")
 	p.expectVerified()
 	db.exec("INSERT INTO logs VALUES (3)")
 	p.once()
 	p.expectVerified()
+}
+
+func TestATagAndACutoverCommitTheChangesThatWait(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, lake := newDatabase(t, postgres), newTarget(t, iceberg)
+	db.exec("CREATE TABLE logs (id INT PRIMARY KEY)", "INSERT INTO logs VALUES (1)")
+	p := newPipelineOf(t, db.url, postgres, lake, targetIn(newDatabase(t, postgres)))
+	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, targets: {lake: {url: "TARGET0", freshness: 1h}, copy: {url: "TARGET1"}}}`)
+	p.start()
+	p.awaitStreaming()
+
+	db.exec("INSERT INTO logs VALUES (2)")
+	if code, printed := p.run("pipeline", "tag", "shop", "first"); code != 0 {
+		t.Fatalf("tag has exited with %d: %s", code, printed)
+	}
+	expectEqual(db, lake)
+
+	db.exec("INSERT INTO logs VALUES (3)")
+	p.cutOver(0, "")
+	expectEqual(db, lake)
 }
 
 func TestRepairsOfCascadesWaitWithTheirTablesUntilSomebodyNeedsThem(t *testing.T) {
