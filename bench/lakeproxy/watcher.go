@@ -28,7 +28,7 @@ type Commit struct {
 	Snapshot int64  // the id of an Iceberg table's current snapshot
 	At       time.Time
 
-	Highest   int64 // the upper bound of the watched column in the table's data files, or 0 if that is higher
+	Highest   int64 // the upper bound of the watched column in the table's data files; at least 0
 	Files     int   // data files, delete files and deletion vectors
 	MostFiles int   // of one partition
 }

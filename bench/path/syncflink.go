@@ -32,6 +32,8 @@ func flinkSection(rows, _ int) error {
 	fmt.Printf("\n%d rows from MySQL into Iceberg on MinIO, with a REST catalog and %v for each request: "+
 		"each row is updated %d times at %d updates a second, and then once more in a backlog\n",
 		rows, storeDelay, turnovers, *turnoverRate)
+	fmt.Printf("Flink has a parallelism of %d and a heap of %s, and compacts after %d commits. Scans are not delayed\n",
+		*flinkParallelism, *flinkHeap, *flinkRewrites)
 	scanner := &lakeScanner{store: store}
 	var finished []*turnoverRun
 	for name := range strings.SplitSeq(*lakeWriters, ",") {
@@ -79,6 +81,7 @@ func printTurnovers(runs []*turnoverRun) {
 	number("steady: median lag, seconds", func(r *turnoverRun) float64 { return r.steady.medianLag.Seconds() })
 	number("steady: worst lag, seconds", func(r *turnoverRun) float64 { return r.steady.worstLag.Seconds() })
 	number("steady: most files", func(r *turnoverRun) float64 { return float64(r.steady.mostFiles) })
+	number("backlog: seconds, with up to 10 for a commit", func(r *turnoverRun) float64 { return r.backlog.elapsed.Seconds() })
 	costs("backlog", func(r *turnoverRun) turnoverPhase { return r.backlog })
 
 	line("scan of a fresh copy", func(r *turnoverRun) string { return r.freshScan.Round(time.Millisecond).String() })

@@ -192,9 +192,9 @@ func (r *turnoverRun) updateSteadily() error {
 	r.printf("steady: %v\n  requests: %v", r.steady, r.steady.store)
 
 	// Flink only logs a failure of its table maintenance. The figures would then be those of a writer without it.
-	const commitsWithMaintenance = 25
-	if r.steady.commits >= commitsWithMaintenance && r.steady.allCommits == r.steady.commits {
-		return fmt.Errorf("table maintenance has made no commit: %s", r.process.tail())
+	const commitsWithMaintenance = 20
+	if maintained := r.steady.allCommits - r.steady.commits; maintained < r.steady.commits/commitsWithMaintenance {
+		return fmt.Errorf("table maintenance has made only %d commits: %s", maintained, r.process.tail())
 	}
 	return nil
 }

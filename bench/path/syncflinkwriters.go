@@ -12,8 +12,8 @@ import (
 
 var (
 	flinkHeap        = flag.String("flink-heap", "2g", "the largest heap of Flink in the section sync-flink")
-	flinkParallelism = flag.Int("flink-parallelism", 1, "the parallelism of Flink's job in the section sync-flink")
-	flinkRewrites    = flag.Int("flink-rewrite-commits", 10, "after how many commits Flink compacts in the section sync-flink")
+	flinkParallelism = flag.Int("flink-parallelism", 2, "the parallelism of Flink's job in the section sync-flink")
+	flinkRewrites    = flag.Int("flink-rewrite-commits", 8, "after how many commits Flink compacts in the section sync-flink")
 )
 
 // lakeWriter copies the large table from MySQL into Iceberg, and commits every 10 seconds.

@@ -48,8 +48,12 @@ func newBucketPipeline(t *testing.T, tables, batchBytes int, rules string) *buck
 	p := &bucketPipeline{pipeline: newPipeline(t, b), bucket: b}
 	p.config.WritesPerMinute, p.config.FreshnessRules = 300, rules
 	p.restart()
+	p.loadTables(tables)
+	return p
+}
 
-	for i := range tables {
+func (p *bucketPipeline) loadTables(count int) {
+	for i := range count {
 		p.tables = append(p.tables, fmt.Sprint("t", i))
 		p.mark(p.tables[i], 1, tablestream.RangeMark{Step: tablestream.StepBegin})
 	}
@@ -60,7 +64,6 @@ func newBucketPipeline(t *testing.T, tables, batchBytes int, rules string) *buck
 	}
 	p.run()
 	p.run()
-	return p
 }
 
 // change inserts a row into some tables every two seconds, and returns the requests of that time.
@@ -146,6 +149,28 @@ func TestATableWaitsForTheFreshnessOfItsRuleUnlessItsBufferIsFull(t *testing.T) 
 			}
 		})
 	}
+}
+
+func TestALongIntervalOfALocalLakeShowsWhichChangesWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &bucketPipeline{pipeline: newPipeline(t, slowFolder{newLake()}), bucket: &bucket{}}
+		p.loadTables(1)
+
+		p.change(p.tables, 30*time.Minute)
+
+		if status := p.statusOf("t0"); status.Commits.Interval != time.Hour || status.Taken == 0 || status.Commits.IsPaced {
+			t.Errorf("the status is %+v", status)
+		}
+	})
+}
+
+// slowFolder is a lake that sends no requests, and commits once an hour.
+type slowFolder struct{ *committingMemory }
+
+func (f slowFolder) Traits() replica.Traits {
+	traits := f.committingMemory.Traits()
+	traits.Linger, traits.BatchBytes = time.Hour, 0
+	return traits
 }
 
 // The leader sends another barrier if a table takes its answer back, and that one would commit all tables.

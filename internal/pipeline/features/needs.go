@@ -3,8 +3,8 @@ package features
 import (
 	"maps"
 	"slices"
-	"time"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"

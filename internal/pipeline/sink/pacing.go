@@ -23,6 +23,8 @@ type pacer struct {
 	rules   []tablestream.FreshnessRule
 	traffic *traffic.Counter // may be nil
 
+	holdsBack bool // also without a plan
+
 	plannedAt  time.Time
 	shownBytes int // see showHeldChanges
 	writes     pace.Rate
@@ -33,16 +35,21 @@ func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
 	if err != nil {
 		return nil, connectapi.ConfigError(tablestream.FreshnessRulesKey, err)
 	}
-	return &pacer{planner: pace.NewPlanner(int(cfg.WritesPerMinute), traits.Linger), rules: rules, traffic: traits.Traffic}, nil
+	return &pacer{
+		planner:   pace.NewPlanner(int(cfg.WritesPerMinute), traits.Linger),
+		rules:     rules,
+		traffic:   traits.Traffic,
+		holdsBack: connectapi.TableCommits{Interval: traits.Linger}.HoldsBack(),
+	}, nil
 }
 
 // isCharged reports whether a target has sent requests to an object store.
 func isCharged(counter *traffic.Counter) bool { return counter.Usage() != traffic.Usage{} }
 
-// newTable returns the pace of a table, or nil if its commits neither cost anything nor have an interval of their own.
+// newTable returns the pace of a table, or nil if its commits neither cost anything nor have an interval that is long or its own.
 func (p *pacer) newTable(source contract.Name) *pace.Table {
 	fixed := tablestream.FreshnessOf(p.rules, source)
-	if fixed == 0 && p.traffic == nil {
+	if fixed == 0 && p.traffic == nil && !p.holdsBack {
 		return nil
 	}
 	return pace.NewTable(time.Now(), fixed)

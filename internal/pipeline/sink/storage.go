@@ -41,7 +41,7 @@ func (w *tableWriter) describeStorage(status *connectapi.TableStatus) {
 }
 
 func (w *tableWriter) describeCommits() (c connectapi.TableCommits) {
-	if w.traits.Traffic != nil || w.target.Maintainer != nil {
+	if w.pace != nil || w.target.Maintainer != nil {
 		c.Interval = w.traits.Linger
 	}
 	if w.pace == nil {

@@ -46,6 +46,7 @@ func (t *Table) maintain(ctx context.Context, v *Version) error {
 		if _, err := t.commit(ctx, func(e *Edit) error { return e.compact(ctx) }); err != nil {
 			return err
 		}
+		t.maintainedAt.Store(new(time.Now()))
 	}
 
 	if now := time.Now(); t.cleaning.noteCommit(now) {
@@ -53,6 +54,7 @@ func (t *Table) maintain(ctx context.Context, v *Version) error {
 			t.cleaning.commits = commitsPerClean // it is still needed
 			return err
 		}
+		t.maintainedAt.Store(new(time.Now()))
 	}
 	return nil
 }

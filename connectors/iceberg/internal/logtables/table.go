@@ -162,9 +162,7 @@ func (t *Table) Change(ctx context.Context, change func(*Edit) error) error {
 		return err
 	}
 
-	if err := t.maintain(ctx, committed); err == nil {
-		t.maintainedAt.Store(new(time.Now()))
-	} else if ctx.Err() == nil {
+	if err := t.maintain(ctx, committed); err != nil && ctx.Err() == nil {
 		t.warehouse.Log.Warn("table maintenance has failed, and will be tried again", "table", t.folder.URL(), "error", err)
 	}
 	return nil

@@ -170,8 +170,11 @@ func (f versionFolder) readMetadata(ctx context.Context, name string) (table.Met
 	if err != nil {
 		return nil, err
 	}
+	return parseMetadata(name, bytes.NewReader(text))
+}
 
-	var in io.Reader = bytes.NewReader(text)
+// parseMetadata reads a metadata file, which its name may mark as compressed.
+func parseMetadata(name string, in io.Reader) (_ table.Metadata, err error) {
 	if strings.HasSuffix(name, ".gz.metadata.json") {
 		if in, err = gzip.NewReader(in); err != nil {
 			return nil, err

@@ -44,5 +44,5 @@ func (t *Table) readMetadata(path string) (table.Metadata, error) {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	return table.ParseMetadata(file)
+	return parseMetadata(path, file)
 }

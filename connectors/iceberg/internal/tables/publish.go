@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
@@ -53,7 +54,7 @@ func (w *snapshotWriter) planPublication(ctx context.Context) error {
 // a resync must also repair a damaged table. It also leaves out the files of partition specs that the commit removes.
 func (w *snapshotWriter) overwrittenEntries() (map[manifestKind][]iceberg.ManifestEntry, error) {
 	manifests, err := w.manifests()
-	if errors.Is(err, objstore.ErrUnavailable) {
+	if mayPass(err) {
 		return nil, err
 	}
 	removedSpecs := w.SpecsToRemove(w.Schema())
@@ -67,7 +68,7 @@ func (w *snapshotWriter) overwrittenEntries() (map[manifestKind][]iceberg.Manife
 			if err == nil {
 				entry, err = w.withoutStatistics(entry)
 			}
-			if errors.Is(err, objstore.ErrUnavailable) {
+			if mayPass(err) {
 				return fmt.Errorf("reading %s: %w", m.FilePath(), err)
 			} else if err != nil {
 				break
@@ -84,6 +85,12 @@ func (w *snapshotWriter) overwrittenEntries() (map[manifestKind][]iceberg.Manife
 		}
 	}
 	return byKind, err
+}
+
+// mayPass reports whether an error of a read is about the store or the machine, and says nothing about the file.
+func mayPass(err error) bool {
+	_, isLocal := errors.AsType[*fs.PathError](err)
+	return errors.Is(err, objstore.ErrUnavailable) || errors.Is(err, objstore.ErrDenied) || isLocal && !errors.Is(err, fs.ErrNotExist)
 }
 
 // rebuild returns a builder that has only the required fields of a file.

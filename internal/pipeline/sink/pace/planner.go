@@ -140,8 +140,9 @@ func (p *Planner) Plan(now time.Time, tables []*Table) {
 }
 
 // Align follows a plan, and gives one interval and one time to the parts of a table that several servers share. Parts that are due
-// together share their commits.
+// together share their commits. A part with a fixed interval keeps that.
 func Align(parts []*Table) {
+	parts = slices.DeleteFunc(slices.Clone(parts), (*Table).IsFixed)
 	var interval time.Duration
 	var first, due time.Time
 	for _, t := range parts {

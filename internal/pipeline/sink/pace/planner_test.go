@@ -271,7 +271,7 @@ func TestThePartsOfATableAreDueTogetherWithinTheLongestInterval(t *testing.T) {
 		costly := &Table{changes: 1, firstChange: at(30), interval: time.Minute, due: at(costlyDue)}
 		idle := &Table{interval: minimum, due: at(500)}
 
-		Align([]*Table{cheap, costly, idle})
+		Align([]*Table{cheap, costly, idle, NewTable(start, time.Hour)})
 
 		if !cheap.Due().Equal(at(want)) || !costly.Due().Equal(at(want)) || cheap.Interval() != time.Minute {
 			t.Errorf("the parts are %+v and %+v, want both due after %d s", cheap, costly, want)

@@ -45,7 +45,7 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 	case r.lateFailure != nil:
 		r.outcome.Failure, r.outcome.Unchecked = r.lateFailure.Error(), slices.Compact(slices.Sorted(slices.Values(r.unchecked)))
 	default:
-		r.outcome.Reloads, r.outcome.RestMillis = r.findReloads(c), r.longestInterval().Milliseconds()
+		r.outcome.Reloads, r.outcome.RestMillis = r.findReloads(c), r.rest().Milliseconds()
 	}
 
 	hasEnded, err := session.EndCascade(ctx, r.outcome)
@@ -58,18 +58,35 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 	return err
 }
 
-// longestInterval returns for how long a target holds back the changes of a table that the cascade reaches, in order to save
-// commits. The barriers of a repair make all targets commit, so the next repair waits that long too.
-func (r *cascadeRepair) longestInterval() (longest time.Duration) {
+// rest returns for how long the next repair waits, since its barriers make all targets of its tables commit.
+func (r *cascadeRepair) rest() (longest time.Duration) {
 	flow, _ := r.pipeline.Observe()
 	for _, topic := range r.topicsFrom(0) {
-		for _, target := range flow.Targets {
-			if commits := target.Tables[topic].Commits; commits.IsPaced {
-				longest = max(longest, commits.Interval)
-			}
-		}
+		longest = max(longest, restFor(flow.Targets, topic))
 	}
 	return min(longest, maxRest)
+}
+
+// restFor returns the longest interval that auto or a rule gives a table in some target. The fixed interval of a whole target only
+// counts as far as it delays no other target.
+func restFor(targets []pipeline.Side, topic string) (paced time.Duration) {
+	var intervals []time.Duration
+	for _, target := range targets {
+		switch table, isKept := target.Tables[topic]; {
+		case !isKept:
+		case table.Commits.IsPaced:
+			paced = max(paced, table.Commits.Interval)
+		case table.Commits.HoldsBack():
+			intervals = append(intervals, table.Commits.Interval)
+		default:
+			intervals = append(intervals, 0)
+		}
+	}
+
+	if len(intervals) == 0 {
+		return paced
+	}
+	return max(paced, slices.Min(intervals))
 }
 
 // findReloads returns the histories of each table that the repair may have missed. A history can't be read, so it gets the rows
