@@ -9,7 +9,12 @@ import (
 	"time"
 )
 
-const minPercent, maxPercent = 40, 100
+const (
+	minPercent, maxPercent = 40, 100
+
+	// minGrowth counts for small heaps. The Avro library allocates a megabyte for each manifest, so that busy tables cause many collections.
+	minGrowth = 64 << 20
+)
 
 // Start lets the heap grow between two collections by about as much as a collection has to scan, unless GOGC is set.
 //
@@ -29,7 +34,7 @@ var start = sync.OnceFunc(func() {
 		present := minPercent
 		for range time.Tick(2 * time.Second) {
 			metrics.Read(samples)
-			share := int(100 * samples[0].Value.Uint64() / max(samples[1].Value.Uint64(), 1))
+			share := int(100 * max(samples[0].Value.Uint64(), minGrowth) / max(samples[1].Value.Uint64(), 1))
 			if wanted := min(max(share/step*step, minPercent), maxPercent); wanted != present {
 				debug.SetGCPercent(wanted)
 				present = wanted

@@ -66,7 +66,7 @@ func (t *Table) Contents(ctx context.Context) (*Contents, error) {
 	}
 	files := make([][]*File, len(list))
 	err = forEach(list, func(i int, m iceberg.ManifestFile) (err error) {
-		isRead := false
+		var isRead bool
 		if files[i], isRead = earlier.manifests[manifestIDOf(m)]; !isRead {
 			files[i], err = t.readManifest(m)
 		}
