@@ -90,7 +90,10 @@ func (c *Clients) Open(ctx context.Context, l objstore.Location, p Properties) (
 		if err != nil {
 			return filestore.Bucket{}, err
 		}
-		c.transport, c.counted = transport, traffic.NewTransport(transport, &c.traffic)
+		c.transport = transport
+	}
+	if c.counted == nil {
+		c.counted = traffic.NewTransport(c.transport, &c.traffic)
 	}
 
 	o.Transport = c.counted
