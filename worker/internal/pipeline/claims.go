@@ -3,6 +3,7 @@ package pipeline
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"time"
 
@@ -30,4 +31,30 @@ func Claims(before, file api.Pipeline, connectors map[string]map[string]string, 
 		}
 	}
 	return claims
+}
+
+// RenameWarnings returns a warning for each target that an edit seems to rename: it is new, and has the URL of a target that is
+// removed. The tables there belong to the former name. Both files must be masked alike.
+func RenameWarnings(before, after api.Pipeline) (warnings []api.PlanMessage) {
+	for _, name := range pipelinefile.TargetNames(after) {
+		target := after.Targets[name]
+		if _, isOld := before.Targets[name]; isOld || pipelinefile.GetsEvents(target) {
+			continue
+		}
+
+		for _, former := range pipelinefile.TargetNames(before) {
+			if _, stays := after.Targets[former]; stays || before.Targets[former].URL != target.URL {
+				continue
+			}
+
+			effect := "pause. Keep the name %s, or set adopt: true to have them resynced"
+			if len(target.Adopt) > 0 {
+				effect = "are resynced if adopt names them, and pause otherwise. To avoid that, keep the name %s"
+			}
+			const format = "it looks like target %[1]s under a new name. The tables that %[1]s has made belong to that name, so they "
+			message := fmt.Sprintf(format, former) + fmt.Sprintf(effect, former)
+			warnings = append(warnings, api.PlanMessage{Subject: name, Message: message})
+		}
+	}
+	return warnings
 }

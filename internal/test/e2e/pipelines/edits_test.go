@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -32,6 +33,24 @@ func TestATargetWithAListOfTablesFollowsANewName(t *testing.T) {
 	expectRows(t, mirror, "SELECT name FROM sqlite_schema WHERE name LIKE 'c%'", "clients")
 	expectRows(t, mirror, "SELECT id FROM clients", "3")
 	expectRows(t, history, "SELECT DISTINCT id FROM clients WHERE id > 0 ORDER BY id", "1 2 3")
+}
+
+func TestThePlanWarnsOfARenamedTarget(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY)")
+	s := startServer(db)
+	s.addSQLite("copy", "")
+	s.apply()
+	s.awaitBarrier()
+
+	s.file.Targets = map[string]api.PipelineTarget{"renamed": s.file.Targets["copy"]}
+	plan, err := s.Client().PlanPipeline(t.Context(), s.file)
+
+	must(t, err)
+	if !strings.Contains(fmt.Sprint(plan.Warnings), "target copy under a new name") || plan.IsOK {
+		t.Errorf("the plan has the warnings %v, and IsOK is %t", plan.Warnings, plan.IsOK)
+	}
 }
 
 func (s *server) listTables(target string, names ...string) {

@@ -388,7 +388,7 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 	}
 
 	warnings = e.resolve(after.File).Warnings().Texts()
-	for _, warning := range append(found, e.warnOfRemovals(before, after)...) {
+	for _, warning := range slices.Concat(found, e.warnOfRemovals(before, after), pipeline.RenameWarnings(before.File, after.File)) {
 		server, _ := pipelinefile.ServerOf(after.File, warning.Subject) // as the status names it
 		warnings = append(warnings, cmp.Or(server, warning.Subject)+": "+warning.Message)
 	}

@@ -41,6 +41,18 @@ func TestColumnsCanBeHiddenWhileATargetIsUnreachable(t *testing.T) {
 	})
 }
 
+func TestARenamedTargetGetsAWarning(t *testing.T) {
+	withShop(t, func(w *world) {
+		const warning = "it looks like target b under a new name"
+		renamed := shopWith(" b:", " c:")
+
+		w.contains(must(w.apply(renamed)).Warnings, "c: "+warning)
+
+		w.equal("warnings for the same file", must(w.apply(renamed)).Warnings, "[]")
+		w.equal("warnings for another database", must(w.apply(shopWith(" b:", " d:", "sql://b", "sql://d"))).Warnings, "[]")
+	})
+}
+
 func TestARefusedFileStoresNothing(t *testing.T) {
 	withShop(t, func(w *world) {
 		w.putConnector("shop.c", settings{"name": "shop.c"})

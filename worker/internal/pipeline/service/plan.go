@@ -40,7 +40,8 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	}
 	if err == nil {
 		plan.Problems, plan.Warnings, err = e.examine(ctx, before, after)
-		plan.Warnings = slices.Concat(e.resolve(file).Warnings().Messages(), plan.Warnings, e.warnOfRemovals(before, after))
+		plan.Warnings = slices.Concat(e.resolve(file).Warnings().Messages(), plan.Warnings, e.warnOfRemovals(before, after),
+			pipeline.RenameWarnings(before.File, after.File))
 	}
 	if errs.KindOf(err) == errs.Invalid {
 		plan.Problems = problemsIn(err)
