@@ -109,6 +109,52 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 	})
 }
 
+func TestStatementsCauseALoadOnlyIfTheyMayHaveChangedValues(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		const strict, lax = "SET sql_mode = 'STRICT_TRANS_TABLES'; ", "SET sql_mode = ''; "
+		const latin1 = "(id int PRIMARY KEY, v tinytext, c char(2), e enum('x')) CHARSET latin1"
+		const latin1Row = "(1, REPEAT(_latin1 x'80', 255), _latin1 x'81e9', 'x')"
+		const numbers, partitions = "(id int PRIMARY KEY, v int)", " PARTITION BY LIST (id) (PARTITION p VALUES IN (1), " +
+			"PARTITION q VALUES IN (2))"
+		cases := []struct {
+			columns, row, change string
+			loads                int
+			needsMariaDB         bool
+		}{
+			{numbers, "(1, 1)", lax + "ALTER TABLE %s MODIFY v bigint", 1, false},
+			{numbers, "(1, 1)", strict + "ALTER TABLE %s MODIFY v int NOT NULL", 1, false},
+			{numbers, "(1, NULL)", lax + "ALTER TABLE %s MODIFY v int NOT NULL", 2, false},
+			{numbers, "(1, NULL)", strict + "ALTER IGNORE TABLE %s MODIFY v int NOT NULL", 2, true},
+			{numbers, "(1, NULL)", strict + "SET STATEMENT sql_mode = '' FOR ALTER TABLE %s MODIFY v int NOT NULL", 2, true},
+			{latin1, latin1Row, lax + "ALTER TABLE %s CONVERT TO CHARACTER SET utf8mb4", 1, false},
+			{latin1, latin1Row, lax + "ALTER TABLE %s MODIFY v tinytext CHARSET utf8mb4", 2, false},
+			{latin1, latin1Row, lax + "ALTER TABLE %s CONVERT TO CHARACTER SET ascii", 2, false},
+			{"(id varchar(9) PRIMARY KEY, v text) CHARSET utf8mb3", "('é', '€')", lax + "ALTER TABLE %s CONVERT TO CHARSET utf8mb4", 1, false},
+			{"(id int PRIMARY KEY, v varchar(1), g int AS (LENGTH(v)) STORED) CHARSET latin1", "(1, 'é', DEFAULT)",
+				lax + "ALTER TABLE %s CONVERT TO CHARSET utf8mb4", 2, false},
+			{numbers + partitions, "(1, 1)", "ALTER TABLE %s DROP PARTITION IF EXISTS absent", 1, true},
+			{numbers + partitions, "(1, 1)", "ALTER TABLE %s DROP PARTITION IF EXISTS absent, p", 2, true},
+		}
+		var setup, changes []string
+		for i, c := range cases {
+			setup = append(setup, fmt.Sprintf("CREATE TABLE t%d %s", i, c.columns), fmt.Sprintf("INSERT INTO t%d VALUES %s", i, c.row))
+			if c.needsMariaDB && f.Server.Flavor != mysqltest.MariaDB {
+				cases[i].loads = 1
+			} else {
+				changes = append(changes, strings.Split(fmt.Sprintf(c.change, fmt.Sprint("t", i)), "; ")...)
+			}
+		}
+		r := f.replicate("", setup...)
+
+		r.apply(changes...)
+
+		for i, c := range cases {
+			r.wantEqual(fmt.Sprint("t", i))
+			r.WantLoads(fmt.Sprint("t", i), c.loads)
+		}
+	})
+}
+
 // A command that waits for all tables would take an empty list for success.
 func TestReplicasAreNotListedBeforeTheyAreKnown(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {

@@ -71,7 +71,21 @@ func (t *task) lookAt(conn *server.Conn, isDue func(oid uint32) bool) (*look, er
 	if err != nil {
 		return nil, err
 	}
-	return t.lookAtSurvey(conn, c, isDue)
+	l, err := t.lookAtSurvey(conn, c, isDue)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, table := range l.changed {
+		if len(table.Partitions) == 0 {
+			continue
+		}
+		known, _ := t.replicas.Known(table.Table.ID, table.Table.OID)
+		if err := table.ProbePartitions(conn, known); err != nil {
+			return nil, fmt.Errorf("looking at the partitions of table %s: %w", table.Table.ID, err)
+		}
+	}
+	return l, nil
 }
 
 // lookAtSurvey is lookAt for the tables of a survey.

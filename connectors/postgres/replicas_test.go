@@ -92,6 +92,8 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 		{"ALTER TABLE t ADD k text DEFAULT repeat('long', 100)", true},
 		{"ALTER TABLE t ADD g int DEFAULT random() * 100", true},
 		{"ALTER TABLE t ALTER f TYPE int USING f + id", true},
+		{"ALTER TABLE t ALTER f TYPE bigint USING f + 1", true},
+		{"ALTER TABLE t ALTER g TYPE bigint", true}, // the catalog does not show whether it had a USING
 		{"ALTER TABLE t DROP g, ADD g int", true},
 		{"TRUNCATE t", false},
 		{"ALTER TABLE t REPLICA IDENTITY FULL, DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id) DEFERRABLE", true},
@@ -101,6 +103,60 @@ func TestReplicasFollowSchemaChanges(t *testing.T) {
 		r.apply(step.sql)
 		r.wantEqual("t")
 		r.apply("INSERT INTO t (id, a) SELECT coalesce(max(id), 0) + 1, 'new' FROM t", "UPDATE t SET n = id")
+
+		if r.wantEqual("t"); step.needsLoad {
+			loads++
+		}
+		r.WantLoads("t", loads)
+	}
+}
+
+func TestIndexesCauseALoadOnlyIfTheKeyMayHaveBeenRepeated(t *testing.T) {
+	r := replicate(t, nil, "CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)", "INSERT INTO t VALUES (1, 1), (2, 2)")
+
+	for _, sql := range []string{
+		"ALTER TABLE t REPLICA IDENTITY FULL",
+		"REINDEX TABLE CONCURRENTLY t",
+		"CREATE UNIQUE INDEX CONCURRENTLY other ON t (v)",
+		"DROP INDEX other",
+	} {
+		t.Log(sql)
+		r.apply(sql)
+		r.apply("UPDATE t SET v = v + 10")
+		r.wantEqual("t")
+		r.WantLoads("t", 1)
+	}
+
+	r.applyWhileDown("ALTER TABLE t DROP CONSTRAINT t_pkey", "INSERT INTO t VALUES (1, 0)", "DELETE FROM t WHERE v = 0",
+		"ALTER TABLE t ADD PRIMARY KEY (id)")
+	r.wantEqual("t")
+	r.WantLoads("t", 2)
+}
+
+func TestPartitionsCauseALoadOnlyIfTheirRowsMayHaveChanged(t *testing.T) {
+	r := replicate(t, nil, "CREATE TABLE t (id int, land text, v int, PRIMARY KEY (id, land)) PARTITION BY LIST (land)",
+		"CREATE TABLE a PARTITION OF t FOR VALUES IN ('a')", "CREATE TABLE b PARTITION OF t FOR VALUES IN ('b')",
+		"INSERT INTO t VALUES (1, 'a', 1), (2, 'a', 2), (3, 'b', 3)")
+	attach := func(name string) string {
+		return fmt.Sprintf("ALTER TABLE t ATTACH PARTITION %s FOR VALUES IN ('%[1]s')", name)
+	}
+	loads := 1
+
+	for _, step := range []struct {
+		statements []string
+		needsLoad  bool
+	}{
+		{[]string{"VACUUM FULL t"}, false},
+		{[]string{"CREATE TABLE c (LIKE t)", attach("c")}, false},
+		{[]string{"INSERT INTO t VALUES (4, 'c', 4)"}, false},
+		{[]string{"TRUNCATE a", "INSERT INTO t VALUES (5, 'a', 5)", "VACUUM FULL t"}, true},
+		{[]string{"ALTER TABLE t ALTER v TYPE int USING v + 1", "VACUUM FULL t"}, true},
+		{[]string{"ALTER TABLE t ADD w int DEFAULT 7", "VACUUM FULL t"}, true},
+		{[]string{"CREATE TABLE d (LIKE t); INSERT INTO d VALUES (6, 'd'); " + attach("d")}, true},
+		{[]string{"CREATE TABLE e (LIKE t)", attach("e"), "INSERT INTO t VALUES (7, 'e')", "TRUNCATE e"}, true},
+	} {
+		t.Log(step.statements)
+		r.applyWhileDown(step.statements...)
 
 		if r.wantEqual("t"); step.needsLoad {
 			loads++

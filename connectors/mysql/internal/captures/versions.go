@@ -3,6 +3,7 @@ package captures
 import (
 	"fmt"
 	"hash/fnv"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -44,7 +45,7 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 		column := cdc.ColumnVersion{Name: now.Name}
 		if i >= 0 && !slices.Contains(taken, origin) {
 			column.ID, taken = known.Columns[i].ID, append(taken, origin)
-			v.IsRewritten = v.IsRewritten || a != nil && !holdsSameValues(a.Before.Columns[a.Before.Column(origin)], now)
+			v.IsRewritten = v.IsRewritten || a != nil && !a.keepsValuesOf(origin, now)
 		} else {
 			last++
 			column.ID = strconv.Itoa(last)
@@ -111,6 +112,43 @@ func (a *Alteration) rewritesAll(after *schema.Table) bool {
 	}
 	hasOtherEngine := after.Engine != a.Before.Engine && after.Engine != "innodb"
 	return a.Statement.ComputesValues(a.Before) || hasOtherEngine || isVersioned(after) != isVersioned(a.Before)
+}
+
+// keepsValuesOf reports whether the statement is known to have left all values of a column as they are. Unlike holdsSameValues,
+// it relies on the server having altered the table itself.
+func (a *Alteration) keepsValuesOf(origin string, now schema.Column) bool {
+	old := a.Before.Columns[a.Before.Column(origin)]
+
+	// In strict mode, the statement has failed if there was a null. But a null in a TIMESTAMP becomes the present time.
+	if a.Statement.IsStrictFor(a.Before) && now.Type != "timestamp" && !now.IsAutoIncrement {
+		old.IsNullable = false
+	}
+
+	// A generated column may show the bytes of a text.
+	hasGenerated := slices.ContainsFunc(a.Before.Columns, func(c schema.Column) bool { return c.IsGenerated })
+	if !hasGenerated && holdsSameCharacters(old, now) {
+		old.Charset = now.Charset
+	}
+	return holdsSameValues(old, now)
+}
+
+// growthInUTF8MB4 has the character sets all of whose characters utf8mb4 has, and by how many times their bytes may grow.
+var growthInUTF8MB4 = map[string]int{"utf8mb3": 1, "latin1": 3}
+
+// holdsSameCharacters reports whether a column is converted to utf8mb4, and a type that counts bytes has room for the longer texts.
+func holdsSameCharacters(old, now schema.Column) bool {
+	growth := growthInUTF8MB4[old.Charset]
+	if growth == 0 || now.Charset != "utf8mb4" {
+		return false
+	}
+
+	switch {
+	case growth == 1, !strings.HasSuffix(now.Type, "text"), now.Type == "longtext": // no value has more than 1 GiB
+		return true
+	case old.Type == "varchar":
+		return now.Type == "mediumtext" || growth*old.Length <= math.MaxUint16
+	}
+	return isLongerType(old.Type, now.Type)
 }
 
 var integerTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint"}

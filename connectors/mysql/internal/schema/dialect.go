@@ -30,6 +30,8 @@ const (
 	modeMSSQL              = 1 << 10
 	modeMaxDB              = 1 << 12
 	modeNoBackslashEscapes = 1 << 20
+	modeStrictTransTables  = 1 << 21
+	modeStrictAllTables    = 1 << 22
 	modePadChar            = 1 << 31
 	modeEmptyStringIsNull  = 1 << 32 // only in MariaDB
 )

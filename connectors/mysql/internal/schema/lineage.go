@@ -98,6 +98,13 @@ func (s *Statement) ComputesValues(before *Table) bool {
 	})
 }
 
+// IsStrictFor reports whether an ALTER TABLE fails at a value that does not fit the table, instead of replacing that value.
+func (s *Statement) IsStrictFor(t *Table) bool {
+	mode := s.session.SQLMode
+	isStrict := mode&modeStrictAllTables != 0 || mode&modeStrictTransTables != 0 && t.IsTransactional()
+	return isStrict && !s.hasOwnSettings && !s.DropsRows // as with ALTER IGNORE
+}
+
 // alteration returns what an ALTER TABLE does. It is empty for other statements.
 func (s *Statement) alteration() *alteration {
 	for _, operation := range s.operations {

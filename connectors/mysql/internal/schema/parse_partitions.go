@@ -47,7 +47,7 @@ func (p *parser) partitioning() *Partitioning {
 func (p *parser) partitionClause() *partitionClause {
 	c := &partitionClause{}
 	readNames := func() {
-		p.accept("IF EXISTS")
+		c.ifExists = p.accept("IF EXISTS")
 		p.list(func() { c.named = append(c.named, p.name()) })
 	}
 

@@ -9,6 +9,7 @@ import (
 // anyStatement reads a statement as far as it matters, and returns its kind.
 func (p *parser) anyStatement() Kind {
 	for p.accept("SET STATEMENT") {
+		p.statement.hasOwnSettings = true
 		p.skipUntil("FOR")
 		p.expect("FOR")
 	}

@@ -33,6 +33,7 @@ type partitionClause struct {
 	replacement *Partitioning // nil if the bounds are not known
 
 	named       []string // the existing partitions whose rows may change
+	ifExists    bool
 	keepsNamed  bool
 	added       []Partition
 	reorganizes bool // the added partitions get the rows of the named ones
@@ -42,6 +43,11 @@ type partitionClause struct {
 
 func (p *Partitioning) indexOf(name string) int {
 	return slices.IndexFunc(p.Partitions, func(part Partition) bool { return isSameName(part.Name, name) })
+}
+
+// namedBy returns the partitions that a clause names, without those that its IF EXISTS skips.
+func (p *Partitioning) namedBy(c *partitionClause) []string {
+	return slices.DeleteFunc(slices.Clone(c.named), func(name string) bool { return c.ifExists && p.indexOf(name) < 0 })
 }
 
 // after returns the partitioning after a clause, or nil if that is not known. Both may be nil.
@@ -55,7 +61,7 @@ func (p *Partitioning) after(c *partitionClause) *Partitioning {
 
 	next, at := *p, len(p.Partitions)
 	next.Partitions = slices.Clone(p.Partitions)
-	for _, name := range c.named {
+	for _, name := range p.namedBy(c) {
 		if at = next.indexOf(name); at < 0 {
 			return nil
 		}
@@ -141,7 +147,7 @@ func (s *Statement) ReplacedValues(old *Table) (all tablestream.Values, areKnown
 		return all, false
 	}
 
-	for _, name := range c.named {
+	for _, name := range before.namedBy(c) {
 		v, isKnown := before.valuesOf(name)
 		if !isKnown {
 			return all, false

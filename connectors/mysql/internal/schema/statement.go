@@ -48,14 +48,15 @@ type Statement struct {
 	createdTemporary []TableID
 	droppedTemporary []TableID
 
-	dialect       Dialect
-	session       Session
-	operations    []operation
-	dropsDatabase bool
-	partitions    *partitionClause // nil if it has none
-	keepsColumns  bool             // ALTER TABLE that is only about partitions or storage
-	err           error            // why a Definition is unreadable
-	mentions      map[string]bool  // all names in an unreadable Definition whose Tables may be incomplete
+	dialect        Dialect
+	session        Session
+	operations     []operation
+	dropsDatabase  bool
+	hasOwnSettings bool             // it begins with SET STATEMENT, so it may not have run with the settings of its session
+	partitions     *partitionClause // nil if it has none
+	keepsColumns   bool             // ALTER TABLE that is only about partitions or storage
+	err            error            // why a Definition is unreadable
+	mentions       map[string]bool  // all names in an unreadable Definition whose Tables may be incomplete
 }
 
 // Parse reads a statement in UTF-8. If it is a Definition that cannot be read, [Catalog.Apply] returns the error.

@@ -18,6 +18,10 @@ type Definition struct {
 	HasPrimaryKey   bool
 	IsKeyDeferrable bool
 
+	// KeyGuards has the OIDs of the indexes that keep ImmediateKey unique, and of their constraints. REINDEX CONCURRENTLY
+	// replaces an index, but keeps its constraint.
+	KeyGuards []uint32
+
 	// ComputesGenerated is set by the caller if it adds generated columns that the stream lacks. See [Generator].
 	ComputesGenerated bool
 }
@@ -68,7 +72,9 @@ ORDER BY a.attrelid, a.attnum`
 
 const keysQuery = `
 SELECT i.indrelid, array_to_string((i.indkey::int2[])[0:i.indnkeyatts - 1], ' '), i.indisprimary,
-	CASE t.relreplident WHEN 'd' THEN i.indisprimary AND i.indimmediate WHEN 'i' THEN i.indisreplident END, NOT i.indimmediate
+	CASE t.relreplident WHEN 'd' THEN i.indisprimary AND i.indimmediate WHEN 'i' THEN i.indisreplident END, NOT i.indimmediate,
+	concat_ws(' ', i.indexrelid, (
+		SELECT min(oid::int8) FROM pg_constraint WHERE conrelid = i.indrelid AND conindid = i.indexrelid AND contype IN ('p', 'u')))
 FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid JOIN pg_class t ON t.oid = i.indrelid
 WHERE i.indrelid IN (%s) AND ` + isUsableKey + `
 ORDER BY i.indrelid, i.indisprimary DESC, r.relname`
@@ -142,6 +148,11 @@ func (c *Conn) readKeys(definitions map[uint32]*Definition, oids string) error {
 		}
 		if d.ImmediateKey == nil && !isDeferrable {
 			d.ImmediateKey = key
+		}
+		if !isDeferrable && slices.Equal(key, d.ImmediateKey) {
+			for _, oid := range f.numbers() {
+				d.KeyGuards = append(d.KeyGuards, uint32(oid))
+			}
 		}
 		if isIdentity {
 			d.IdentityKey = key

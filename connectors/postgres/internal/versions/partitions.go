@@ -118,6 +118,33 @@ func (n Note) BoundsOf(partition uint32) *tablestream.Scope {
 	return cmp.Or(n.Bounds[partition], &tablestream.Scope{})
 }
 
+// ProbePartitions sets Horizon and Intact. conn must be in the transaction of the look.
+//
+// The catalog does not tell VACUUM FULL from TRUNCATE, nor whether a table had rows when it was attached. The partition itself may.
+// TRUNCATE removes all rows, and ALTER TABLE writes them again, so neither has happened if a row is older than the last look.
+func (c *Catalog) ProbePartitions(conn *server.Conn, known cdc.Version) (err error) {
+	before := NoteOf(known)
+	c.Intact = map[uint32]bool{}
+	for _, partition := range c.Table.WithPartitions()[1:] {
+		oid, storage := partition.OID, c.Partitions[partition.OID]
+		_, isListed := before.Partitions[oid]
+
+		switch {
+		case len(known.Columns) == 0 || storage == nil || storage.File == 0:
+		case !isListed && !storage.IsNative:
+			c.Intact[oid], err = conn.HasNoPages(partition)
+		case before.Horizon != 0 && before.hasOtherFile(oid, storage) && c.hasStayedAttached(oid, before):
+			c.Intact[oid], err = conn.HasRowOlderThan(partition, before.Horizon)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	c.Horizon, err = conn.Horizon()
+	return err
+}
+
 // ChangedPartitions returns the old and the new rows of the partitions that were attached, detached, dropped, truncated or
 // rewritten between two versions, or that may have been written while they were not published. It returns nil if there are none.
 func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChange {
@@ -142,7 +169,7 @@ func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChang
 		switch isCreated := isNative || c.Seamless[oid].WasEmpty; {
 		case c.wasUnpublished(oid, before):
 			change.Reason, change.HasGap = "a partition or a chunk has got rows before it was published", true
-		case mark == markOf(partition), mark == "" && isCreated:
+		case mark == markOf(partition), mark == "" && isCreated, c.Intact[oid] && (mark != "" || !isListed):
 			hasOthers = hasOthers || mark != "" && partition.File != 0
 			continue
 		default:

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -20,8 +21,12 @@ type Note struct {
 	File       uint32           `json:"file,omitempty"`
 	Membership [2]uint32        `json:"membership"` // the OIDs of its publication, and of its place in that
 	LastColumn int64            `json:"last_column"`
-	Writers    map[int64]uint32 `json:"writers,omitempty"` // see [server.StoredColumn]
-	Indexes    string           `json:"indexes,omitempty"` // if the key is not the replica identity
+	Writers    map[int64]uint32 `json:"writers,omitempty"`    // see [server.StoredColumn]
+	Indexes    string           `json:"indexes,omitempty"`    // if the key is not the replica identity
+	KeyGuards  []uint32         `json:"key_guards,omitempty"` // see [server.Definition]
+
+	// Horizon is the oldest transaction that had not ended at the look. Only a partitioned table has it.
+	Horizon uint64 `json:"horizon,omitempty"`
 
 	Partitions map[uint32]string `json:"partitions,omitempty"` // their files and attachments; "" for one that no look has seen
 	Leaves     map[uint32]uint32 `json:"leaves,omitempty"`     // see [Catalog]
@@ -66,6 +71,11 @@ type Catalog struct {
 	// If the table is published by its leaves, Leaves has the OID of each one's place in the publication. Otherwise it is nil.
 	Leaves   map[uint32]uint32
 	Seamless map[uint32]publications.Seamless
+
+	// Horizon is that of the look. Intact has the partitions with a new file or attachment for which the look has shown that the
+	// stream explains their rows, see [Catalog.ProbePartitions].
+	Horizon uint64
+	Intact  map[uint32]bool
 
 	Truncation Truncation // the last that the stream has sent; zero if none is known
 }
@@ -165,7 +175,10 @@ func (c *Catalog) isBackfilled(number int64, before Note) bool {
 		return false
 	}
 
-	for _, partition := range c.Partitions { // if one is rewritten, so is the table
+	for oid, partition := range c.Partitions {
+		if before.hasOtherFile(oid, partition) { // VACUUM FULL writes a missing value into the rows
+			return true
+		}
 		for _, own := range partition.Columns {
 			if own.Name == column.Name && own.HasMissing {
 				return true
@@ -202,6 +215,12 @@ func (c *Catalog) MissingValue(id string, known cdc.Version) (shared server.Miss
 		shared = own
 	}
 	return shared
+}
+
+// hasOtherFile reports whether a look has seen a partition with another file.
+func (n Note) hasOtherFile(oid uint32, partition *server.Storage) bool {
+	file, _, isKnown := strings.Cut(n.Partitions[oid], " ")
+	return isKnown && file != fmt.Sprint(partition.File)
 }
 
 func markOf(partition *server.Storage) string {
@@ -267,6 +286,8 @@ func (c *Catalog) note(before Note) Note {
 		Partitions: map[uint32]string{},
 		Bounds:     map[uint32]*tablestream.Scope{},
 		Leaves:     c.Leaves,
+		KeyGuards:  c.Definition.KeyGuards,
+		Horizon:    c.Horizon,
 		JSONArrays: before.JSONArrays,
 
 		ComputesGenerated: c.Definition.ComputesGenerated,
@@ -312,10 +333,17 @@ func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) b
 	}
 
 	hasRenamedLabel := c.hashLabels(before.LastLabel) != before.Labels
-	if c.hasLeftPublication(before, now) || before.Indexes != now.Indexes || hasRenamedLabel {
+	if c.hasLeftPublication(before, now) || mayHaveRepeatedKeys(before, now) || hasRenamedLabel {
 		return true
 	}
 	return before.File != now.File && !c.isOnlyMoved(before, now)
+}
+
+// mayHaveRepeatedKeys reports whether two rows may have had the same key between two looks. With REPLICA IDENTITY FULL, the stream
+// does not show that the index of the key was gone for a while.
+func mayHaveRepeatedKeys(before, now Note) bool {
+	hasLasted := func(guard uint32) bool { return slices.Contains(before.KeyGuards, guard) }
+	return before.Indexes != now.Indexes && !slices.ContainsFunc(now.KeyGuards, hasLasted)
 }
 
 // HasLeftPublication reports whether the table may have been written while it was not published, after the known version.
