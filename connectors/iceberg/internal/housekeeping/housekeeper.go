@@ -25,8 +25,8 @@ const (
 	bucketInterval = time.Hour
 
 	// minPause is the least time between two runs of a table. Without it, a table that works off a backlog would be rewritten
-	// after each commit.
-	minPause = 45 * time.Second
+	// after each commit. With a longer one, the deletes of a very busy table would slow its scans by more than half.
+	minPause = 25 * time.Second
 
 	// A pipeline that only runs briefly must not leave ever more small files. So a task that ends merges them, for at most this long.
 	maxLastRunsTime = 3 * time.Second
