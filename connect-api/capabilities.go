@@ -37,6 +37,9 @@ type Capabilities struct {
 	// read such records, as all do that use package replica. A pipeline sends originals if all its connectors know them.
 	KnowsOriginals bool `json:"originals,omitempty"`
 
+	// KnowsComparisons is true if the connector can take part in a pipeline that resyncs tables by comparison. Package serve sets it.
+	KnowsComparisons bool `json:"comparisons,omitempty"`
+
 	// NamesSettings is true if the connector's messages can use serve.SettingName. Package serve sets it.
 	NamesSettings bool `json:"names_settings,omitempty"`
 

@@ -2495,6 +2495,7 @@ components:
               secret: {type: string, description: Signs the requests to a webhook}
               names: {enum: [snake_case, lower]}
               freshness: {type: string, description: "How often a lake commits: auto, or a time such as 1m"}
+              resyncs: {enum: [compare, load]}
               ssh: {$ref: "#/components/schemas/SSHTunnel"}
               auth: {enum: [password, aws-iam]}
               config: {type: object, additionalProperties: {type: string}}
@@ -2662,6 +2663,7 @@ components:
         table: {type: string, description: Its name in the target}
         action: {enum: [create, adopt, keep, alter, resync, pause]}
         cause: {type: string}
+        compared: {type: boolean, description: Its adoption or resync would only write the rows that differ}
         columns:
           type: array
           items:
@@ -2709,6 +2711,7 @@ components:
         targets: {type: array, items: {type: string}, description: "None: all"}
         accept_replaced_source: {type: boolean, description: "Resume a source that looks restored, and load all tables again"}
         adopt: {type: boolean, description: "Only let the targets take back the tables that another pipeline has adopted"}
+        compare: {type: boolean, description: "Make a resync compare its tables where that is possible, and only write the rows that differ"}
         skip_waiting: {type: boolean, description: "Make a resync give up the changes that wait, which leaves a gap in a history"}
 
     Barrier:
@@ -2912,6 +2915,8 @@ components:
         ranges: {type: integer, description: That a load has written}
         expected_ranges: {type: integer}
         waiting: {type: boolean, description: A load waits for what cause says}
+        compared: {type: boolean, description: "A resync compares the table, and only writes the rows that differ"}
+        why_loaded: {type: string, description: "Why a resync is a load instead, unless cause says that"}
         lag_ms: {type: integer, description: The age of the oldest change that the target lacks}
         commit_interval_ms: {type: integer, description: How long a lake lets a change wait for its commit}
         files:

@@ -28,7 +28,11 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 	case tablestream.ActionBarrier:
 		e.Barriers.Request(request.Barrier)
 	case tablestream.ActionLoad:
-		e.Loads().Request(request.Topics, load.Request{Targets: request.Targets, Reason: request.Reason, Scope: request.Scope})
+		r := load.Request{Targets: request.Targets, Reason: request.Reason, Scope: request.Scope}
+		if request.MayCompare {
+			r.Compares = load.ComparesAny
+		}
+		e.Loads().Request(request.Topics, r)
 	case tablestream.ActionResume:
 		if len(request.Topics) == 0 {
 			e.Statuses.AcceptReplacement()

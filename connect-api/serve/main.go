@@ -63,6 +63,7 @@ func definitionsOf(connectors []connectapi.Connector) ([]*connectapi.Definition,
 		if d.Capabilities != nil && len(d.Capabilities.Endpoints) > 0 {
 			d.Capabilities = new(*d.Capabilities) // the connector's own stay as they are
 			d.Capabilities.NamesSettings, d.Capabilities.LoadsParts = true, true
+			d.Capabilities.KnowsComparisons = true
 		}
 		definitions = append(definitions, d)
 	}

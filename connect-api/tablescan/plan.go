@@ -42,6 +42,7 @@ type PlannedStream struct {
 	LoadReason string                  `json:"load_reason,omitempty"` // why the source would load the table into all targets
 	Domain     table.Domain            `json:"domain,omitzero"`
 	Structure  *tablestream.Structure  `json:"structure,omitempty"` // with the full schema
+	Hidden     string                  `json:"hidden,omitempty"`    // see tablestream.Header
 }
 
 // SourcePlan is what the task of a source would send.
@@ -148,6 +149,10 @@ type PlannedReplica struct {
 	Columns []ReplicaColumn `json:"columns,omitempty"`
 
 	LeftOut []tablestream.Omission `json:"left_out,omitempty"` // of the full schema
+
+	// IsCompared says that the sink would accept a comparison for its adoption or resync. Otherwise WhyLoaded may say why not.
+	IsCompared bool   `json:"compared,omitempty"`
+	WhyLoaded  string `json:"why_loaded,omitempty"`
 
 	// These say how the target partitions and sorts the table, by its own names of the columns.
 	PartitionBy    []string `json:"partition_by,omitempty"`

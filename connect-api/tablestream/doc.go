@@ -28,4 +28,5 @@
 //	S8  A [Structure] without IsAhead was true of the table at a position at or before that of its record, and has the columns of
 //	    the record's definition. So all its constraints have held, but the source may have dropped some of them since.
 //	S9  A load in ranges goes on after an Invalid with a [Scope], so its rows may be wrong within that scope.
+//	S10 Between a StepCompare and its StepCompared, the target gets a whole row or a delete for each key in which it has differed.
 package tablestream

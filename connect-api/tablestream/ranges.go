@@ -38,6 +38,19 @@ const (
 	StepEnd Step = "end"
 )
 
+// The steps of a comparison, which is a resync that only sends the rows that differ. It has one target, whose table takes all changes
+// meanwhile. Those rows come in records of the kind [Changes] with the comparison's generation.
+const (
+	// StepCompare resets the position of the table, as StepBegin does. A sink that can't be compared asks for a load instead.
+	StepCompare Step = "compare"
+
+	// StepCheck carries a barrier of the worker that compares.
+	StepCheck Step = "check"
+
+	// StepCompared follows the last row that has differed.
+	StepCompared Step = "compared"
+)
+
 // IsBegin reports whether a load begins with the step.
 func (s Step) IsBegin() bool { return s == StepBegin || s == StepBeginScope }
 

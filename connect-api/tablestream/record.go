@@ -99,6 +99,9 @@ type Header struct {
 	// HidingID is the ID of the [Hiding] of the source's rules, if it has one.
 	HidingID string `json:"hiding,omitempty"`
 
+	// Hidden is set in a Describe if the rules hide columns of the table. It is a digest of their names and masks.
+	Hidden string `json:"hidden,omitempty"`
+
 	// Commit is the number of the [Commit] that lists the record, or 0 if none does.
 	Commit int64 `json:"commit,omitempty"`
 

@@ -29,6 +29,9 @@ type Signal struct {
 	Reason  string   `json:"reason,omitempty"`  // of ActionLoad
 	Scope   *Scope   `json:"scope,omitempty"`   // of ActionLoad; nil: all rows
 	Barrier int64    `json:"barrier,omitempty"` // larger than all earlier ones
+
+	// MayCompare lets the source answer an ActionLoad with a comparison, see [StepCompare].
+	MayCompare bool `json:"may_compare,omitempty"`
 }
 
 // The codes of a source's conditions that pipelines go by.

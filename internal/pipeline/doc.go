@@ -18,8 +18,9 @@
 //
 // The rows that a table has at the start do not pass the topic. Package load cuts the table into key ranges, which
 // source/tableread reads and the sink writes into a staging table. The sink then applies the changes that have waited,
-// and swaps that table in. A resync is the same load, for which a sink asks when it can't follow its table. penstock copy
-// is a pipeline with only that load, whose swaps wait until all tables are loaded (sink/copies.go).
+// and swaps that table in. A resync is the same load, for which a sink asks when it can't follow its table, or a
+// comparison, which sends only the rows that differ (the files comparisons.go). penstock copy is a pipeline with only
+// a load, whose swaps wait until all tables are loaded (sink/copies.go).
 //
 // # The other folders
 //
@@ -29,7 +30,7 @@
 //   - columntypes converts values to the types that a file names, and namestyle spells the names of a target.
 //   - tablelimit refuses a source with too many tables.
 //   - keyhash stores the hashes by which polling finds changed rows.
-//   - calls has the worker's requests to the engines, for plans, cutovers, tags and erasures.
+//   - calls has the worker's requests to the engines, for plans, cutovers, tags, erasures and comparisons.
 //   - dbobjects describes views, routines and triggers.
 //
 // The engines run in plugins, so they import neither runtime nor worker nor pipelinefile. What needs the worker's Kafka

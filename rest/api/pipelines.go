@@ -124,6 +124,7 @@ type PipelineTarget struct {
 	Schema      string `json:"schema,omitempty"`      // rows, full or database
 	Consistency string `json:"consistency,omitempty"` // table or transactional
 	Freshness   string `json:"freshness,omitempty"`   // how often a lake commits: auto, or a time such as 1m
+	Resyncs     string `json:"resyncs,omitempty"`     // compare or load
 
 	Names string     `json:"names,omitempty"` // snake_case or lower
 	Types []TypeRule `json:"types,omitempty"` // the first one that matches a column counts
@@ -338,6 +339,11 @@ type TableState struct {
 	ExpectedRanges int64 `json:"expected_ranges,omitempty"`
 	IsWaiting      bool  `json:"waiting,omitempty"` // Cause says for what
 
+	// IsCompared says that a resync compares the table with its source, and only writes the rows that differ. Rows then counts
+	// those that were compared. WhyLoaded says why a resync is a load instead, unless Cause does.
+	IsCompared bool   `json:"compared,omitempty"`
+	WhyLoaded  string `json:"why_loaded,omitempty"`
+
 	Barrier       int64 `json:"barrier,omitempty"`
 	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change
 
@@ -390,7 +396,7 @@ type PipelineRequest struct {
 	Tables  []string `json:"tables,omitempty"`  // names or patterns; none: all
 	Targets []string `json:"targets,omitempty"` // none: all
 
-	// AcceptsReplacedSource resumes a source that looks restored or replaced. All tables are then loaded again.
+	// AcceptsReplacedSource resumes a source that looks restored or replaced. All tables are then resynced.
 	AcceptsReplacedSource bool `json:"accept_replaced_source,omitempty"`
 
 	// Adopts makes a resume do nothing but let the targets take back the tables that another pipeline has adopted from them.
@@ -399,6 +405,9 @@ type PipelineRequest struct {
 	// SkipsWaiting makes a resync give up the changes that wait for its tables, which leaves a gap in a history. Without Tables, it
 	// only applies to the tables that are paused or have failed.
 	SkipsWaiting bool `json:"skip_waiting,omitempty"`
+
+	// Compares makes a resync compare its tables where that is possible, and only write the rows that differ.
+	Compares bool `json:"compare,omitempty"`
 
 	// IsForced deletes a pipeline even if the secrets of its source can't be read. It is the query parameter force.
 	IsForced bool `json:"-"`

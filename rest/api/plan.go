@@ -89,10 +89,10 @@ type PlannedColumn struct {
 // The actions of a [PlannedReplica].
 const (
 	PlanCreate = "create" // the table is created and loaded
-	PlanAdopt  = "adopt"  // an existing table is taken over and loaded
+	PlanAdopt  = "adopt"  // an existing table is taken over, and loaded or compared
 	PlanKeep   = "keep"   // the table keeps following changes
 	PlanAlter  = "alter"  // the table is altered in place
-	PlanResync = "resync" // all rows of the table are loaded again
+	PlanResync = "resync" // all rows of the table are loaded again, or compared
 	PlanPause  = "pause"  // the table would wait for the user
 )
 
@@ -101,6 +101,9 @@ type PlannedReplica struct {
 	Table  string `json:"table,omitempty"` // its name there
 	Action string `json:"action"`
 	Cause  string `json:"cause,omitempty"`
+
+	// IsCompared says that its adoption or resync would only write the rows that differ, unless those turn out to be too many.
+	IsCompared bool `json:"compared,omitempty"`
 
 	Columns []ReplicaColumn `json:"columns,omitempty"`
 

@@ -264,6 +264,7 @@ var All = []*Feature{
 		Name: "freshness: auto", Page: "pipelines/layouts.md", in: targetKey("freshness: auto"),
 		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey), setting(ofTarget, tablestream.WriteBudgetKey)},
 	},
+	{Name: "resyncs", Page: "pipelines/resyncs.md", in: targetKey("resyncs"), needs: []need{replicas}, wants: []need{pipeline}},
 	{
 		Name: "synced_at", Page: "pipelines/dbt.md", in: targetKey("synced_at"),
 		needs: []need{

@@ -71,10 +71,39 @@ func (s *source) load(of string) tablestream.Header {
 	return mark(tablestream.StepEnd, 0)
 }
 
+// compare loses some changes, and sends a comparison among further ones. It returns the header of its last record without sending that.
+func (s *source) compare(of string) tablestream.Header {
+	if s.generation++; of == target {
+		s.position += 2
+		s.rows[s.position-1] = true
+		s.send(tablestream.Header{Kind: tablestream.Invalid})
+	}
+	mark := func(step tablestream.Step) tablestream.Header {
+		return tablestream.Header{
+			Kind: tablestream.Describe, Generation: s.generation, Targets: []string{of}, Ranges: &tablestream.RangeMark{Step: step},
+		}
+	}
+
+	s.change() // the table skips these too
+	s.send(mark(tablestream.StepCompare))
+	rows := maps.Clone(s.rows)
+	s.change()
+	s.send(mark(tablestream.StepCheck))
+
+	s.position++
+	repair := s.send(tablestream.Header{Kind: tablestream.Changes, Generation: s.generation})
+	repair.Data = tablestream.AppendChange(nil, &tablestream.Change{Op: tablestream.Update, Position: repair.Position, Row: []byte{0}})
+	if s.loaded[repair] = rows; of != target {
+		s.loaded[repair] = map[uint64]bool{0: true} // no table may get it
+	}
+	s.change()
+	return mark(tablestream.StepCompared)
+}
+
 // step sends some records, and reports whether a table that was complete may need a load after them.
 func (s *source) step() (mayNeedLoad bool) {
 	first := len(s.stream)
-	switch s.change(); s.random.IntN(7) {
+	switch s.change(); s.random.IntN(10) {
 	case 0:
 		s.send(s.load("other"))
 	case 1:
@@ -94,6 +123,13 @@ func (s *source) step() (mayNeedLoad bool) {
 		s.position++
 		clear(s.rows)
 		s.send(tablestream.Header{Kind: []tablestream.Kind{tablestream.Invalid, tablestream.Drop, "later"}[s.random.IntN(3)]})
+		return true
+	case 6:
+		s.send(s.compare("other"))
+	case 7:
+		s.send(s.compare(target))
+	case 8:
+		s.compare(target)
 		return true
 	}
 	return false
@@ -120,9 +156,11 @@ func (c *consumer) catchUp(t *testing.T, s *source) {
 			case follow.AddBlock, follow.NoteRanges:
 				maps.Copy(c.rows, s.loaded[r])
 			case follow.Apply:
-				if row := action.Position[1]; c.rows[row] {
+				if row := action.Position[1]; r.Generation != 0 {
+					maps.Copy(c.rows, s.loaded[r])
+				} else if c.rows[row] {
 					t.Fatalf("change %d is applied twice", row)
-				} else if next.Phase != follow.Copying {
+				} else if next.Phase != follow.Copying && next.Phase != follow.AwaitingLoad {
 					c.rows[row] = true
 				}
 			}
@@ -151,7 +189,7 @@ func TestATableStreamsOnlyWithAllRowsAndAsksForNoNeedlessLoad(t *testing.T) {
 				c.catchUp(t, s)
 			}
 
-			if c.state.Phase != follow.Streaming || c.state.Barrier != barrier || !maps.Equal(c.rows, s.rows) {
+			if c.state.Phase != follow.Streaming || c.state.IsComparing || c.state.Barrier != barrier || !maps.Equal(c.rows, s.rows) {
 				t.Fatalf("seed %d, barrier %d: the state is %+v with the rows %v, want %v", seed, barrier, c.state, c.rows, s.rows)
 			}
 		}

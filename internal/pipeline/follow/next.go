@@ -32,6 +32,9 @@ const (
 	BeginRound
 	EndLoad
 	AbandonLoad // the source no longer has the load
+
+	BeginComparison // a consumer that can't be compared makes NeedLoad instead
+	EndComparison
 )
 
 // Action is one thing that a consumer does for a record.
@@ -110,7 +113,8 @@ func BeginsLoadFor(target string, r *tablestream.Record) bool {
 
 // isOfOtherLoad reports whether a record has changes that a source sends again, for a load that the consumer does not take.
 func (s State) isOfOtherLoad(r *tablestream.Record) bool {
-	return r.Kind == tablestream.Changes && r.Generation != 0 && (r.Generation != s.Generation || s.Phase != InBlocks)
+	takesThem := r.Generation == s.Generation && (s.Phase == InBlocks || s.IsComparing)
+	return r.Kind == tablestream.Changes && r.Generation != 0 && !takesThem
 }
 
 func isOfLoad(r *tablestream.Record) bool {
@@ -137,7 +141,13 @@ func (m *move) takeLoadRecord(offset int64, r *tablestream.Record) {
 	case r.Generation != m.Generation:
 		if replacesOwn || BeginsLoadFor(m.Target, r) {
 			m.add(BeginLoad, m.BeginLoad(offset, r), "")
+		} else if r.Ranges != nil && r.Ranges.Step == tablestream.StepCompare && slices.Contains(r.Targets, m.Target) {
+			m.add(BeginComparison, m.BeginComparison(r), r.Reason)
 		}
+	case m.IsComparing && r.Ranges != nil && r.Ranges.Step == tablestream.StepCompared:
+		m.add(EndComparison, m.EndLoad(), "")
+	case m.IsComparing && r.Ranges != nil: // the worker is about to read the table, which must have the source's columns
+		m.add(Describe, m.State, "")
 	case r.Kind == tablestream.Block && m.Phase >= InBlocks:
 		m.add(AddBlock, m.State, "")
 	case r.Kind == tablestream.LoadEnd && m.Phase >= InBlocks:
@@ -204,7 +214,7 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 }
 
 func (m *move) takeDescription(r *tablestream.Record) {
-	needsSource := m.Phase >= Copying && m.Phase != AwaitingSwap
+	needsSource := m.Phase >= Copying && m.Phase != AwaitingSwap || m.IsComparing
 	if needsSource && r.IsSettled && !m.awaitsLoadIn(r) {
 		m.add(AbandonLoad, m.AbandonLoad(), "the source was restarted, and has not resumed the load")
 	}

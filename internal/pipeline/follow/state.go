@@ -28,6 +28,9 @@ type State struct {
 	Phase      Phase
 	Generation int64 // of the last load
 	Round      Round // zero unless the phase is Copying or Replaying
+
+	// IsComparing is only set in the phase Streaming. The table may still have wrong rows, which come again with its Generation.
+	IsComparing bool
 }
 
 // Round is the part of a load in ranges between two replays.
@@ -40,7 +43,7 @@ type Round struct {
 
 // BeginLoad begins the load of the record at an offset, in the place of any other.
 func (s State) BeginLoad(offset int64, r *tablestream.Record) State {
-	s.Phase, s.Round = InBlocks, Round{}
+	s.Phase, s.Round, s.IsComparing = InBlocks, Round{}, false
 	s.Generation, s.Position, s.IsDropped = r.Generation, r.Position, false
 	if r.Ranges != nil {
 		s.Phase, s.Round = Copying, Round{Start: offset + 1, From: r.Position}
@@ -60,9 +63,16 @@ func (s State) BeginRound(offset int64) State {
 	return s
 }
 
+// BeginComparison begins the comparison of a record, in the place of any load.
+func (s State) BeginComparison(r *tablestream.Record) State {
+	s.Phase, s.Round, s.IsComparing = Streaming, Round{}, true
+	s.Generation, s.Position, s.IsDropped = r.Generation, r.Position, false
+	return s
+}
+
 // EndLoad notes that the table has all rows.
 func (s State) EndLoad() State {
-	s.Phase, s.Round = Streaming, Round{}
+	s.Phase, s.Round, s.IsComparing = Streaming, Round{}, false
 	return s
 }
 
@@ -77,6 +87,6 @@ func (s State) NeedLoad() State {
 
 // AbandonLoad gives up any load, and makes the table wait for another.
 func (s State) AbandonLoad() State {
-	s.Phase, s.Round = AwaitingLoad, Round{}
+	s.Phase, s.Round, s.IsComparing = AwaitingLoad, Round{}, false
 	return s
 }

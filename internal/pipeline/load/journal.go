@@ -21,15 +21,24 @@ type Request struct {
 	Reason  string   `json:"reason,omitempty"`
 
 	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
+
+	// Compares says which targets may get a comparison instead, apart from those in Loaded.
+	Compares Comparability `json:"compares,omitempty"`
+	Loaded   []string      `json:"loaded,omitempty"`
 }
 
 // join returns the request of all rows for the targets of two.
 func (r Request) join(other Request) Request {
 	joined := Request{Reason: cmp.Or(r.Reason, other.Reason)}
 	if len(r.Targets) > 0 && len(other.Targets) > 0 {
-		joined.Targets = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Targets, other.Targets))))
+		joined.Targets = union(r.Targets, other.Targets)
 	}
+	joined.Compares, joined.Loaded = joinComparability(r, other)
 	return joined
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // request returns the request for all loads of a table, which must have one.
@@ -46,7 +55,9 @@ type progress struct {
 	Topic string `json:"topic"`
 	Request
 
-	Generation int64  `json:"generation"` // 0 while it is queued
+	Comparison *comparison `json:"comparison,omitempty"` // nil for a load
+
+	Generation int64  `json:"generation"` // 0 while it is queued, and in a comparison, which an earlier release must not resume
 	Digest     string `json:"digest"`
 	Members    int    `json:"members"`
 
@@ -142,6 +153,7 @@ func (s *Scheduler) Checkpoint() Checkpoint {
 				all = append(all, l.progress)
 			}
 		}
+		all = append(all, s.compared.resumable()...)
 		j.progress = ""
 		if all != nil {
 			text, _ := json.Marshal(all) // texts and numbers always can be
@@ -193,7 +205,8 @@ func (s *Scheduler) Restore(requests map[string]Request, text string, nameOf fun
 
 	resumed := map[string][]string{}
 	for _, p := range all {
-		if name, exists := nameOf(p.Topic); exists && p.Generation != 0 && len(p.Targets) > 0 && !slices.Contains(p.Open, nil) {
+		hasBegun := p.Generation != 0 || p.Comparison != nil
+		if name, exists := nameOf(p.Topic); exists && hasBegun && len(p.Targets) > 0 && !slices.Contains(p.Open, nil) {
 			s.resume(s.tableFor(p.Topic, name), p)
 			resumed[p.Topic] = append(resumed[p.Topic], p.Targets...)
 		}
@@ -213,6 +226,11 @@ func (s *Scheduler) Restore(requests map[string]Request, text string, nameOf fun
 
 func (s *Scheduler) resume(t *table, p progress) {
 	l := &load{progress: p, table: t, id: newID(), isRestored: true}
+	if l.Comparison != nil {
+		s.addComparison(l)
+		return
+	}
+
 	for _, r := range l.Open {
 		r.isRepeated, r.isRestored = true, true
 	}

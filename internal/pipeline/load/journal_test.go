@@ -13,6 +13,7 @@ func TestStoredProgressIsReadWhole(t *testing.T) {
 	expectReadWhole(t, "testdata/progress-v1.json")
 	expectReadWhole(t, "testdata/progress-v2.json")
 	expectReadWhole(t, "testdata/progress-v3.json")
+	expectReadWhole(t, "testdata/progress-v4.json")
 }
 
 func expectReadWhole(t *testing.T, path string) {

@@ -159,6 +159,9 @@ type Settings struct {
 type Target struct {
 	Name     string   `json:"name"`
 	Patterns []string `json:"patterns,omitempty"` // of the tables that it keeps; none: all
+
+	MayCompare bool     `json:"may_compare,omitempty"` // its resyncs may be comparisons
+	Adopts     []string `json:"adopts,omitempty"`      // the patterns of the tables that it may have before their first load
 }
 
 // Place is a position in the source's log.

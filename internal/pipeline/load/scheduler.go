@@ -87,6 +87,8 @@ type Scheduler struct {
 	outages outages
 	journal journal
 
+	compared comparisonSet
+
 	tables      map[string]*table // by topic
 	begun       []*load           // the oldest first
 	undescribed []*load           // that have begun
@@ -121,6 +123,7 @@ type load struct {
 	reading
 
 	isEnded    bool
+	isSized    bool // expectedRows is set
 	isTried    bool // a copier has had a range of it
 	isForGroup bool // see formGroup
 	leases     int
@@ -203,7 +206,7 @@ func (s *Scheduler) queue(t *table, r Request) {
 
 	var queued *load
 	for _, l := range slices.Clone(t.loads) {
-		if l.Generation == 0 && l.problem.Kind == "" && l.Scope == nil {
+		if l.Generation == 0 && l.Comparison == nil && l.problem.Kind == "" && l.Scope == nil {
 			queued = l
 		} else {
 			s.removeTargets(l, r.Targets)
@@ -214,7 +217,9 @@ func (s *Scheduler) queue(t *table, r Request) {
 		queued = &load{progress: progress{Topic: t.topic, Request: r}, table: t}
 		s.queued.add(queued)
 	}
-	queued.Request = queued.join(r)
+	if queued.Request = queued.join(r); queued.Compares != ComparesNone {
+		s.compared.offered = append(s.compared.offered, queued)
+	}
 	s.tables[t.topic] = t
 	s.journal.noteQueue(t.topic)
 }
@@ -321,6 +326,7 @@ func (s *Scheduler) end(l *load) {
 	l.isEnded, l.table.loads, s.begun = true, slices.DeleteFunc(l.table.loads, isSame), slices.DeleteFunc(s.begun, isSame)
 	s.leases.revoke(l)
 	l.releaseSnapshot()
+	s.forgetComparison(l)
 	s.journal.noteQueue(l.Topic)
 	s.journal.noteProgress(l)
 	s.forgetIfIdle(l.table)
@@ -358,6 +364,7 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 		for _, l := range slices.Clone(s.begun) {
 			s.review(l, now, stream)
 		}
+		s.reviewComparisons(now)
 		if err := s.beginQueued(now, stream); err != nil {
 			return false, err
 		}
@@ -370,7 +377,7 @@ func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
 	return s.queued.sortSome(now, func(l *load) error {
 		var rows int64
 		if s.mu.unlocked(func() { rows, err = stream.EstimateRows(l.Topic, l.Scope) }); err == nil {
-			l.expectedRows, s.reviewAt = rows, time.Time{}
+			l.expectedRows, l.isSized, s.reviewAt = rows, true, time.Time{}
 		}
 		return err
 	})
@@ -428,6 +435,7 @@ func (s *Scheduler) beginQueued(now time.Time, stream Stream) error {
 	if !s.workers.hasAny(now) {
 		return nil
 	}
+	s.beginComparisons(now, stream)
 
 	smallAhead, largeAhead := 0, 0
 	for _, l := range s.begun {
@@ -501,14 +509,17 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 
 // targetsAmong returns those of some targets that exist and keep a table. Without names, it returns all that keep it.
 func (s Settings) targetsAmong(names []string, t *table) (targets []string) {
-	matches := func(pattern string) bool { return tablestream.Matches(pattern, t.name) }
 	for _, target := range s.Targets {
-		keeps := len(target.Patterns) == 0 || slices.ContainsFunc(target.Patterns, matches)
+		keeps := len(target.Patterns) == 0 || t.matches(target.Patterns)
 		if keeps && (len(names) == 0 || slices.Contains(names, target.Name)) {
 			targets = append(targets, target.Name)
 		}
 	}
 	return targets
+}
+
+func (t *table) matches(patterns []string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return tablestream.Matches(pattern, t.name) })
 }
 
 func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {

@@ -26,6 +26,11 @@ type Progress struct {
 	Remedy connectapi.TableRemedy `json:"remedy,omitempty"` // is set if the load is not tried again by itself
 
 	Need *Need `json:"need,omitempty"` // of a sink that has no load yet, and does not need all rows
+
+	Comparison int64 `json:"comparison,omitempty"`  // the generation, if the table is compared instead of loaded
+	MayCompare bool  `json:"may_compare,omitempty"` // of a sink that has no load yet, and would accept a comparison
+
+	WhyLoaded string `json:"why_loaded,omitempty"` // of a sink's resync: why that is no comparison, if the sink knows
 }
 
 // EncodeProgress returns the text for [connectapi.TableStatus.Loads].
@@ -101,7 +106,7 @@ func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
 	status.Reason = t.request().Reason
 	for _, l := range t.loads {
 		status.ExpectedRows = max(status.ExpectedRows, l.expectedRows)
-		if p := s.progressOf(l, now); l.isTried || l.SplitRanges > 0 || p.Cause != "" {
+		if p := s.progressOf(l, now); l.isTried || l.SplitRanges > 0 || p.Cause != "" || p.Comparison != 0 {
 			status.Loads, status.Rows = append(status.Loads, p), max(status.Rows, p.Rows)
 		}
 	}
@@ -109,6 +114,10 @@ func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
 }
 
 func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
+	if l.Comparison != nil {
+		return l.describeComparison()
+	}
+
 	const noticeableWait = 3 * time.Second
 	p := Progress{Targets: l.Targets, Rows: l.Rows, Ranges: l.SplitRanges - int64(len(l.Open)), ExpectedRanges: l.SplitRanges}
 	if !l.IsSplit && l.SplitRows > 0 {

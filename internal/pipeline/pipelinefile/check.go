@@ -119,6 +119,7 @@ func checkTarget(name string, t api.PipelineTarget) error {
 	problems := []error{checkAddress(path, t), checkChoice(path+".mode", t.Mode, "mirror", "soft_delete", "history")}
 	problems = append(problems, checkAccess(path, t.SSH, t.Auth), checkChoice(path+".schema", t.Schema, "rows", "full", "database"))
 	problems = append(problems, checkChoice(path+".consistency", t.Consistency, "table", "transactional"))
+	problems = append(problems, checkChoice(path+".resyncs", t.Resyncs, "compare", ResyncsByLoad))
 	problems = append(problems, checkChoice(path+".names", t.Names, string(namestyle.SnakeCase), string(namestyle.Lower)))
 	if t.Consistency == "transactional" && t.Tasks > 1 {
 		problems = append(problems, fmt.Errorf("%s: one task writes all tables of a transactional target; remove tasks", path))
@@ -258,3 +259,6 @@ func checkLoads(l api.LoadLimits) error {
 	}
 	return nil
 }
+
+// ResyncsByLoad is the value of a target's resyncs that makes each of them a load.
+const ResyncsByLoad = "load"

@@ -188,6 +188,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"[native types](../targets/elasticsearch.md#native-types)."},
 		"consistency": {"`table`", "With `transactional`, every query on a SQL target sees a state that the source really " +
 			"had, [across all tables](../pipelines/database-copies.md#whole-transactions). With `table`, each table is written on its own."},
+		"resyncs": {"`compare`", "With `load`, each resync loads its table, and none [compares](../pipelines/resyncs.md) it."},
 		"tasks": {"1", "The number of tasks that share this target's tables. One table is always written by one task. Raise " +
 			"the number to use several workers."},
 		"ssh":  {"", "The [SSH server](#ssh) through which MySQL, MariaDB, OceanBase, PostgreSQL or MongoDB is reached."},

@@ -34,14 +34,10 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 	former := t.table.state
 	t.table.begin(topic, d.Name)
 
-	switch {
-	case former.Live == nil:
-		return t.table.survey(ctx, d)
-	case former.Mode == contract.Mirror && (former.IsPrepared || t.isAltered(ctx, former.Live)):
-		return t.table.survey(ctx, d)
-	case former.Mode == contract.Mirror:
-		return nil
-	case former.TakesRanges(): // its writers may have stored rows with higher numbers than the state has
+	if !former.KeepsPastRows() {
+		return t.table.adoptCurrentRows(ctx, &former, d)
+	}
+	if former.TakesRanges() { // its writers may have stored rows with higher numbers than the state has
 		former.ForgetRanges("")
 	}
 
@@ -58,6 +54,7 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 
 	t.table.state.SkipsChanges, t.table.state.ChangeMillis = true, former.ChangeMillis
 	t.table.noteGap(tablestate.CauseAdopted)
+	t.table.inheritRows(&former)
 	t.table.stored = t.table.state
 	t.status.announce(connectapi.Condition{
 		Code:    contract.CodeContinued,
@@ -65,6 +62,20 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 		Message: fmt.Sprintf("table %s was adopted with its past rows, which stay. It is resynced", t.table.name),
 	})
 	return t.table.useShape()
+}
+
+// adoptCurrentRows is the part of adopt for a table without past rows. It changes nothing in the target.
+func (t *storedTable) adoptCurrentRows(ctx context.Context, former *tablestate.State, d *tablestream.Definition) error {
+	if former.Live != nil && !former.IsPrepared && !t.isAltered(ctx, former.Live) {
+		t.inheritRows(former)
+		return nil
+	}
+
+	hasRows, err := t.survey(ctx, d)
+	if err == nil && hasRows && t.state.IsPrepared {
+		t.inheritRows(former)
+	}
+	return err
 }
 
 // whyNotContinued returns why the rows of a definition can't be added to the past rows of a former owner, or "" if they can.
@@ -82,36 +93,36 @@ func (c *catalog) whyNotContinued(former tablestate.State, d *tablestream.Defini
 }
 
 // isAltered reports whether the table no longer has the columns that a pipeline has given it, as when a user has created it again.
-func (t *replica) isAltered(ctx context.Context, s *shapes.Shape) bool {
+func (t *storedTable) isAltered(ctx context.Context, s *shapes.Shape) bool {
 	scanner := t.target.Scanner
-	l, err := t.table.newEncoder(t.table.name, s, false)
+	l, err := t.newEncoder(t.name, s, false)
 	return scanner != nil && err == nil && errors.Is(scanner.CheckColumns(ctx, l.Table, l.Columns), tablescan.ErrAltered)
 }
 
 // survey finds out whether a user has prepared the table for a definition. A table that has none of its columns only has
 // the same name, and is replaced.
-func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) error {
+func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) (hasRows bool, _ error) {
 	adopter := t.target.Adopter
 	if adopter == nil {
-		return nil
+		return false, nil
 	}
 	found, err := adopter.Survey(ctx, t.name)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if hasPastRows(found) {
-		return &contract.BlockedError{Err: fmt.Errorf("table %s has the past rows of a pipeline, but not its state, so adopting it would "+
-			"erase them. Rename the table", t.name)}
+		return true, &contract.BlockedError{Err: fmt.Errorf("table %s has the past rows of a pipeline, but not its state, so adopting it "+
+			"would erase them. Rename the table", t.name)}
 	}
 
 	if t.catalog.isCopy() { // it also replaces the columns
-		return nil
+		return found.HasRows, nil
 	}
 
 	isShared := func(c shapes.Column) bool { return hasColumn(found, c.Name) }
 	t.state.IsPrepared = found.HasConstraints || slices.ContainsFunc(t.firstShape(d).SourceColumns(), isShared)
 	t.stored = t.state
-	return nil
+	return found.HasRows, nil
 }
 
 // misfitPause is how long after the start of its load a table waits for a user to alter it.

@@ -5,6 +5,7 @@
 // The dispatcher passes each record to the replica of its topic. The replica asks the state machine (package follow) for the
 // record's actions, and has its parts carry them out. A part only calls those that are listed after it:
 //
+//	replica        begins comparisons, which need no other step of a table (comparisons.go)
 //	loader         begins and ends loads, and swaps staging tables in
 //	fullSchema     gives the table its indexes and constraints
 //	schemaChanger  creates, alters, renames and archives the table

@@ -26,7 +26,7 @@ func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasur
 	switch {
 	case s.target.Scanner == nil:
 		return nil, errors.New("its kind of target can't be read. Check it yourself")
-	case t.state.Live == nil, !isArchived && !isStreaming(&t.state):
+	case t.state.Live == nil, !isArchived && (!isStreaming(&t.state) || t.state.IsComparing):
 		return nil, errNotStreaming
 	case s.shared != nil:
 		return s.shared.Erasable(ctx, t.name, isArchived)

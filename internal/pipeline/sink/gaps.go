@@ -19,9 +19,9 @@ import (
 // gap until the next load has ended. That load marks it in a history, and the task reports it as a condition, which the
 // worker stores until a user acknowledges it.
 
-// noteGap makes a table wait for a load, since it lacks changes.
+// noteGap makes a table wait for a resync, since it lacks changes.
 func (t *storedTable) noteGap(cause string) {
-	t.state.NeedLoad(cause)
+	t.state.NeedResync(cause)
 	if t.state.KeepsPastRows() || t.isContinued {
 		t.state.AddGap(cause)
 		t.warnOfGap()

@@ -114,7 +114,9 @@ func (pl *planner) planTable(
 		err = pl.planAttachment(ctx, t, &p, stream)
 		return p, err
 	case t.isOurs(stream.Topic):
-		err = pl.planChange(t, &p, stream)
+		if err = pl.planChange(t, &p, stream); err == nil && p.Action == tablescan.ActionResync {
+			err = pl.planComparison(ctx, t, &p, stream)
+		}
 		return p, err
 	}
 
@@ -126,8 +128,12 @@ func (pl *planner) planTable(
 	}
 
 	p.Action, p.Cause = tablescan.ActionAdopt, "the rows of the existing table are replaced"
-	if !t.state.KeepsPastRows() {
-		return p, t.survey(ctx, d)
+	if former := t.state; !former.KeepsPastRows() {
+		t.begin(stream.Topic, d.Name)
+		if err := t.adoptCurrentRows(ctx, &former, d); err != nil {
+			return p, err
+		}
+		return p, pl.planComparison(ctx, t, &p, stream)
 	}
 
 	p.Cause = "the past rows of the existing table are kept"
@@ -135,6 +141,17 @@ func (pl *planner) planTable(
 		p.Cause = "the existing table is archived, because it " + reason
 	}
 	return p, nil
+}
+
+// planComparison notes whether the sink would accept a comparison in the place of a table's load.
+func (pl *planner) planComparison(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+	if !t.state.IsSound() {
+		return nil
+	}
+
+	why, err := t.checkComparability(ctx, stream.Definition, stream.Hidden)
+	p.IsCompared, p.WhyLoaded = why == "" && err == nil, why
+	return err
 }
 
 // findFormer returns the table that [schemaChanger.takeOver] would rename, or nil.
@@ -308,7 +325,7 @@ func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplic
 		return nil
 	}
 	if t.exists && !t.isOurs(stream.Topic) && t.state.Live == nil {
-		if err := t.survey(ctx, stream.Definition); err != nil {
+		if _, err := t.survey(ctx, stream.Definition); err != nil {
 			return nil //nolint:nilerr // the plan of the table has that obstacle
 		}
 	}

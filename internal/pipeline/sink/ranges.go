@@ -250,7 +250,7 @@ func (ld *loader) beginRound(ctx context.Context, offset int64) error {
 
 // describeLoad returns what a load in ranges is doing, for the status.
 func (ld *loader) describeLoad(s *tablestate.State) string {
-	p := load.Progress{Rows: s.Rows, Ranges: s.Load.Done.Count()}
+	p := load.Progress{Rows: s.Rows, Ranges: s.Load.Done.Count(), WhyLoaded: s.WhyLoaded}
 	if !s.TakesRanges() {
 		p.Cause = "it applies the changes that have come during its load"
 	}

@@ -66,7 +66,7 @@ func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
 	_ = t.writer.abandonRanges(cause) // the changes that have waited are gone too
 
 	if s.Offset == tablestate.UnknownOffset {
-		s.NeedLoad(cause)
+		s.NeedResync(cause)
 		if origin.Offset > 0 && r.Definition.FormerTopic != "" && s.Mode != contract.Mirror && t.waiting.skips[origin.Topic].Before > 0 {
 			t.table.warnOf(tablestate.Gap{Cause: cause}, false) // the table of its former name lacks them, and this one begins with its load
 		}
@@ -116,9 +116,13 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 		t.table.noteGap(action.Cause)
 	case follow.AskForLoad:
 		s.Position = action.Position
-		s.NeedLoad(action.Cause)
+		s.NeedResync(action.Cause)
 	case follow.NoteScope:
 		return t.schema.rescope(ctx, r)
+	case follow.BeginComparison:
+		return t.beginComparison(ctx, r)
+	case follow.EndComparison:
+		s.EndLoad()
 	case follow.Describe:
 		return t.takeDescription(ctx, r)
 	case follow.Apply:
@@ -148,8 +152,8 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 		if err := t.writer.abandonRanges(action.Cause); err != nil {
 			return err
 		}
-		if s.HasLoad() {
-			s.NeedLoad(action.Cause)
+		if s.HasLoad() || s.IsComparing {
+			s.NeedResync(action.Cause)
 		}
 	}
 	return nil
@@ -159,6 +163,7 @@ func (t *replica) takeDescription(ctx context.Context, r *tablestream.Record) er
 	if err := t.schema.follow(ctx, r); err != nil || r.Definition.IsProvisional {
 		return err
 	}
+	t.reviewComparability(r)
 	if err := t.schema.attach(ctx, r); err != nil {
 		return err
 	}
@@ -180,6 +185,9 @@ func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string)
 	}
 
 	s := &t.table.state
+	if s.IsComparing {
+		s.NeedResync(cause)
+	}
 	s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo
 	return nil
 }

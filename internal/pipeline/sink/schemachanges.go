@@ -48,7 +48,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	}
 	if sc.table.state.IsDropped {
 		sc.table.state.IsDropped, sc.table.state.MovedTo = false, ""
-		sc.table.state.NeedLoad("the source has a table of this name again")
+		sc.table.state.NeedResync("the source has a table of this name again")
 	}
 	if d.IsProvisional {
 		return nil
@@ -157,10 +157,14 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 		if d.IsOnlyCopy && next.Mode == contract.Mirror {
 			return holdChanges(fmt.Errorf("it can't be changed in place: %s", e.WhyLoad))
 		}
-		if sc.table.state.NeedLoad(e.WhyLoad); next.Mode == contract.Mirror {
+		need := (*tablestate.State).NeedResync
+		if e.WhyRebuild != "" {
+			need = (*tablestate.State).NeedLoad
+		}
+		if need(&sc.table.state, e.WhyLoad); next.Mode == contract.Mirror {
 			return nil
 		}
-		next.NeedLoad(e.WhyLoad)
+		need(&next, e.WhyLoad)
 	}
 	if !slices.Equal(old.KeyIDs(old.Key()), e.Next.KeyIDs(e.Next.Key())) {
 		return sc.archiveForSchemaChange(ctx)
@@ -295,8 +299,8 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		if s.TakesRanges() {
 			s.ForgetRanges("the table was renamed during its load")
 		}
-		if s.IsApplying() {
-			s.NeedLoad("the table was renamed during its load")
+		if s.IsApplying() || s.IsComparing {
+			s.NeedResync("the table was renamed during its load")
 		}
 		if s.MovedTo == "" || origin.Offset > 0 {
 			cause := "it was renamed, and the target has not taken all changes under both names in their order"

@@ -114,7 +114,7 @@ func (t *topic) rememberStatus() {
 		t.former.State = connectapi.TableDropped
 	case !s.HasLoaded, s.IsJoining && t.isInFirstLoad, r.cfg.Copy != "":
 		t.former.State = connectapi.TableLoading
-	case s.Phase() == follow.Streaming && !s.IsJoining:
+	case s.Phase() == follow.Streaming && !s.IsJoining && !s.IsComparing:
 		t.former.State = connectapi.TableStreaming
 	default:
 		t.former.State = connectapi.TableResyncing
@@ -156,6 +156,7 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 	if s.Load != nil {
 		status.NeedsLoad, status.Loads = false, t.loader.describeLoad(s)
 	}
+	t.describeComparison(s, status)
 
 	switch {
 	case s.IsDropped:
@@ -167,7 +168,7 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		if !t.table.topic.isInFirstLoad {
 			status.State = connectapi.TableResyncing
 		}
-	case s.Phase() == follow.Streaming:
+	case s.Phase() == follow.Streaming && !s.IsComparing:
 		status.State = connectapi.TableStreaming
 	case s.HasLoaded:
 		status.State = connectapi.TableResyncing

@@ -48,6 +48,8 @@ type storedTable struct {
 	formerShape *shapes.Shape // of the table whose place it takes, for the names of its columns; may be nil
 	awaitsName  bool          // one of our tables still has the name, and is expected to hand it over; see catalog.find
 
+	formerFidelity string // of an adopted table, which only a comparison keeps
+
 	encoder *rowbuffer.Encoder      // of state.Current(); nil if there is none
 	fitted  *tablestream.Definition // the last that the encoder was found to be for
 }

@@ -38,6 +38,7 @@ func (w *tableWriter) noteDamage(ctx context.Context, cause error) error {
 	w.table.state = w.table.stored
 	_ = w.abandonRanges("") // the records come again anyway
 	w.table.noteGap(fmt.Sprintf("%.1000s", cause))
+	w.table.state.MayCompare = false
 	if err := w.table.write(ctx, w.table.state, nil); err != nil {
 		return holdChanges(err)
 	}

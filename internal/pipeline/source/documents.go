@@ -134,6 +134,9 @@ func (d documentStream) SetObstacle(o joined.Obstacle) {
 
 func (d documentStream) Define(definition *tablestream.Definition, wasSent bool) bool {
 	d.s.isSent = d.s.isSent || wasSent
+	if definition != nil {
+		d.s.hidden = d.set.settings.Rules.HiddenInDocuments(definition)
+	}
 	return d.set.streams.setDefinition(d.s, definition)
 }
 

@@ -42,6 +42,8 @@ type Load struct {
 	// IsRequired is set if the replicas are known to be wrong. The changes before such a load are dropped.
 	IsRequired bool
 
+	isNotCompared bool // somebody has asked for all its rows
+
 	// These are set when it begins to send rows.
 	Generation int64
 	Definition string // its digest
@@ -148,12 +150,31 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 	wasLoading := l.scheduler.LoadsFor(s.route.Topic) != ""
 	isDefined := !s.load.hasJobs() && (s.canBeRead() || s.document != nil)
 	r.Reason = shortReason(r.Reason)
+	if !l.mayCompare(s) {
+		r.Compares = load.ComparesNone
+	}
 	if isDefined && l.loader.Start(s.route.Topic, r) {
 		s.load.isRepeated = s.load.isRepeated || !wasLoading
 		l.statuses.markOutdated()
 		return
 	}
-	l.queue(s, Load{Targets: r.Targets, Reason: r.Reason})
+	l.queue(s, Load{Targets: r.Targets, Reason: r.Reason, isNotCompared: r.Compares == load.ComparesNone})
+}
+
+// mayCompare reports whether the resyncs of a stream can be comparisons.
+func (l *Loads) mayCompare(s *tableStream) bool {
+	return l.hasScopes() && s.definition != nil && len(s.definition.Key) > 0
+}
+
+// comparabilityOf returns which targets may be compared for the queued load of a stream.
+func (l *Loads) comparabilityOf(s *tableStream) load.Comparability {
+	switch {
+	case s.load.isNotCompared || !l.mayCompare(s):
+		return load.ComparesNone
+	case s.isSent:
+		return load.ComparesAny
+	}
+	return load.ComparesAdopted
 }
 
 // hasScopes reports whether a load can have a scope.
@@ -222,6 +243,7 @@ func (l *Loads) queue(s *tableStream, next Load) {
 	l.cancel(s)
 
 	next.Topic, next.Reason, next.IsRequired = s.route.Topic, shortReason(next.Reason), next.IsRequired || old.IsRequired
+	next.isNotCompared = next.isNotCompared || old.isNotCompared
 	s.load = loadState{Load: next, phase: loadQueued, isRepeated: isRepeated}
 	for _, t := range s.members {
 		l.jobs.Add(Job{Table: t.ref(), Load: next})
@@ -297,7 +319,8 @@ func (l *Loads) handOver() {
 		case isUnwanted:
 			l.streams.describeLater(s)
 		case !s.isSilent:
-			l.loader.Start(s.route.Topic, load.Request{Targets: s.load.Targets, Reason: s.load.Reason})
+			l.loader.Start(s.route.Topic, load.Request{Targets: s.load.Targets, Reason: s.load.Reason, Compares: l.comparabilityOf(s)})
+			s.load.isNotCompared = false
 			l.streams.describeLater(s) // a sink takes a while to find a new topic
 		}
 	}

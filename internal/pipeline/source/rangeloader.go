@@ -241,12 +241,14 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 	h.Position = s.out.position(describeSlot)
 
 	switch h.Ranges.Step {
-	case tablestream.StepBegin, tablestream.StepBeginScope:
+	case tablestream.StepBegin, tablestream.StepBeginScope, tablestream.StepCompare:
 		if h.Scope == nil { // it may have been asked for with one
 			s.streams.noteWholeLoad(stream, h.Targets)
 		}
 		stream.isInvalid, stream.hasGap = false, false
-		stream.noteChange(nil)
+		if h.Ranges.Step.IsBegin() {
+			stream.noteChange(nil)
+		}
 		for _, id := range stream.cascadeIDs() {
 			s.cascades.NoteReplaced(id)
 		}

@@ -47,10 +47,16 @@ func (w *watch) has(key tablescan.Tuple) bool {
 }
 
 func (w *watch) note(d *tablestream.Definition, c *tablestream.Change) {
+	if !w.tryToNote(d, c) {
+		w.hashes = nil
+	}
+}
+
+// tryToNote notes the key of a change. It reports false if it has no room for that, or can't tell the key.
+func (w *watch) tryToNote(d *tablestream.Definition, c *tablestream.Change) bool {
 	const maxKeys = 1 << 20
 	if d != w.definition || w.hashes == nil || len(w.hashes) >= maxKeys || w.encoder.KeyNeedsOriginals() {
-		w.hashes = nil
-		return
+		return false
 	}
 
 	read := w.encoder.RowWithOriginals
@@ -59,13 +65,13 @@ func (w *watch) note(d *tablestream.Definition, c *tablestream.Change) {
 	}
 	row, err := read(c.Row, c.Originals)
 	if err != nil {
-		w.hashes = nil
-		return
+		return false
 	}
 	if w.key = row.AppendKey(w.key[:0], d.Key); len(d.Key) == 0 {
 		w.key = append(w.key[:0], tablescan.Tuple(w.key).WithoutOriginals()...)
 	}
 	w.hashes[xxhash.Sum64(w.key)] = struct{}{}
+	return true
 }
 
 // noteChange records the key of a change in the stream's watches. With nil, it marks all keys as changed.
@@ -85,6 +91,11 @@ func (s *tableStream) noteChange(c *tablestream.Change) {
 }
 
 func (s *scanSession) beginWatch(ctx context.Context) (*watch, error) {
+	return s.beginWatchIn(ctx, func(stream *tableStream) *[]*watch { return &stream.watches })
+}
+
+// beginWatchIn adds a new watch to one of the stream's lists.
+func (s *scanSession) beginWatchIn(ctx context.Context, listOf func(*tableStream) *[]*watch) (*watch, error) {
 	encoder, err := tablescan.NewEncoder(s.definition, s.limits)
 	if err != nil {
 		return nil, err
@@ -92,7 +103,8 @@ func (s *scanSession) beginWatch(ctx context.Context) (*watch, error) {
 
 	w := &watch{definition: s.definition, encoder: encoder, hashes: map[uint64]struct{}{}}
 	_, err = onStream(ctx, s, atOnce, func(_ context.Context, _ Log, stream *tableStream) (struct{}, error) {
-		stream.watches = append(slices.DeleteFunc(stream.watches, func(w *watch) bool { return w.hasEnded.Load() }), w)
+		list := listOf(stream)
+		*list = append(slices.DeleteFunc(*list, func(w *watch) bool { return w.hasEnded.Load() }), w)
 		return struct{}{}, nil
 	})
 	if err != nil {
@@ -119,9 +131,29 @@ const maxRepairBytes = 32 << 20
 
 var errRepairTooLarge = errors.New("the rows of a repair take too much memory")
 
-// repair sends the rows with some keys, and deletes for the keys without one. Repairs take turns, since one would leave a
-// key to the stream for which another has just sent an older row.
+// repair sends the rows with some keys to all targets, and deletes for the keys without one.
 func (s *scanSession) repair(ctx context.Context, r *tablescan.Request) error {
+	return s.readForRepair(ctx, r, func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error {
+		e := s.engine
+		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, unchanged)
+		for _, key := range unchanged {
+			if _, err := e.changes.addRepair(ctx, stream, key, rows[key], 0); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// repairedRows has an update for each key that has a row.
+type repairedRows map[tablescan.Tuple]tablestream.Change
+
+// repairFunc sends the rows of some keys that have not changed since they were read. It runs on the task's goroutine.
+type repairFunc func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error
+
+// readForRepair reads the rows with the keys of a request, and passes them to send in parts. Repairs take turns, since one would
+// leave a key to the stream for which another has just sent an older row.
+func (s *scanSession) readForRepair(ctx context.Context, r *tablescan.Request, send repairFunc) error {
 	if len(s.definition.Key) == 0 {
 		return tablescan.ErrNoKey
 	}
@@ -131,7 +163,7 @@ func (s *scanSession) repair(ctx context.Context, r *tablescan.Request) error {
 	defer s.engine.repairing.Unlock()
 
 	for keys, size := r.Keys, len(r.Keys); len(keys) > 0; {
-		switch err := s.repairSome(ctx, r, keys[:min(size, len(keys))]); {
+		switch err := s.repairSome(ctx, r, keys[:min(size, len(keys))], send); {
 		case errors.Is(err, errRepairTooLarge) && size > 1:
 			size = max(size/4, 1)
 		case err != nil:
@@ -143,7 +175,7 @@ func (s *scanSession) repair(ctx context.Context, r *tablescan.Request) error {
 	return nil
 }
 
-func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys []tablescan.Tuple) error {
+func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys []tablescan.Tuple, send repairFunc) error {
 	d := s.definition
 	filter, err := r.Filter(d, &tablescan.Match{Values: keys})
 	if err != nil {
@@ -155,7 +187,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 	}
 	defer w.end()
 
-	rows, size := map[tablescan.Tuple]tablestream.Change{}, 0
+	rows, size := repairedRows{}, 0
 	read := tableread.Request{NeedsStreamed: true, NeedsOriginals: w.encoder.KeyNeedsOriginals(), Filter: filter}
 	err = s.read(ctx, read, 0, func(encoded tablestream.Change, texts *tablescan.Row) error {
 		if size += len(encoded.Row) + len(encoded.Originals); size > maxRepairBytes && len(rows) > 0 {
@@ -173,26 +205,24 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 		return err
 	}
 
-	e := s.engine
 	_, err = onStream(ctx, s, atEndOfLog, func(ctx context.Context, _ Log, stream *tableStream) (none struct{}, _ error) {
 		if w.hashes == nil || !slices.Contains(stream.watches, w) {
 			return none, tablescan.ErrChanged
 		}
 
-		unchanged := slices.DeleteFunc(slices.Clone(keys), w.has)
-		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, unchanged)
-		for _, key := range unchanged {
-			if err := e.changes.addRepair(ctx, stream, key, rows[key]); err != nil {
-				return none, err
-			}
+		if err := send(ctx, stream, slices.DeleteFunc(slices.Clone(keys), w.has), rows); err != nil {
+			return none, err
 		}
-		return none, e.outbox.Flush(ctx)
+		return none, s.engine.outbox.Flush(ctx)
 	})
 	return err
 }
 
-// addRepair adds an update, or a delete if that has no row.
-func (w *ChangeWriter) addRepair(ctx context.Context, s *tableStream, key tablescan.Tuple, change tablestream.Change) error {
+// addRepair adds an update, or a delete if that has no row. With the generation of a comparison, only its target takes that.
+// It reports false for a key that no row of the source can have, which only a load can remove.
+func (w *ChangeWriter) addRepair(
+	ctx context.Context, s *tableStream, key tablescan.Tuple, change tablestream.Change, generation int64,
+) (isAdded bool, _ error) {
 	d := s.definition
 	encodedKey, isValid := tablescan.EncodeKey(d, key)
 	e := Event{Operation: Update}
@@ -205,18 +235,23 @@ func (w *ChangeWriter) addRepair(ctx context.Context, s *tableStream, key tables
 		e.After = connectapi.NewValue(d.RowSchema(), change.Row)
 	case isValid:
 		change, e.Operation, e.Before = tablestream.Change{Op: tablestream.Delete, Row: encodedKey}, Delete, e.Key
-	default: // only a resync can remove such a row
-		return nil
+	default:
+		return false, nil
 	}
 
 	if err := w.checkSize(&change); err != nil {
-		return err
+		return false, err
 	}
+	if generation != 0 {
+		w.out.appendFor(generation, s, &change, insertSlot, nil)
+		return true, w.out.outbox.FlushIfFull(ctx)
+	}
+
 	w.out.appendChange(s, &change, insertSlot)
 	if w.events != nil && s.document == nil {
 		if err := w.mirror(s, e); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return w.out.outbox.FlushIfFull(ctx)
+	return true, w.out.outbox.FlushIfFull(ctx)
 }

@@ -33,6 +33,7 @@ func (e *Engine) OpenScanner() connectapi.Scanner {
 	erasures.Locate.Handle(s.Router, s.locateKeys)
 	migrations.List.Handle(s.Router, s.listMigrated)
 	migrations.End.Handle(s.Router, s.endMigrated)
+	s.handleComparisons()
 	return s
 }
 
@@ -45,6 +46,7 @@ type scanSession struct {
 	limits  []table.Limits
 	encoder *tablescan.Encoder // of the last read
 	watch   *watch             // nil before OpWatch
+	settled *watch             // nil before comparisons.Watch
 
 	hasEnded atomic.Bool
 }
@@ -61,6 +63,7 @@ type openTable struct {
 
 func (s *scanSession) Close(context.Context) error {
 	s.watch.end()
+	s.settled.end()
 	s.hasEnded.Store(true)
 	return nil
 }
@@ -80,7 +83,7 @@ func (s *scanSession) handle(
 	case r.Op == tablescan.OpCommitted:
 		return result, s.noteCommitted(ctx, r.Barriers)
 	case s.definition == nil:
-		return result, errors.New("the session has no table")
+		return result, errNoTable
 	}
 
 	switch r.Op {
@@ -108,10 +111,15 @@ func (s *scanSession) handle(
 		err = fmt.Errorf("the source has no operation %.40q", r.Op)
 	}
 
+	return result, s.classify(err)
+}
+
+// classify marks an error that the loss of a connection has caused.
+func (s *scanSession) classify(err error) error {
 	if err != nil && s.engine.db.IsTransient(err) {
-		err = connectapi.NotConnectedError(err)
+		return connectapi.NotConnectedError(err)
 	}
-	return result, err
+	return err
 }
 
 // onStream runs work with the session's stream on the task's goroutine. It returns tablescan.ErrChanged if the stream

@@ -90,6 +90,7 @@ func (st *StatusTable) Publish() {
 
 	held, waitingSince := st.cascades.HeldBarriers(st.cascades), st.cascades.WaitingSince(st.cascades)
 	st.showMigrations(held)
+	st.showComparisons()
 	for _, s := range st.streams.sorted() {
 		if s.isSilent {
 			continue

@@ -68,6 +68,7 @@ type tableStream struct {
 	document   *joined.Document        // nil unless it has documents, and so no members
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
+	hidden     string                  // see tablestream.Header
 	namesakes  []tablestream.Name      // see tablestream.Definition
 	forms      *nameForms              // see namesakes.go
 	isMerged   bool
@@ -101,8 +102,9 @@ type tableStream struct {
 	pending pendingRows
 
 	watches     []*watch
-	ownBarrier  int64 // the last that was sent for this table alone
-	owesBarrier bool  // targets have ignored ownBarrier during their load
+	wholeRows   []*watch // see comparisons.go
+	ownBarrier  int64    // the last that was sent for this table alone
+	owesBarrier bool     // targets have ignored ownBarrier during their load
 }
 
 // isFlowing reports whether changes are sent.
@@ -313,7 +315,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	}
 
 	p := set.rules.Apply(s.name, tables)
-	s.isMerged = p.IsMerged
+	s.isMerged, s.hidden = p.IsMerged, p.Hidden()
 	if p.Definition == nil {
 		return nil, problem
 	}
@@ -453,8 +455,12 @@ func (set *Streams) Wants(name tablestream.Name, number uint32) bool {
 // in any case if the key has changed.
 func (set *Streams) NeedsWholeRows(name tablestream.Name, number uint32) bool {
 	t := set.tables.find(name, number)
-	return t != nil && t.projection != nil && (t.stream == nil || !t.stream.isSilent) &&
-		(t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.wholeRows)
+	if t == nil || t.projection == nil || t.stream != nil && t.stream.isSilent {
+		return false
+	}
+
+	mayMeetMissingRow := t.stream != nil && t.stream.wasScheduled && set.scheduler.IsCompared(t.stream.route.Topic)
+	return t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.wholeRows || mayMeetMissingRow
 }
 
 // KeyOf returns the columns of a table's key after the rules, and a function that encodes it. Both are nil if the table has no

@@ -151,6 +151,9 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 	if header.Kind == tablestream.Describe && header.Ranges == nil {
 		header.LoadsFor = w.scheduler.LoadsFor(s.route.Topic)
 	}
+	if header.Kind == tablestream.Describe {
+		header.Hidden = s.hidden
+	}
 	if header.Millis == 0 {
 		header.Millis = w.commitMillis()
 	}
@@ -227,6 +230,15 @@ func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot 
 // appendDetailed adds a change with its detail, which may be nil.
 func (w *streamWriter) appendDetailed(s *tableStream, c *tablestream.Change, slot uint64, d *tablestream.Detail) {
 	s.noteChange(c)
+	s.noteWholeRow(c)
+	w.appendFor(0, s, c, slot, d)
+}
+
+// appendFor adds a change for the target of the comparison with a generation, or with 0 for all targets.
+func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestream.Change, slot uint64, d *tablestream.Detail) {
+	if s.pending.header.Generation != generation {
+		w.sendPending(s)
+	}
 	c.Position = w.position(slot)
 	if s.document != nil {
 		c.Position = w.aboveFloor(c.Position)
@@ -237,6 +249,7 @@ func (w *streamWriter) appendDetailed(s *tableStream, c *tablestream.Change, slo
 		room += inHeader(len(s.pending.header.Details) + len(d.Before))
 	}
 	p := w.pendingFor(s, tablestream.Changes, room)
+	p.header.Generation = generation
 	if earlier := len(p.header.Details); d != nil {
 		d.Position = c.Position
 		p.header.Details = p.header.Details.Append(d)

@@ -84,7 +84,7 @@ var everywhere = []string{
 	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",
 	"internal/brokerinfo/producers", "internal/brokerinfo/topicwatch", "internal/pipeline/follow", "internal/settingname",
 	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",
-	"internal/pipeline/calls/migrations", "internal/outage",
+	"internal/pipeline/calls/migrations", "internal/pipeline/calls/comparisons", "internal/outage",
 	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",
 	"internal/pipeline/columntypes", "internal/pipeline/namestyle", "internal/pipeline/scopes", "internal/pipeline/tablelimit",
 	"internal/pipeline/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",

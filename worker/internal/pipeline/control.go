@@ -121,6 +121,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 	}
 
 	p := plan{now: now, loads: map[string][]string{}, reasons: map[string]string{}, next: map[Key]tableState{}}
+	p.compared = map[string][]string{}
 	undecided, overdue := s.countUnlisted(now)
 	p.unanswered += overdue
 	if f.Source.Tables == nil { // a source may list its tables only with a barrier
@@ -186,6 +187,7 @@ type plan struct {
 	awaiting   []Key               // tables that need a new barrier
 	unanswered int                 // answers to earlier barriers that are missing
 	loads      map[string][]string // targets, by topic
+	compared   map[string][]string // the same for those that may get a comparison instead
 	reasons    map[string]string   // by topic
 
 	scoped       []tablestream.Signal     // see scopes.go
@@ -239,17 +241,31 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 			p.addScope(key, scope, sink.Cause)
 			break
 		}
-		p.loads[key.Topic] = append(p.loads[key.Topic], key.Target)
+
+		wanted := p.loads
+		if t.mayCompare(sink) {
+			wanted = p.compared
+		}
+		wanted[key.Topic] = append(wanted[key.Topic], key.Target)
 		p.reasons[key.Topic] = cmp.Or(p.reasons[key.Topic], sink.Cause)
 	}
 	return t
 }
 
-// loadSignals returns one signal for all tables that the same targets need.
-func (p *plan) loadSignals() (signals []tablestream.Signal) {
+// loadSignals returns the signals for the plan's loads and comparisons.
+func (p *plan) loadSignals() []tablestream.Signal {
+	compared := p.signalsFor(p.compared)
+	for i := range compared {
+		compared[i].MayCompare = true
+	}
+	return append(p.signalsFor(p.loads), compared...)
+}
+
+// signalsFor returns one signal for all tables that the same targets need. loads has the targets by topic.
+func (p *plan) signalsFor(loads map[string][]string) (signals []tablestream.Signal) {
 	topicsOf := map[string][]string{}
-	for _, topic := range slices.Sorted(maps.Keys(p.loads)) {
-		targets := fmt.Sprintf("%q", p.loads[topic])
+	for _, topic := range slices.Sorted(maps.Keys(loads)) {
+		targets := fmt.Sprintf("%q", loads[topic])
 		topicsOf[targets] = append(topicsOf[targets], topic)
 	}
 
@@ -262,7 +278,7 @@ func (p *plan) loadSignals() (signals []tablestream.Signal) {
 			signals = append(signals, tablestream.Signal{
 				Action:  tablestream.ActionLoad,
 				Topics:  topics,
-				Targets: p.loads[topics[0]],
+				Targets: loads[topics[0]],
 				Reason:  shortReason(reason),
 			})
 		}

@@ -19,6 +19,8 @@ type Forecast struct {
 	Targets map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
 	Hints   map[string]Hints                               // by the name of the target or pipelinefile.SourceName
 
+	OnlyLoads map[string]string // the result of [WhyOnlyLoads], by target
+
 	Resolved   *features.Pipeline           // the file with its plugins; without it, the plan proposes nothing
 	Connectors map[string]map[string]string // the configurations, by name
 }
@@ -142,8 +144,15 @@ func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isH
 	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Hints[target].AddTo(r.Cause)}
 	described.PartitionBy, described.SortBy, described.LayoutProblems = r.PartitionBy, r.SortBy, r.LayoutProblems
 	described.ColumnKinds, described.IsInSource, described.RefusesNull = r.ColumnKinds, r.IsInSource, r.RefusesNull
-	if isHeldBack && r.Action != tablescan.ActionPause || r.Action == "" {
+	switch isCompared := r.IsCompared && f.OnlyLoads[target] == ""; {
+	case isHeldBack && r.Action != tablescan.ActionPause || r.Action == "":
 		described.Action, described.Cause = api.PlanPause, ""
+	case isCompared && r.Action == tablescan.ActionAdopt:
+		described.IsCompared, described.Cause = true, "the existing table is compared, and only the rows that differ are written"
+	case isCompared:
+		described.IsCompared, described.Cause = true, described.Cause+". It is compared, and only the rows that differ are written"
+	case r.Action == tablescan.ActionAdopt && r.WhyLoaded != "":
+		described.Cause += ", since " + r.WhyLoaded
 	}
 	for _, c := range r.Columns {
 		described.Columns = append(described.Columns, api.ReplicaColumn(c))

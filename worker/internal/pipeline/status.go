@@ -182,7 +182,8 @@ func addProgress(state *api.TableState, loads, target string) {
 
 	state.Rows, state.Ranges = max(state.Rows, p.Rows), max(state.Ranges, p.Ranges)
 	state.ExpectedRanges = max(state.Ranges, p.ExpectedRanges)
-	state.IsWaiting = state.IsWaiting || p.Cause != ""
+	state.IsWaiting, state.IsCompared = state.IsWaiting || p.Cause != "", state.IsCompared || p.Comparison != 0
+	state.WhyLoaded = cmp.Or(p.WhyLoaded, state.WhyLoaded)
 	state.State, state.Cause = cmp.Or(string(p.State), state.State), cmp.Or(p.Cause, state.Cause)
 	state.Remedy = cmp.Or(string(p.Remedy), state.Remedy)
 }

@@ -246,6 +246,7 @@ func (s *session) pipelineResyncCommand() *cobra.Command {
 	}
 	var request api.PipelineRequest
 	command.Flags().StringSliceVar(&request.Targets, "target", nil, "only in these targets")
+	command.Flags().BoolVar(&request.Compares, "compare", false, "compare the tables where that is possible, and only write the rows that differ")
 	command.Flags().BoolVar(&request.SkipsWaiting, "skip-waiting", false,
 		"give up the changes that wait for these tables, which leaves a gap in a history; without tables, for those that are paused or failed")
 

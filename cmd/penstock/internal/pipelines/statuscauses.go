@@ -18,6 +18,10 @@ func (s statusCauses) cell(r pipelineclient.TableRow) string {
 		pipelineclient.GroupedNames(s).Add("it is being loaded after a failure: "+r.Failure, r.Name+" in "+r.Target)
 	case r.IsHalted() && r.Cause != "":
 		pipelineclient.GroupedNames(s).Add(r.Cause, r.Name+" in "+r.Target)
+	case r.IsCompared:
+		return "compared: " + client.Summary(r.Cause)
+	case r.WhyLoaded != "":
+		return "loaded, since " + r.WhyLoaded + ": " + client.Summary(r.Cause)
 	default:
 		return client.Summary(r.Cause)
 	}

@@ -139,6 +139,19 @@ func (t *Target) Survey(ctx context.Context, name replica.Name) (replica.Survey,
 	return replicarows.Survey(loaded.Schema().Fields(), loaded.Head() != nil), nil
 }
 
+// WhyNotCompared implements abilities.ComparisonChecker. Any table can be compared, unless it is prepared and does not fit.
+func (t *Target) WhyNotCompared(ctx context.Context, of *replica.Table) (string, error) {
+	if !of.IsPrepared {
+		return "", nil
+	}
+
+	loaded, err := t.load(ctx, of)
+	if err != nil {
+		return "", err
+	}
+	return "", checkPrepared(&replica.Step{Table: of}, loaded.Schema())
+}
+
 func checkPrepared(s *replica.Step, present *iceberg.Schema) error {
 	typeOf := func(c replica.Column) iceberg.Type { return rows.ExactType(c.Type, func() int { return 0 }) }
 	return replicarows.CheckPrepared(s, present.Fields(), typeOf)

@@ -31,8 +31,8 @@ SELECT EXISTS (SELECT 1 FROM sqlite_schema
 OR EXISTS (SELECT 1 FROM sqlite_schema s, pragma_foreign_key_list(s.name) k
 	WHERE s.type = 'table' AND (s.name = ?1 COLLATE NOCASE OR k."table" = ?1 COLLATE NOCASE))`
 
-// hasLinks reports whether a change of one row of a table may affect other rows, or depend on them.
-func (t *Table) hasLinks(ctx context.Context, db *sqldb.DB) (isLinked bool, err error) {
+// HasLinks reports whether a change of one row of a table may affect other rows, or depend on them.
+func (t *Table) HasLinks(ctx context.Context, db *sqldb.DB) (isLinked bool, err error) {
 	var query string
 	var args []any
 	switch d, name := db.Dialect, t.Name; {

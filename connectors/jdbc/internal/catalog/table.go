@@ -55,7 +55,7 @@ FROM pg_class WHERE oid = to_regclass($1)`
 
 // Inspect finds out what the description of a table does not tell, and warns if the table can lose data without an error.
 func (t *Table) Inspect(ctx context.Context, db *sqldb.DB, status *connectapi.Status) (err error) {
-	if t.IsLinked, err = t.hasLinks(ctx, db); err != nil {
+	if t.IsLinked, err = t.HasLinks(ctx, db); err != nil {
 		return fmt.Errorf("reading the foreign keys and triggers of table %s: %w", t.Name, err)
 	}
 	if err := t.markExactTexts(ctx, db); err != nil {

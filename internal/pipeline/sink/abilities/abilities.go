@@ -29,6 +29,7 @@ type Target struct {
 	Appender           Appender
 	Auditor            contract.Auditor
 	ColumnMatcher      ColumnMatcher
+	ComparisonChecker  ComparisonChecker
 	DatabaseIdentifier contract.DatabaseIdentifier
 	Identifier         contract.Identifier
 	Replacer           contract.Replacer
@@ -75,6 +76,7 @@ func Of(target contract.Target) *Target {
 	t.Appender, _ = target.(Appender)
 	t.Auditor, _ = target.(contract.Auditor)
 	t.ColumnMatcher, _ = target.(ColumnMatcher)
+	t.ComparisonChecker, _ = target.(ComparisonChecker)
 	t.DatabaseIdentifier, _ = target.(contract.DatabaseIdentifier)
 	t.Identifier, _ = target.(contract.Identifier)
 	t.Replacer, _ = target.(contract.Replacer)
@@ -129,6 +131,13 @@ type ColumnMatcher interface {
 	// MatchColumns describes the existing columns that those of t go into. It returns a
 	// *contract.BlockedError if the table can't take the rows, and changes nothing.
 	MatchColumns(ctx context.Context, t *contract.Table) (pollspec.MatchedColumns, error)
+}
+
+// ComparisonChecker is a [contract.Scanner] that can tell whether a table may be resynced by comparison, even if another tool has
+// filled it. Such a resync writes new changes beside outdated rows, which may violate a constraint that the source obeys.
+type ComparisonChecker interface {
+	// WhyNotCompared returns a clause such as "it has triggers" if a table has to be loaded, and else "".
+	WhyNotCompared(ctx context.Context, t *contract.Table) (string, error)
 }
 
 // Appender is a [contract.Finisher] whose tables only stage rows for the user's tables of the same names.

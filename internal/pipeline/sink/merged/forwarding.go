@@ -48,6 +48,7 @@ type declined interface {
 	// These check or change the definition of a whole table, which no single part decides.
 	contract.Auditor
 	contract.Furnisher
+	abilities.ComparisonChecker
 	abilities.InPlaceStager
 
 	// These hand over or take back whole tables. A copy finishes its tables through [Target.Unwrap].

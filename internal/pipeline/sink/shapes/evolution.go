@@ -43,13 +43,17 @@ type evolution struct {
 	// WhyLoad says why the rows that the table has are not those of the source any more. It is empty if they are.
 	WhyLoad string
 
+	// WhyRebuild is like WhyLoad, but leaves out a new epoch, which a comparison of the rows can make up for.
+	WhyRebuild string
+
 	// backfilled has the new columns in which older rows have values, by their indexes. See [sink.storedTable.FillFor].
 	backfilled []int
 }
 
 func (e *evolution) needLoad(format string, args ...any) {
-	if e.WhyLoad == "" {
-		e.WhyLoad = fmt.Sprintf(format, args...)
+	if e.WhyRebuild == "" {
+		e.WhyRebuild = fmt.Sprintf(format, args...)
+		e.WhyLoad = cmp.Or(e.WhyLoad, e.WhyRebuild)
 	}
 }
 
@@ -90,7 +94,7 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 		e.needLoad("it loses the rows of %s, which the source no longer merges into it", departed)
 	}
 	if old.Epoch != d.Epoch {
-		e.needLoad("the source's table was replaced or rewritten, or its rule was edited")
+		e.WhyLoad = cmp.Or(e.WhyLoad, "the source's table was replaced or rewritten, or its rule was edited")
 	}
 
 	for i := range d.Columns {
@@ -200,6 +204,21 @@ func (s *Shape) predecessorOf(d *tablestream.Definition, of tablestream.Column) 
 		mayMatch := was.Source == of.Name || was.NameInRules() == of.NameInRules()
 		return mayMatch && was.nextNameIn(d) == of.Name
 	})
+}
+
+// InEpochOf returns the shape as if its table had been made in the epoch of a definition. It has the same columns.
+func (s *Shape) InEpochOf(d *tablestream.Definition) *Shape {
+	moved := *s
+	moved.Epoch, moved.Columns = d.Epoch, slices.Clone(s.Columns)
+	for i := range moved.SourceColumns() {
+		moved.Columns[i].SourceID = ""
+	}
+	for _, of := range d.Columns {
+		if i := s.predecessorOf(d, of); i >= 0 {
+			moved.Columns[i].SourceID = of.ID
+		}
+	}
+	return &moved
 }
 
 // nextNameIn returns the name that the column has in a definition of another epoch, if it is still there.

@@ -44,6 +44,8 @@ func (s *State) Progress() follow.State {
 		IsDropped:  s.IsDropped,
 		Phase:      s.Phase(),
 		Generation: s.Generation,
+
+		IsComparing: s.IsComparing,
 	}
 	if l := s.Load; l != nil {
 		p.Round = follow.Round{Number: l.Round, Start: l.Start, From: l.From, End: l.End}
@@ -54,6 +56,7 @@ func (s *State) Progress() follow.State {
 // setProgress stores the result of a transition, apart from NeedsLoad.
 func (s *State) setProgress(p follow.State) {
 	s.Generation, s.Position, s.IsDropped, s.IsLoading = p.Generation, p.Position, p.IsDropped, p.Phase >= follow.Replaying
+	s.IsComparing, s.MayCompare = p.IsComparing, false
 	if p.Phase != follow.Copying && p.Phase != follow.Replaying {
 		s.Load = nil
 		return
@@ -217,10 +220,36 @@ func (s *State) NeedLoad(cause string) {
 	}
 }
 
+// NeedResync is like NeedLoad for a table that is sound, and only lacks what its source has not sent. A comparison will do for it.
+func (s *State) NeedResync(cause string) {
+	mayCompare := s.IsSound()
+	s.NeedLoad(cause)
+	s.MayCompare = mayCompare
+}
+
+// IsSound reports whether a comparison can make the table equal to its source, as far as its past goes.
+func (s *State) IsSound() bool {
+	return s.MayCompare || s.HasLoaded && !s.HasLoad() && !s.NeedsLoad
+}
+
+// BeginComparison lets the table take the changes after a mark, with a shape in the epoch of that mark.
+func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
+	if !s.NeedsLoad || s.Cause == "" {
+		s.Cause = r.Reason
+	}
+	s.Live, s.Staged, s.Scopes = live, nil, Scopes{}
+	s.setProgress(s.Progress().BeginComparison(r))
+	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
+	s.HasLoaded, s.NeedsLoad, s.SkipsChanges = true, false, false
+	if s.Mode != contract.Mirror {
+		s.ChangeMillis = r.Millis
+	}
+}
+
 // EndLoad notes that a load has ended, and with it any gap that it has marked.
 func (s *State) EndLoad() {
 	s.setProgress(s.Progress().EndLoad())
-	s.HasLoaded, s.Cause = true, ""
+	s.HasLoaded, s.Cause, s.WhyLoaded = true, "", ""
 	s.FailedLoads, s.IsSwapRefused = 0, false
 	if s.Stale != nil {
 		s.Cause = "some of its partitions or shards have changed during its load"

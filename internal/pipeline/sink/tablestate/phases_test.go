@@ -1,11 +1,13 @@
 package tablestate
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
@@ -37,5 +39,51 @@ func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
 		if err != nil || s.Phase() != step.want {
 			t.Fatalf("step %d leads to phase %d, want %d: %v", i, s.Phase(), step.want, err)
 		}
+	}
+}
+
+func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
+	r := &tablestream.Record{Header: tablestream.Header{Generation: 7}}
+	for name, c := range map[string]struct {
+		take func(*State)
+		want bool
+	}{
+		"a gap":                      {func(s *State) { s.NeedResync("a gap") }, true},
+		"two gaps":                   {func(s *State) { s.NeedResync("a gap"); s.NeedResync("another") }, true},
+		"a gap in a comparison":      {func(s *State) { s.BeginComparison(r, nil); s.NeedResync("a gap") }, true},
+		"a gap after a refusal":      {func(s *State) { s.FailLoad(contract.ErrNeedsLoad, false); s.NeedResync("a gap") }, false},
+		"a refusal in a comparison":  {func(s *State) { s.BeginComparison(r, nil); s.FailLoad(contract.ErrNeedsLoad, false) }, false},
+		"a gap in a load":            {func(s *State) { s.BeginLoad(r); s.NeedResync("a gap") }, false},
+		"a gap before the first end": {func(s *State) { s.HasLoaded = false; s.NeedResync("a gap") }, false},
+	} {
+		s := State{Mode: contract.Mirror, HasLoaded: true}
+
+		c.take(&s)
+
+		if !s.NeedsLoad || s.IsComparing || s.MayCompare != c.want {
+			t.Errorf("after %s, the state is %+v", name, s)
+		}
+	}
+}
+
+func TestAnEarlierReleaseLoadsATableThatIsBeingCompared(t *testing.T) {
+	s := State{Mode: contract.Mirror, HasLoaded: true, Hidden: "9f2c"}
+	s.NeedResync("the replication slot is lost")
+	s.BeginComparison(&tablestream.Record{Header: tablestream.Header{Generation: 7}}, nil)
+
+	data, err := Encode(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden.Compare(t, "state-v1-comparing.json", data)
+
+	var earlier struct {
+		NeedsLoad bool `json:"needs_load"`
+	}
+	if err := json.Unmarshal(data, &earlier); err != nil || !earlier.NeedsLoad {
+		t.Errorf("an earlier release takes %s for complete: %v", data, err)
+	}
+	if s, err = Decode(data); err != nil || !s.IsComparing || s.NeedsLoad {
+		t.Errorf("it is read as %+v: %v", s, err)
 	}
 }

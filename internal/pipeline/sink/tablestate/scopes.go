@@ -45,6 +45,10 @@ func (s *State) NeedsScope() bool { return s.Stale != nil && !s.NeedsLoad && !s.
 
 // Rescope moves the table that gets the changes to another epoch, and notes that the rows in which that differs are stale.
 func (s *State) Rescope(r Rescoping, departures int, cause string) {
+	if s.IsComparing { // the rows in the scope may have been compared already
+		s.NeedResync(cause)
+	}
+
 	shape := *s.Current()
 	shape.Epoch, shape.Departures = r.To, departures
 	if s.IsStaging() {

@@ -67,6 +67,12 @@ type State struct {
 	FailedLoads   int  `json:"failed_loads,omitempty"` // that the target has spoiled in a row
 	IsSwapRefused bool `json:"swap_refused,omitempty"` // see lateswap.go; it only counts with IsLoading
 
+	// These are for resyncs by comparison. In the stored form, IsComparing comes with NeedsLoad, so an earlier release loads the table.
+	IsComparing bool   `json:"comparing,omitempty"`
+	MayCompare  bool   `json:"may_compare,omitempty"` // a comparison would meet the need for a load
+	WhyLoaded   string `json:"why_loaded,omitempty"`  // why it would not, for users
+	Hidden      string `json:"hidden,omitempty"`      // the tablestream.Header.Hidden that all its rows obey
+
 	Scopes // see scopes.go
 
 	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
@@ -119,6 +125,7 @@ func Encode(s State) ([]byte, error) {
 	if s.NeedsScope() {
 		s.NeedsLoad, s.IsOnlyStale = true, true
 	}
+	s.NeedsLoad = s.NeedsLoad || s.IsComparing
 
 	switch {
 	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():
@@ -143,7 +150,7 @@ func Decode(data []byte) (s State, err error) {
 	if s.Version < FirstVersion || s.Version > latestVersion {
 		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, latestVersion)
 	}
-	if s.IsOnlyStale {
+	if s.IsOnlyStale || s.IsComparing {
 		s.NeedsLoad, s.IsOnlyStale = false, false
 	}
 	return s, nil

@@ -29,6 +29,7 @@ type Result struct {
 	Problem error
 
 	identity []any  // all that the epoch depends on
+	hidings  []any  // the columns that are masked or left out, by their names
 	secretID string // empty unless a column is hashed
 }
 
@@ -83,6 +84,28 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 	return p
 }
 
+// Hidden returns the value for [tablestream.Header.Hidden]. Unlike the epoch, it is the same in each pipeline with the same rules.
+func (p *Result) Hidden() string {
+	if len(p.hidings) == 0 {
+		return ""
+	}
+	return Digest(p.hidings, p.secretID)
+}
+
+// HiddenInDocuments is like [Result.Hidden] for joined documents, which may embed any table.
+func (s *Set) HiddenInDocuments(d *tablestream.Definition) string {
+	hidings := []any{d.SecretID}
+	for _, c := range d.Columns {
+		hidings = append(hidings, c.Name)
+	}
+	for _, r := range s.rules {
+		if len(r.Mask)+len(r.Exclude)+len(r.Columns) > 0 {
+			hidings = append(hidings, r.Match, r.Mask, r.Exclude, r.Columns)
+		}
+	}
+	return Digest(hidings...)
+}
+
 func (p *Result) note(problem error) {
 	p.Problem = cmp.Or(p.Problem, problem)
 }
@@ -93,6 +116,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	projection := &Projection{Failures: map[string]int64{}, mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
 	p.identity = append(p.identity, t.Epoch, r.Where, r.Add)
 	p.identity = append(p.identity, s.describeLists(t)...)
+	p.hidings = append(p.hidings, s.describeLists(t)...)
 
 	key, err := s.keyOf(t)
 	p.note(cmp.Or(err, r.checkNewNames(t), s.checkMasks(t)))
@@ -101,6 +125,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 		hidden := s.hidingOf(t, &t.Columns[i])
 		if hidden != shown { // so that no target keeps the values that it had before
 			p.identity = append(p.identity, t.Columns[i].ID, hidden)
+			p.hidings = append(p.hidings, t.Columns[i].Name, hidden)
 		}
 		if hidden == excluded || !s.isListed(t, i) {
 			continue

@@ -56,28 +56,24 @@ func newDatabase(t *testing.T, kind string) *database {
 
 func newDatabaseAt(t *testing.T, kind string, port int, name string) *database {
 	t.Helper()
-	db := &database{t: t, kind: kind, name: name, namespace: name, url: fmt.Sprintf("mysql://root@127.0.0.1:%d/%s", port, name)}
-	connect := func(name string) *sql.DB {
-		driver, address := "mysql", fmt.Sprintf("root@tcp(127.0.0.1:%d)/%s?multiStatements=true&time_zone=%%27%%2B00:00%%27", port, name)
-		if kind == postgres {
-			driver = "pgx"
-			address = fmt.Sprintf("postgres://postgres:secret@127.0.0.1:%d/%s?default_query_exec_mode=simple_protocol", port, name)
-		}
-		pool, err := sql.Open(driver, address)
-		must(t, err)
-		return pool
-	}
-
-	admin := connect("")
+	admin := connectTo(t, kind, port, "")
+	defer admin.Close()
 	_, err := admin.Exec("CREATE DATABASE " + name)
 	must(t, err)
+	return openDatabaseAt(t, kind, port, name)
+}
+
+// openDatabaseAt is like newDatabaseAt for a database that exists.
+func openDatabaseAt(t *testing.T, kind string, port int, name string) *database {
+	db := &database{t: t, kind: kind, name: name, namespace: name, url: fmt.Sprintf("mysql://root@127.0.0.1:%d/%s", port, name)}
 	if kind == postgres {
 		db.namespace, db.url = "public", fmt.Sprintf("postgres://postgres:secret@127.0.0.1:%d/%s", port, name)
 	}
 
-	db.DB = connect(name)
+	db.DB = connectTo(t, kind, port, name)
 	t.Cleanup(func() {
 		db.Close()
+		admin := connectTo(t, kind, port, "")
 		if kind == postgres { // a server has few slots
 			_, _ = admin.Exec("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = $1", name)
 		}
@@ -85,6 +81,17 @@ func newDatabaseAt(t *testing.T, kind string, port int, name string) *database {
 		admin.Close()
 	})
 	return db
+}
+
+func connectTo(t *testing.T, kind string, port int, name string) *sql.DB {
+	driver, address := "mysql", fmt.Sprintf("root@tcp(127.0.0.1:%d)/%s?multiStatements=true&time_zone=%%27%%2B00:00%%27", port, name)
+	if kind == postgres {
+		driver = "pgx"
+		address = fmt.Sprintf("postgres://postgres:secret@127.0.0.1:%d/%s?default_query_exec_mode=simple_protocol", port, name)
+	}
+	pool, err := sql.Open(driver, address)
+	must(t, err)
+	return pool
 }
 
 func (db *database) exec(statements ...string) {

@@ -190,7 +190,7 @@ func selectIn(flow pipeline.Flow, request api.PipelineRequest) ([]connectapi.Tab
 	}), nil
 }
 
-// ResyncPipeline has tables loaded again. It does not wait for that.
+// ResyncPipeline has tables loaded again, or compared. It does not wait for that.
 func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "resyncing"}
 	err := e.alter(ctx, name, func(p topics.Pipeline) error {
@@ -206,6 +206,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 		}
 		if len(request.Tables) == 0 {
 			signal := tablestream.Signal{Action: tablestream.ActionLoad, Targets: request.Targets, Reason: pipeline.UserReason}
+			signal.MayCompare = request.Compares
 			return e.flows.signal(ctx, p, signal)
 		}
 
@@ -225,7 +226,12 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 		if len(loads) == 0 {
 			result.Result = "unchanged"
 		}
-		return e.flows.signal(ctx, p, pipeline.LoadSignals(loads)...)
+
+		signals := pipeline.LoadSignals(loads)
+		for i := range signals {
+			signals[i].MayCompare = request.Compares
+		}
+		return e.flows.signal(ctx, p, signals...)
 	})
 	return result, err
 }

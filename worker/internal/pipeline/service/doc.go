@@ -7,8 +7,8 @@
 //     It also says what applying a file would do (plan.go).
 //   - The flows ask each source for barriers and loads, and bound its topics (flows.go, flowmaintenance.go). They also measure
 //     its lag, and store its progress (lag.go, captured.go). Like the editor, they work on the leader.
-//   - The verifier compares targets with their source, and repairs cascades (verifier.go, cascades.go, documents.go). It works on
-//     the worker that runs the source's task.
+//   - The verifier compares targets with their source, repairs cascades, and resyncs tables by comparison (verifier.go,
+//     cascades.go, documents.go, comparisons.go). It works on the worker that runs the source's task.
 //   - The job runner works beside the verifier. It runs the jobs that must outlast a crash, such as making a tag (jobs.go).
 //   - The loader copies ranges of tables (loads.go). It works on every worker, so more workers load faster.
 //   - The recorder keeps a day of each pipeline's lag and throughput for the console (history.go). It works on every worker.

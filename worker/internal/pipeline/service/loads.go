@@ -191,6 +191,7 @@ func (c *copiers) newWorker(version int64) *load.Worker {
 		},
 	}
 	w.Settings.Version = version
+	pipeline.AllowComparisons(&w.Settings, c.pipeline.File, c.pipeline.Connectors, c.herder.Capabilities)
 	return w
 }
 

@@ -117,6 +117,11 @@ func (e *editor) forecast(
 		File:    p.File,
 		Targets: map[string]map[string]tablescan.PlannedReplica{},
 		Hints:   map[string]pipeline.Hints{},
+
+		OnlyLoads: map[string]string{},
+	}
+	for target := range p.File.Targets {
+		f.OnlyLoads[target] = pipeline.WhyOnlyLoads(p.File, target, p.Connectors, e.herder.Capabilities)
 	}
 	for _, name := range append(pipelinefile.TargetNames(p.File), pipelinefile.SourceName) {
 		f.Hints[name] = pipeline.HintsFor(p, name, e.runtime.Plugins().All())

@@ -74,6 +74,7 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 	}
 
 	e.addVerifications(status.Tables, flow.Targets)
+	pipeline.ExplainLoads(status.Tables, p.File, p.Connectors, e.herder.Capabilities)
 	pipeline.ExplainStatus(&status, p, e.runtime.Plugins().All())
 	pipeline.Summarize(&status)
 	status.Problems = append(status.Problems, e.expiryProblems(p)...)

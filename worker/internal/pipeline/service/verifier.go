@@ -37,6 +37,7 @@ type verifications struct {
 	running    sync.WaitGroup
 	cascading  sync.Map // the ids of the pipelines whose cascades are followed
 	pacing     sync.Map // the same for the commits of their documents
+	comparing  sync.Map // a comparerRun for each target whose tables are resynced by comparison
 	migrating  sync.Map // a migrationRun for each source whose migrated tables are verified
 }
 
@@ -332,6 +333,7 @@ func (v *verifier) followSchedules(ctx context.Context) {
 				v.followMigrations(ctx, p, server)
 			}
 			v.followCommits(ctx, p)
+			v.followComparisons(ctx, p)
 		}
 		v.forgetDeleted()
 		pause = time.Second + 50*time.Since(began) // with many tables, it must not keep a CPU busy

@@ -9,6 +9,7 @@
 //   - exceptions.go adds to a report what no comparison can see.
 //   - cascade.go repairs the rows that foreign keys have changed, as the source asks for it.
 //   - migration.go verifies and repairs a table that an online migration has replaced.
+//   - resync.go carries out a resync by comparison.
 //
 // # Why a recheck is exact
 //

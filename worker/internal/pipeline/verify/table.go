@@ -38,7 +38,8 @@ type Table struct {
 	key      pipeline.Key
 	limits   []table.Limits
 
-	awaitsCascades bool // before each barrier
+	awaitsCascades bool  // before each barrier
+	comparison     int64 // the generation if the table is open for its resync, see resync.go
 }
 
 // Open opens a table on both sides. The source then replaces values as the target does. It returns tablescan.ErrChanged if the
@@ -131,18 +132,16 @@ var (
 // AwaitBarrier returns when the table is streaming in the target, and has all that the source has committed or repaired so far. It
 // waits for loads. It returns an error if the table or a connector is paused or has failed.
 func (t *Table) AwaitBarrier(ctx context.Context) error {
+	if t.comparison != 0 {
+		return t.awaitCheck(ctx)
+	}
 	if t.awaitsCascades {
 		if err := t.Source.AwaitCascades(ctx); err != nil {
 			return inSource(err)
 		}
 	}
 
-	flow, _ := t.pipeline.Observe()
-	lowest := flow.Source.Tables[t.key.Topic].Barrier + 1
-	for _, target := range flow.Targets {
-		lowest = max(lowest, target.Tables[t.key.Topic].Barrier+1)
-	}
-	barrier, err := t.Source.Barrier(ctx, lowest)
+	barrier, err := t.Source.Barrier(ctx, t.nextBarrier())
 	if err != nil {
 		return inSource(err)
 	}
@@ -161,6 +160,16 @@ func (t *Table) AwaitBarrier(ctx context.Context) error {
 		}
 		return targetOf(flow, t.key.Target).Tables[t.key.Topic].Barrier >= barrier, nil
 	})
+}
+
+// nextBarrier returns a number above all barriers that are reported for the table.
+func (t *Table) nextBarrier() int64 {
+	flow, _ := t.pipeline.Observe()
+	lowest := flow.Source.Tables[t.key.Topic].Barrier + 1
+	for _, target := range flow.Targets {
+		lowest = max(lowest, target.Tables[t.key.Topic].Barrier+1)
+	}
+	return lowest
 }
 
 // resync has a table loaded again into some targets, or without any into all. It waits for the one of the key.

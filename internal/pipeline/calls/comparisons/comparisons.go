@@ -1,0 +1,103 @@
+// Package comparisons declares the requests with which a worker resyncs tables by comparing them. They go to the task of a source.
+//
+// All but [List] and [End] need a session that has opened the table, as package tablescan does. They fail with
+// tablescan.ErrChanged if the comparison has ended.
+package comparisons
+
+import (
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+)
+
+// CodeComparing is the code of the condition with which a source asks its worker for comparisons.
+const CodeComparing = "tables-compared"
+
+var (
+	// List returns the comparisons that have begun.
+	List = calls.Method[calls.None, Comparisons]{Name: "list-comparisons"}
+
+	// Watch makes the session note the keys for which the source sends a whole row or a delete from now on, and forget earlier
+	// ones. Those keys are right in the target, whatever it had before.
+	Watch = calls.Method[calls.None, calls.None]{Name: "watch-compared"}
+
+	// Check sends a barrier that the comparison's target commits, after all changes that are committed by now.
+	Check = calls.Method[Barrier, Barrier]{Name: "check-compared"}
+
+	// Settled returns those of some keys that the session's watch has noted, when the source has reached the end of its log.
+	Settled = calls.Method[Keys, Indexes]{Name: "settled-keys"}
+
+	// Repair sends the rows with some keys to the comparison's target alone, and deletes for the keys without a row. It leaves
+	// out the keys that the session's watch has noted, and returns those for which it could send neither.
+	Repair = calls.Method[Keys, Indexes]{Name: "repair-compared"}
+
+	// Note stores how far a comparison has got, after the repairs so far.
+	Note = calls.Method[Comparison, calls.None]{Name: "note-compared"}
+
+	// End ends a comparison.
+	End = calls.Method[Outcome, calls.None]{Name: "end-comparison"}
+)
+
+// Comparisons is the result of [List].
+type Comparisons struct {
+	All []Comparison `json:"comparisons,omitempty"`
+}
+
+// Comparison is the resync of a table in one target.
+type Comparison struct {
+	Topic        string `json:"topic"`
+	Target       string `json:"target"`
+	Generation   int64  `json:"generation"`
+	ExpectedRows int64  `json:"expected_rows,omitempty"` // 0: unknown
+	Progress
+}
+
+// Progress is how far a comparison has got. The source stores it with its offset.
+type Progress struct {
+	// Done says which ranges are equal, in a short text that only the worker reads. It is empty if none is.
+	Done string `json:"done,omitempty"`
+
+	Rows           int64 `json:"rows,omitempty"` // that were compared
+	Repaired       int64 `json:"repaired,omitempty"`
+	Ranges         int64 `json:"ranges,omitempty"`
+	ExpectedRanges int64 `json:"expected_ranges,omitempty"`
+}
+
+// Barrier is the argument and the result of [Check]. In the argument, Number is the lowest that it may get.
+type Barrier struct {
+	Generation int64 `json:"generation,omitempty"`
+	Number     int64 `json:"number"`
+}
+
+// Keys are at most tablescan.MaxValues keys of a table.
+type Keys struct {
+	Generation int64             `json:"generation"`
+	Keys       []tablescan.Tuple `json:"keys"`
+
+	// Existing says that a scan has found rows with these keys. If a lookup finds none, the key gets no delete.
+	Existing bool `json:"existing,omitempty"`
+
+	AvoidsLookups bool `json:"avoids_lookups,omitempty"` // see tablescan.Client
+}
+
+// Indexes are those of some [Keys].
+type Indexes struct {
+	Indexes []int `json:"indexes,omitempty"`
+}
+
+// Result is how a comparison has ended.
+type Result string
+
+// The results.
+const (
+	Equal    Result = "equal"    // each row that has differed was sent again
+	Declined Result = "declined" // the sink reports that it needs a load, so the leader asks for one
+	Ignored  Result = "ignored"  // the sink neither compares the table nor asks for a load
+	GivenUp  Result = "given-up" // a load is the better way
+)
+
+// Outcome is the argument of [End].
+type Outcome struct {
+	Generation int64  `json:"generation"`
+	Result     Result `json:"result"`
+	Why        string `json:"why,omitempty"` // the table is loaded, as a clause for users
+}

@@ -1,0 +1,147 @@
+package load
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+)
+
+// comparingTask is a source's task that only notes its marks.
+type comparingTask struct {
+	*Scheduler
+	now   time.Time
+	marks []string
+}
+
+func newComparingTask() *comparingTask {
+	k := &comparingTask{Scheduler: NewScheduler(slog.New(slog.DiscardHandler)), now: time.Now()}
+	k.workers.takeSettings(Settings{Targets: []Target{
+		{Name: "history"}, {Name: "lake", MayCompare: true, Adopts: []string{"orders"}}, {Name: "search", MayCompare: true},
+	}})
+	return k
+}
+
+func (*comparingTask) EstimateRows(string, *tablestream.Scope) (int64, error) {
+	return 10 * smallRows, nil
+}
+func (*comparingTask) HasPassed(Place) (bool, error) { return true, nil }
+func (*comparingTask) NoteLoaded(string, []string)   {}
+func (*comparingTask) Note(string, json.RawMessage)  {}
+func (*comparingTask) Fail(string, *Failure) error   { return nil }
+
+func (*comparingTask) Describe(string, *tablestream.Scope) (*Description, error) {
+	return &Description{Members: []string{"t"}}, nil
+}
+
+func (k *comparingTask) Send(topic string, h tablestream.Header, _ *Place) {
+	k.marks = append(k.marks, fmt.Sprintf("%s %s %s", topic, h.Ranges.Step, strings.Join(h.Targets, "+")))
+}
+
+func (k *comparingTask) request(topic string, r Request) {
+	k.Queue(topic, tablestream.Name{Table: topic}, r)
+}
+
+// expectMarks lets some time pass, and fails the test unless the next step sends just some marks.
+func (k *comparingTask) expectMarks(t *testing.T, after time.Duration, want ...string) {
+	t.Helper()
+	k.now = k.now.Add(after + reviewInterval)
+	k.workers.noteCall("worker", k.now)
+	if _, err := k.Step(k.now, k); err != nil {
+		t.Fatal(err)
+	}
+
+	if !slices.Equal(k.marks, want) {
+		t.Errorf("the marks are %q, want %q", k.marks, want)
+	}
+	k.marks = nil
+}
+
+func TestAllComparisonsBeginAtOnceWhileLargeLoadsTakeTurns(t *testing.T) {
+	k := newComparingTask()
+
+	k.request("items", Request{Compares: ComparesAny})
+	k.request("orders", Request{Compares: ComparesAny})
+
+	k.expectMarks(t, 0, "items compare lake", "items compare search", "orders compare lake", "orders compare search", "items begin history")
+	if loadsFor := k.LoadsFor("orders"); loadsFor != "history,lake,search" {
+		t.Errorf("barriers wait for the targets %q", loadsFor)
+	}
+}
+
+func TestOnlyATargetThatAdoptsANewTableComparesIt(t *testing.T) {
+	k := newComparingTask()
+
+	k.request("orders", Request{Compares: ComparesAdopted})
+
+	k.expectMarks(t, 0, "orders compare lake", "orders begin history+search")
+}
+
+func TestARequestForALoadWinsOverOneForAComparison(t *testing.T) {
+	k := newComparingTask()
+
+	k.request("orders", Request{Targets: []string{"lake"}})
+	k.request("orders", Request{Targets: []string{"lake", "search"}, Compares: ComparesAny})
+	k.expectMarks(t, 0, "orders compare search", "orders begin lake")
+
+	k.request("orders", Request{Targets: []string{"search"}})
+	if left := k.ListComparisons(); len(left) > 0 {
+		t.Errorf("a load has not replaced %+v", left)
+	}
+}
+
+func TestEachOutcomeOfAComparisonHasItsSequel(t *testing.T) {
+	for result, want := range map[comparisons.Result][]string{
+		comparisons.Equal:    {"orders compared lake"},
+		comparisons.Declined: nil,
+		comparisons.Ignored:  {"orders begin lake"},
+		comparisons.GivenUp:  {"orders begin lake"},
+	} {
+		k := newComparingTask()
+		k.request("orders", Request{Targets: []string{"lake"}, Compares: ComparesAny})
+		k.expectMarks(t, 0, "orders compare lake")
+
+		k.EndComparison(comparisons.Outcome{Generation: k.ListComparisons()[0].Generation, Result: result}, k)
+
+		k.expectMarks(t, 0, want...)
+		if k.HasComparisons() {
+			t.Errorf("the result %s has not ended the comparison", result)
+		}
+	}
+}
+
+func TestATableIsLoadedIfNoWorkerAsksForItsComparison(t *testing.T) {
+	k := newComparingTask()
+	k.request("orders", Request{Targets: []string{"lake"}, Compares: ComparesAny})
+	k.expectMarks(t, 0, "orders compare lake")
+
+	k.expectMarks(t, comparerPatience)
+	k.expectMarks(t, 0, "orders begin lake")
+}
+
+func TestTheNextTaskResumesAComparisonWithProgressAndRepeatsAnyOther(t *testing.T) {
+	k := newComparingTask()
+	k.request("orders", Request{Compares: ComparesAny})
+	k.expectMarks(t, 0, "orders compare lake", "orders compare search", "orders begin history")
+	lake := k.ListComparisons()[0]
+	lake.Progress = comparisons.Progress{Done: "1-3", Rows: 300}
+	k.NoteCompared(lake.Generation, lake.Progress)
+	stored := k.Checkpoint()
+
+	next := newComparingTask()
+	nameOf := func(topic string) (tablestream.Name, bool) { return tablestream.Name{Table: topic}, true }
+	if err := next.Restore(map[string]Request{"orders": *stored.Requests["orders"]}, stored.Progress, nameOf); err != nil {
+		t.Fatal(err)
+	}
+
+	next.expectMarks(t, 0, "orders compare search", "orders begin history")
+	if resumed := next.ListComparisons()[0]; resumed.Generation != lake.Generation || resumed.Progress != lake.Progress {
+		t.Errorf("the comparison goes on as %+v, want %+v", resumed, lake)
+	}
+}

@@ -1,0 +1,173 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// A table that has only missed changes still has nearly all rows right. So the source may offer a comparison in the place of a load.
+// From its first mark on, the table takes the changes as if it were streaming. The worker compares it with the source meanwhile, and
+// has the rows that differ sent again, for this target alone. The table counts as resyncing until the last mark.
+//
+// The sink has the last word, since only it knows the table. If it declines, or if anything makes the table need a load during the
+// comparison, it reports that need as always. The worker then drops the comparison.
+
+// beginComparison accepts or declines the comparison of a mark.
+func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) error {
+	if err := t.writer.abandonRanges(r.Reason); err != nil {
+		return err
+	}
+	if err := t.table.awaitApproval(r.Definition); err != nil {
+		return err
+	}
+	if err := t.writer.flushRows(ctx); err != nil {
+		return err
+	}
+	if err := t.table.checkExistence(ctx); err != nil {
+		return err
+	}
+	t.table.checkIdentity(ctx)
+
+	s := &t.table.state
+	if !t.table.exists || !s.IsSound() {
+		s.NeedLoad(r.Reason)
+		return nil
+	}
+	why, err := t.table.checkComparability(ctx, r.Definition, r.Hidden)
+	if err != nil {
+		return err
+	}
+	if why != "" {
+		s.NeedLoad(r.Reason)
+		s.WhyLoaded = why
+		return nil
+	}
+
+	if err := t.acceptComparison(ctx, r); err != nil || !s.IsComparing {
+		return err
+	}
+	if err := t.writer.markGap(r); err != nil {
+		return err
+	}
+	return t.schema.follow(ctx, r)
+}
+
+// acceptComparison gives the table the state for the comparison of a mark.
+func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) error {
+	next, shape := t.table.state, t.table.comparedShape(r.Definition).InEpochOf(r.Definition)
+	isAdopted, isPrepared := next.Live == nil || next.SkipsChanges, next.Live == nil && next.IsPrepared
+	if next.BeginComparison(r, shape); isAdopted { // it keeps the values that its former owner has written
+		next.Fidelity = t.table.formerFidelity
+	}
+
+	if isPrepared { // no step of a pipeline may have made room for its state
+		return t.writer.unlessLoadIsNeeded(t.table.change(ctx, next, shape, t.target.Alter))
+	}
+	t.table.state = next
+	return t.table.useShape()
+}
+
+// checkComparability is like whyNotCompared, but also asks the target.
+func (t *storedTable) checkComparability(ctx context.Context, d *tablestream.Definition, hidden string) (whyNot string, _ error) {
+	if why := t.whyNotCompared(d, hidden); why != "" {
+		return why, nil
+	}
+	encoder, err := t.newEncoder(t.name, t.comparedShape(d), false)
+	if err != nil {
+		return "", err
+	}
+
+	if err := t.target.Scanner.CheckColumns(ctx, encoder.Table, encoder.Columns); errors.Is(err, tablescan.ErrAltered) {
+		return "it has other columns in the target", nil
+	} else if err != nil || t.target.ComparisonChecker == nil {
+		return "", err
+	}
+
+	why, err := t.target.ComparisonChecker.WhyNotCompared(ctx, encoder.Table)
+	if errclass.Is(err, errclass.Refused) { // its load says what does not fit
+		return "it does not fit its source", nil
+	}
+	return why, err
+}
+
+// whyNotCompared returns why a table that is sound needs a load for a definition, or "". hidden is that of its record.
+func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) string {
+	switch {
+	case t.cfg.Mode == contract.History:
+		return "it is a history"
+	case len(d.Key) == 0:
+		return "it has no key"
+	case t.transactions != nil, t.state.IsWayBack:
+		return "the target keeps transactions whole"
+	case t.designer.WantsFullSchema():
+		return "the target has the full schema"
+	case t.target.Scanner == nil:
+		return "the target can't be verified"
+	case t.catalog.shared != nil, t.cfg.Copy != "", d.IsOnlyCopy:
+		return "its kind of source has no comparisons"
+	case hidden != "" && hidden != t.state.Hidden: // a lake would keep the former values in its files
+		return "its rules hide other columns than before"
+	}
+
+	live := t.comparedShape(d)
+	e := t.designer.Evolve(live, live.WithoutNewMarks(d))
+	t.designer.FillFor(&e, d, !t.state.IsPrepared)
+	return e.WhyRebuild
+}
+
+// comparedShape returns the shape that a sound table has in the target. A table that a user has prepared is taken to have the
+// columns of a definition.
+func (t *storedTable) comparedShape(d *tablestream.Definition) *shapes.Shape {
+	if t.state.Live == nil && (t.state.IsPrepared || t.formerShape == nil) {
+		return t.firstShape(d)
+	}
+	return cmp.Or(t.state.Live, t.formerShape)
+}
+
+// inheritRows lets an adopted table be compared, if its former owner has left it sound. former is the zero value if another tool has
+// filled the table.
+func (t *storedTable) inheritRows(former *tablestate.State) {
+	if former.Version == 0 {
+		t.state.MayCompare, t.formerFidelity = t.target.ComparisonChecker != nil, t.state.Fidelity
+	} else if former.Mode == t.cfg.Mode && former.Copy == "" && !former.IsWayBack && former.IsSound() {
+		t.state.MayCompare, t.state.Hidden, t.formerFidelity = true, former.Hidden, former.Fidelity
+	}
+
+	t.state.MayCompare = t.state.MayCompare && t.cfg.Copy == ""
+	t.stored = t.state
+}
+
+// reviewComparability is called when the table has followed a description. It notes what the table's rows hide. And if the table
+// would decline a comparison, it asks for a load at once, which other targets can then share.
+func (t *replica) reviewComparability(r *tablestream.Record) {
+	switch s := &t.table.state; {
+	case s.IsCurrent() && !s.HasLoad() && !s.IsComparing:
+		s.Hidden = r.Hidden
+	case s.MayCompare:
+		s.WhyLoaded = t.table.whyNotCompared(r.Definition, r.Hidden)
+		s.MayCompare = s.WhyLoaded == ""
+	}
+}
+
+// describeComparison adds to a status whether the table is being compared or could be, or else why it waits for a load.
+func (t *replica) describeComparison(s *tablestate.State, status *connectapi.TableStatus) {
+	switch {
+	case s.IsDropped:
+	case s.IsComparing:
+		status.Loads = load.EncodeProgress(load.Progress{Comparison: s.Generation})
+	case s.MayCompare:
+		status.Loads = load.EncodeProgress(load.Progress{MayCompare: true})
+	case s.NeedsLoad && s.Load == nil && s.WhyLoaded != "":
+		status.Loads = load.EncodeProgress(load.Progress{WhyLoaded: s.WhyLoaded})
+	}
+}

@@ -1,0 +1,150 @@
+package pipelines
+
+import (
+	"fmt"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (db *database) fillOrders() {
+	db.exec("CREATE TABLE orders (id INT PRIMARY KEY, v INT, note VARCHAR(20), price DECIMAL(6,2), day DATE)",
+		"INSERT INTO orders SELECT seq, 0, 'first', 1.25, '2024-02-29' FROM "+db.series(comparedRows))
+}
+
+// takeOverInPostgres adopts the copy of the table orders after some changes, and expects that only those are written.
+func takeOverInPostgres(db, copied *database) {
+	db.t.Helper()
+	copied.exec("CREATE TABLE versions AS SELECT id, xmin::text AS version FROM orders")
+	db.changeElevenRows()
+	p := newPipelineOf(db.t, db.url, postgres, targetIn(copied))
+
+	_, plan := p.run(slices.Concat([]string{"plan"}, p.args, []string{"--adopt"})...)
+	p.adoptOnce()
+
+	if !strings.Contains(plan, "the existing table is compared") {
+		db.t.Errorf("the plan does not say that the table is compared:\n%s", plan)
+	}
+	expectEqual(db, p.targets...)
+	expectRows(db.t, copied.DB, "SELECT id FROM orders o LEFT JOIN versions USING (id) WHERE o.xmin::text IS DISTINCT FROM version ORDER BY id",
+		strings.Trim(fmt.Sprint(changedIDs), "[]"))
+
+	db.exec("ALTER TABLE orders ADD size INT", "UPDATE orders SET size = 1 WHERE id = 7", "DELETE FROM orders WHERE id = 8")
+	p.adoptOnce()
+	expectEqual(db, p.targets...)
+}
+
+func TestACopyByPgDumpIsComparedAndKept(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.fillOrders()
+	server := testenv.SharedPostgres(t)
+	output, err := exec.Command("bash", "-o", "pipefail", "-c", `"$0" "$1" | "$2" --quiet --set ON_ERROR_STOP=1 "$3"`,
+		server.Program("pg_dump"), db.url, server.Program("psql"), copied.url).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+
+	takeOverInPostgres(db, copied)
+}
+
+func TestACopyByDebeziumsSinkIsComparedAndKept(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.fillOrders()
+	s := startEventServer(db, "java")
+	folder, err := testenv.DebeziumJars("jdbc")
+	must(t, err)
+	jars, _ := filepath.Glob(filepath.Join(folder, "*.jar"))
+	s.AddJavaPlugin(t, "jdbc", jars...)
+
+	address, _ := url.Parse(copied.url)
+	s.file.Targets["jdbc"] = api.PipelineTarget{Connector: map[string]string{
+		"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", "penstock.plugin": "java",
+		"connection.url": "jdbc:postgresql://" + address.Host + "/" + copied.name, "connection.username": "postgres",
+		"connection.password": "secret", "insert.mode": "upsert", "primary.key.mode": "record_key", "schema.evolution": "basic",
+	}}
+	s.apply()
+	s.awaitIDs(copied.DB, "orders", comparedRows, comparedRows*(comparedRows+1)/2)
+	_, err = s.Client().PausePipeline(t.Context(), s.file.Name)
+	must(t, err)
+	s.await("the pipeline is paused", func(status api.PipelineStatus) bool { return status.Targets[0].State == api.Paused })
+
+	takeOverInPostgres(db, copied)
+}
+
+// pyIcebergCopy writes the table orders in two files, and names its last version as a folder of Penstock does.
+const pyIcebergCopy = `
+import datetime, decimal, shutil, sys
+import pyarrow as pa
+from pyiceberg.catalog.sql import SqlCatalog
+
+folder, count = sys.argv[1], int(sys.argv[2])
+schema = pa.schema([("id", pa.int32()), ("v", pa.int32()), ("note", pa.string()), ("price", pa.decimal128(6, 2)), ("day", pa.date32())])
+rows = [dict(id=i + 1, v=0, note="first", price=decimal.Decimal("1.25"), day=datetime.date(2024, 2, 29)) for i in range(count)]
+catalog = SqlCatalog("own", uri="sqlite:///:memory:")
+catalog.create_namespace("public")
+table = catalog.create_table("public.orders", schema, location=folder)
+for half in rows[: count // 2], rows[count // 2 :]:
+    table.append(pa.Table.from_pylist(half, schema))
+shutil.copy(table.metadata_location, folder + "/metadata/v1.metadata.json")
+open(folder + "/metadata/version-hint.text", "w").write("1")
+`
+
+func TestACopyByPyIcebergIsComparedAndKept(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.fillOrders()
+	p := newPipeline(db, iceberg)
+	folder := filepath.Join(strings.TrimPrefix(p.targets[0].url, "iceberg://"), "public", "orders")
+	python, err := testenv.Python("pyiceberg")
+	must(t, err)
+	if output, err := exec.Command(python, "-c", pyIcebergCopy, folder, fmt.Sprint(comparedRows)).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+
+	db.changeElevenRows()
+	p.adoptOnce()
+
+	expectEqual(db, p.targets...)
+	expectReadable(db, p)
+	stored, err := testenv.DuckDB("SELECT sum(record_count) FROM iceberg_metadata('" + folder + "') " +
+		"WHERE manifest_content = 'DATA' AND status != 'DELETED'")
+	must(t, err)
+	if want := fmt.Sprint(comparedRows + len(changedIDs)); stored.Rows[0][0] != want {
+		t.Errorf("the data files have %s rows, and not the %s of the copy and its repairs", stored.Rows[0][0], want)
+	}
+
+	db.exec("ALTER TABLE orders ADD size INT", "UPDATE orders SET size = 1 WHERE id = 7", "DELETE FROM orders WHERE id = 8")
+	p.adoptOnce()
+	expectEqual(db, p.targets...)
+}
+
+func TestACopyWithOtherColumnsOrUnmaskedValuesIsReplaced(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.exec("CREATE TABLE narrow (id INT PRIMARY KEY, v INT); INSERT INTO narrow VALUES (1, 1)",
+		"CREATE TABLE secret (id INT PRIMARY KEY, v TEXT); INSERT INTO secret VALUES (1, 'a')")
+	copied.exec("CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (1)",
+		"CREATE TABLE secret (id INT PRIMARY KEY, v TEXT); INSERT INTO secret VALUES (1, 'a')")
+	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
+	p.useFile(db, "name: shop\nsource: {url: 'SOURCE'}\ntables: [{match: secret, mask: {v: 'null'}}, {match: '*'}]\n"+
+		"targets: {copy: {url: 'TARGET0', adopt: ['*']}}")
+
+	_, plan := p.run("plan", "-f", p.args[1])
+	p.once()
+
+	for _, why := range []string{"replaced, since it has other columns", "replaced, since its rules hide"} {
+		if !strings.Contains(strings.Join(strings.Fields(plan), " "), why) {
+			t.Errorf("the plan lacks %q:\n%s", why, plan)
+		}
+	}
+	expectRows(t, copied.DB, "SELECT v FROM narrow UNION ALL SELECT count(v) FROM secret", "1 0")
+}
