@@ -35,6 +35,10 @@ type pipeline struct {
 	nextCommit             *tablestream.Commit // nil unless the target keeps transactions whole
 	next, committed, seeks connectapi.Offsets
 
+	sourceRun  tablestream.Run
+	resumes    *tablestream.Resumption // for the next record
+	restoredAt int64                   // the offset at which each topic begins its second history; 0 if it has none
+
 	mu     sync.Mutex
 	status connectapi.StatusReport
 }
@@ -99,6 +103,7 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	must(p.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()
+	h.Run, h.Resumes, p.resumes = p.sourceRun, p.resumes, nil
 	if c := p.nextCommit; c != nil {
 		topic, h.Commit, c.Position = tablestream.TopicOf("p", d.Name), c.Number, h.Position
 		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position, LosesChanges: h.LosesChanges()})
@@ -163,6 +168,9 @@ func (p *pipeline) deliver() {
 	for topic, values := range p.topics {
 		tp, route := connectapi.TopicPartition{Topic: topic}, &connectapi.Route{Topic: topic, Value: connectapi.OptionalBytesSchema}
 		for ; p.next[tp] < int64(len(values)); p.next[tp]++ {
+			if p.restoredAt != 0 && p.next[tp] >= p.restoredAt {
+				route = &connectapi.Route{Topic: topic, Value: connectapi.OptionalBytesSchema, History: "/1"}
+			}
 			batch.AppendConsumed(route, 1, p.next[tp], nil, values[p.next[tp]], connectapi.Headers{})
 		}
 	}

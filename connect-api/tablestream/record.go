@@ -102,6 +102,14 @@ type Header struct {
 	// Hidden is set in a Describe if the rules hide columns of the table. It is a digest of their names and masks.
 	Hidden string `json:"hidden,omitempty"`
 
+	// Run is set by a source that repeats the same changes when it reads its log again. Resumes is only set in the first record
+	// that a run sends for the table.
+	Run     Run         `json:"run,omitzero"`
+	Resumes *Resumption `json:"resumes,omitempty"`
+
+	// IsCaughtUp says of a Describe or a Drop that the source has reached the place at which its log ended when it connected.
+	IsCaughtUp bool `json:"caught_up,omitempty"`
+
 	// Commit is the number of the [Commit] that lists the record, or 0 if none does.
 	Commit int64 `json:"commit,omitempty"`
 

@@ -345,7 +345,7 @@ type TableState struct {
 	WhyLoaded  string `json:"why_loaded,omitempty"`
 
 	Barrier       int64 `json:"barrier,omitempty"`
-	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change
+	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change, or of the rules of a backup
 
 	// Retry is RetryDue or RetryNone for a failed or paused table, or empty if its connector does not say.
 	Retry          string `json:"retry,omitempty"`

@@ -39,6 +39,7 @@
 //	    The exception is a new table of another instance of the same pipeline that started just after this one (claims.go).
 //	    A table with a cutover mark is never changed, unless a later cutover has it attached.
 //	I3  An offset is committed only after a State with it, if the table exists. So a gap in the offsets means lost records.
+//	    In a topic that was restored, a table must find its place by its last change (restores.go).
 //	I4  No error of one table stops another, unless it is one of the connection.
 //	I5  A task holds at most Traits.BatchBytes of rows, and its inbox, apart from the steps in the background.
 //	I6  The past rows of the modes soft_delete and history are never removed by a task. Only a session does that, when a

@@ -92,7 +92,7 @@ func (t *storedTable) continueAfter(predecessor tablestate.State, topic string) 
 	s := &t.state
 	s.History, s.Offset, s.Position = predecessor.History, predecessor.Offset, predecessor.Position
 	s.HasLoaded, s.ChangeMillis, s.Gap = predecessor.HasLoaded, predecessor.ChangeMillis, predecessor.Gap
-	s.Clock = predecessor.Clock
+	s.Clock, s.Trace = predecessor.Clock, predecessor.Trace
 	t.inheritNames(&predecessor)
 	s.Topic, t.stored, t.isContinued = topic, *s, true
 }

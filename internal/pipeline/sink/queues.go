@@ -161,7 +161,7 @@ func (qs *queueSet) isObsolete(q *queue) bool {
 // emptied returns a record that only moves the offset of its table.
 func (r queuedRecord) emptied() queuedRecord {
 	header := tablestream.Header{Kind: tablestream.Describe, Millis: r.Millis, Commit: r.Commit, HidingID: r.HidingID}
-	header.SendsOriginals = r.SendsOriginals
+	header.SendsOriginals, header.Run = r.SendsOriginals, r.Run
 	r.Record, r.last = &tablestream.Record{Header: header, Definition: r.Definition}, tablestream.Position{}
 	return r
 }

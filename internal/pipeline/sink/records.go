@@ -19,13 +19,23 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 
 	s, stopsForLoad := &t.table.state, t.table.stopsForLoad()
 	s.IsOnlyCopy = r.Definition.IsOnlyCopy
-	if s.Offset == tablestate.UnknownOffset || s.History != origin.History {
+	switch history := s.TopicHistory(); {
+	case s.Offset == tablestate.UnknownOffset:
 		t.jump(origin, r)
-	} else if origin.Offset != s.Offset {
-		if _, actions := t.progress().Next(origin.Offset, r); len(actions) == 0 {
-			return nil
+	case origin.Offset < s.Offset && (origin.History == history || connectapi.IsEarlierHistory(origin.History, history)):
+		return nil
+	case origin.History != history:
+		if err := t.enterHistory(origin, r); err != nil {
+			return err
 		}
+	case origin.Offset > s.Offset:
 		t.jump(origin, r)
+	}
+
+	if s.Rejoin != (tablestate.Rejoin{}) && t.rejoin(r) {
+		s.Offset++
+		t.writer.isIdle, t.writer.isDirty = false, true
+		return nil
 	}
 
 	if err := t.audit(ctx, r); err != nil {
@@ -101,6 +111,9 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 
 	if s := &t.table.state; s.NeedsScope() {
 		t.loader.checkScope(s.Stale, r)
+	}
+	if r.Run.ID != 0 {
+		t.table.state.Run, t.table.state.Rules = r.Run.ID, r.Run.Rules
 	}
 	t.table.state.Offset = offset + 1
 	if r.Barrier == next.Barrier { // a load may have reset an earlier one
@@ -227,6 +240,7 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last t
 		t.table.state.ChangeMillis = r.Millis
 	}
 	t.table.state.Position = last
+	t.table.state.NoteLastChange(r)
 	return nil
 }
 
@@ -243,6 +257,7 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 
 	next := t.table.state
 	next.Position = r.Position
+	next.NoteLastChange(r)
 	switch {
 	case !next.IsFollowing():
 		t.table.state = next

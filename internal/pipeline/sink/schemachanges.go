@@ -84,12 +84,10 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	return nil
 }
 
-// approvalError is the obstacle of a table that waits for a user to approve a schema change.
-type approvalError struct{ change, approval string }
+// approvalError is the obstacle of a table that waits for a user to approve a change.
+type approvalError struct{ text, approval string }
 
-func (e approvalError) Error() string {
-	return e.change + ", and schema changes need approval. Resume the table to accept that (" + e.approval + ")"
-}
+func (e approvalError) Error() string { return e.text + " (" + e.approval + ")" }
 
 // awaitApproval returns an error if a definition is a schema change that a user has to approve first.
 func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
@@ -112,11 +110,14 @@ func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
 	if slices.Contains(t.cfg.Approved, approval) {
 		return nil
 	}
-	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), approval), ",")}
-	return &contract.BlockedError{
-		Err:    approvalError{strings.Join(changes, ", "), approval},
-		Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings},
-	}
+	text := strings.Join(changes, ", ") + ", and schema changes need approval. Resume the table to accept that"
+	return t.blockUntil(approvalError{text, approval})
+}
+
+// blockUntil returns the error with which the table pauses until it gets an approval.
+func (t *storedTable) blockUntil(e approvalError) error {
+	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), e.approval), ",")}
+	return &contract.BlockedError{Err: e, Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings}}
 }
 
 // warnOfDepartures names the merged tables whose rows the table loses with a definition.
@@ -312,7 +313,7 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 			}
 		}
 		s.Topic, s.History, s.Offset, s.Barrier = sc.table.state.Topic, origin.History, origin.Offset, 0
-		s.IsDropped, s.MovedTo, s.Staged = false, "", nil
+		s.IsDropped, s.MovedTo, s.Staged, s.Rejoin = false, "", nil, tablestate.Rejoin{}
 		s.IsJoining = s.IsJoining || sc.transactions.mayHaveGoneOnWithout(origin.Topic)
 		s.PassOnLayout(sc.designer, d)
 		former.topic = sc.table.topic

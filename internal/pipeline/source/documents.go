@@ -137,6 +137,7 @@ func (d documentStream) Define(definition *tablestream.Definition, wasSent bool)
 	if definition != nil {
 		d.s.hidden = d.set.settings.Rules.HiddenInDocuments(definition)
 	}
+	d.s.rules = d.set.settings.Rules.DigestFor(nil)
 	return d.set.streams.setDefinition(d.s, definition)
 }
 

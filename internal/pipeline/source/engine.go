@@ -62,6 +62,7 @@ func (e *Engine) Open(ctx context.Context) error {
 		return err
 	}
 
+	e.out.beginRun()
 	e.streams.restore()
 	e.Tables.upgradeRules()
 	if err := e.documents.open(); err != nil {

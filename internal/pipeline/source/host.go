@@ -114,6 +114,8 @@ type State struct {
 	Era uint32 `json:"era,omitzero"`
 	Log string `json:"log,omitzero"`
 
+	Run int64 `json:"run,omitzero"` // the ID of the last tablestream.Run that has sent a record
+
 	Barrier      int64 `json:"barrier,omitzero"` // the last one that was sent
 	AskedBarrier int64 `json:"asked_barrier,omitzero"`
 

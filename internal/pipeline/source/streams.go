@@ -69,6 +69,7 @@ type tableStream struct {
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
 	hidden     string                  // see tablestream.Header
+	rules      string                  // see tablestream.Run
 	namesakes  []tablestream.Name      // see tablestream.Definition
 	forms      *nameForms              // see namesakes.go
 	isMerged   bool
@@ -91,6 +92,7 @@ type tableStream struct {
 	wasScheduled bool // it has had a load in ranges, so the scheduler may count its changes
 
 	isSent    bool   // sinks may know it
+	isResumed bool   // this task has sent a record for it
 	isInvalid bool   // Invalid was sent, and no load has begun since
 	hasGap    bool   // like isInvalid, but changes were lost rather than rewritten
 	gapReason string // see Loads.noteGap
@@ -315,6 +317,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	}
 
 	p := set.rules.Apply(s.name, tables)
+	s.rules = set.rules.DigestFor(tables)
 	s.isMerged, s.hidden = p.IsMerged, p.Hidden()
 	if p.Definition == nil {
 		return nil, problem

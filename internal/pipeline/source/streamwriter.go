@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
@@ -51,6 +52,9 @@ type streamWriter struct {
 	millis          int64                // when that was committed
 	clock           int64                // see nextTime
 
+	run        tablestream.Run // without the rules; zero if the source has no log
+	resumption tablestream.Resumption
+
 	commits *commitWriter // nil unless a sink keeps transactions whole
 
 	withPending  []*tableStream
@@ -83,6 +87,7 @@ func (w *streamWriter) enterLog(place load.Place) bool {
 
 	isOther := w.state.Log != ""
 	w.state.Era, w.state.Log = w.state.Era+1, place.Log
+	w.nameLog()
 	w.scheduler.RefreshAll() // their readers compare their servers with a place in the log
 	return isOther
 }
@@ -162,6 +167,7 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 		header.IsRewrite = true
 	}
 	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
+	w.addRun(s, &header)
 	header.SendsOriginals = w.settings.SendsOriginals
 	if s.gapReason != "" {
 		header.FollowsGap, header.Reason, s.gapReason = true, s.gapReason, ""
@@ -289,3 +295,31 @@ func (w *streamWriter) appendToBlock(s *tableStream, row []byte, originals table
 
 // maxVectorBytes limits by how much a record grows when the worker fills in the vectors of its rows.
 const maxVectorBytes = 2 << 20
+
+// beginRun notes where the task begins. It is called before the task has moved in its log.
+func (w *streamWriter) beginRun() {
+	if w.hasNoLog() {
+		return
+	}
+
+	place := w.db.Place()
+	w.run.ID = max(time.Now().UnixMicro(), w.state.Run+1)
+	w.resumption = tablestream.Resumption{After: w.state.Run, Position: tablestream.Position{w.fileOf(place), 2 * place.Offset}}
+	w.nameLog()
+}
+
+func (w *streamWriter) nameLog() { w.run.Log = rules.Digest(w.state.Log)[:12] }
+
+// addRun adds to a header what a sink needs to go on after a restore.
+func (w *streamWriter) addRun(s *tableStream, h *tablestream.Header) {
+	if w.run.ID == 0 {
+		return
+	}
+
+	h.Run, w.state.Run = w.run, w.run.ID
+	h.Run.Rules = s.rules
+	h.IsCaughtUp = w.state.isCaughtUp && (h.Kind == tablestream.Describe || h.Kind == tablestream.Drop)
+	if !s.isResumed {
+		h.Resumes, s.isResumed = &w.resumption, true
+	}
+}

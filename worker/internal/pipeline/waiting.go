@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
@@ -112,12 +114,25 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 	}
 }
 
-// NeedsValidation reports whether a plugin has to check the next configuration of a connector. What a sink hides in waiting
-// changes needs no check, so that a user can hide a column while its target is unreachable.
+// Approvals returns the next value of a sink's ApprovedKey. An edit of the rules approves those, so that a table does not take them
+// for the outdated rules of a backup.
+func Approvals(before, after api.Pipeline, stored string, now time.Time) string {
+	if encodeRules(before.Tables) == encodeRules(after.Tables) {
+		return stored
+	}
+
+	isReplaced := func(approval string) bool { return approval == "" || tablestream.ParseApprovalOfRules(approval) != 0 }
+	return strings.Join(append(slices.DeleteFunc(strings.Split(stored, ","), isReplaced), tablestream.ApprovalOfRules(now)), ",")
+}
+
+// NeedsValidation reports whether a plugin has to check the next configuration of a connector. What an edit of the rules changes
+// in a sink needs no check, so that a user can hide a column while its target is unreachable.
 func NeedsValidation(stored, next map[string]string) bool {
 	stored, next = maps.Clone(stored), maps.Clone(next)
-	delete(stored, tablestream.HidingKey)
-	delete(next, tablestream.HidingKey)
+	for _, key := range []string{tablestream.HidingKey, ApprovedKey} {
+		delete(stored, key)
+		delete(next, key)
+	}
 	return !maps.Equal(stored, next)
 }
 

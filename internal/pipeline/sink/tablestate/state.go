@@ -44,6 +44,8 @@ type State struct {
 	LastID   int64                `json:"last_id,omitempty"`  // in the column with RoleID
 	FirstID  int64                `json:"first_id,omitempty"` // in that column, if the table continues another
 
+	Trace // see restores.go
+
 	Live   *shapes.Shape `json:"live,omitempty"`   // nil while an adopted table still has its former columns
 	Staged *shapes.Shape `json:"staged,omitempty"` // of the staging table
 

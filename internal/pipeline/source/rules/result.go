@@ -40,6 +40,22 @@ func Digest(values ...any) string {
 	return hex.EncodeToString(sum[:10])
 }
 
+// DigestFor returns a digest of what the rules for some tables filter, hide and compute, or "" if they do none of that. It does
+// not depend on the tables' columns. Without tables it covers all rules, as for joined documents.
+func (s *Set) DigestFor(tables []*Table) string {
+	var parts []any
+	for _, r := range s.rules {
+		isUsed := len(tables) == 0 || slices.ContainsFunc(tables, func(t *Table) bool { return s.ruleFor(t.Name) == r })
+		if isUsed && (r.HidesColumns() || r.Where != "" || len(r.Add)+len(r.Extract) > 0) {
+			parts = append(parts, r.Where, r.Exclude, r.Mask, r.Columns, r.Add, r.Extract)
+		}
+	}
+	if parts == nil {
+		return ""
+	}
+	return Digest(parts...)
+}
+
 // Apply returns the result for the tables that go into a replicated table, which are given in the order of their names.
 func (s *Set) Apply(name tablestream.Name, tables []*Table) *Result {
 	p := s.apply(&Result{IsMerged: len(tables) > 1 || s.Merges(tables[0].Name)}, name, tables)

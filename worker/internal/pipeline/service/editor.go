@@ -349,7 +349,8 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	in.StoredFile, in.Stored, in.Skipped = before.File, before.Connectors, map[string]string{}
 	for name := range file.Targets {
 		config := before.Connectors[pipelinefile.ConnectorName(file.Name, name)]
-		in.Approved[name], in.Skipped[name] = config[pipeline.ApprovedKey], config[tablestream.SkippedKey]
+		in.Approved[name] = pipeline.Approvals(before.File, file, config[pipeline.ApprovedKey], time.Now())
+		in.Skipped[name] = config[tablestream.SkippedKey]
 	}
 	source := sourcesOf(before)[0]
 	in.HasOlderRules = pipeline.HasOlderRules(before.File, file, before.Connectors[source])
