@@ -123,6 +123,47 @@ func TestWaitingChangesLackAColumnThatIsHiddenSince(t *testing.T) {
 	}
 }
 
+func TestAColumnThatWaitingChangesHaveLostNeedsALoadUnlessItIsDropped(t *testing.T) {
+	for _, isDropped := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := loadingMemory{newMemory(true)}
+			m.traits.ErasesColumns = true
+			p := newPipeline(t, m)
+			p.load("a", 1, 1)
+			send := func(h tablestream.Header, epoch string, columns ...string) {
+				d := &tablestream.Definition{Name: replica.Name{Table: "a"}, Epoch: epoch, Key: p.key}
+				p.position++
+				c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, p.position}}
+				for i, name := range columns {
+					schema := tablestream.Schema{Schema: connectapi.Int64Schema}
+					d.Columns = append(d.Columns, tablestream.Column{ID: fmt.Sprint(i + 1), Name: name, Schema: schema})
+					c.Row = connectapi.AppendInt(c.Row, int64(p.position)+1)
+				}
+				must(t, d.Seal())
+				h.Kind = tablestream.Changes
+				r := tablestream.Record{Header: h, Definition: d, Data: tablestream.AppendChange(nil, &c)}
+				p.topics["a"] = append(p.topics["a"], r.Append(nil))
+				p.run()
+			}
+
+			p.config.Hiding = `{"id": "new", "rules": [{"match": "a", "exclude": ["pin"]}]}`
+			p.restart()
+			send(tablestream.Header{}, "e", "id", "pin")
+			if isDropped {
+				send(tablestream.Header{HidingID: "new", BaseEpoch: "e"}, "without", "id")
+			} else { // the user has undone the edit before the source has got it
+				p.config.Hiding = ""
+				p.restart()
+				send(tablestream.Header{}, "e", "id", "pin")
+			}
+
+			if status := p.statusOf("a"); status.NeedsLoad == isDropped || isDropped && len(m.read(t, "a")) != 3 {
+				t.Errorf("dropped: %t. The table has %v, with the status %+v", isDropped, m.read(t, "a"), status)
+			}
+		})
+	}
+}
+
 // refusingSwap is a target that refuses to swap in a table with a row of some id.
 type refusingSwap struct {
 	loadingMemory

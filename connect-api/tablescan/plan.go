@@ -40,6 +40,7 @@ type PlannedStream struct {
 	Topic      string                  `json:"topic"`
 	Definition *tablestream.Definition `json:"definition,omitempty"`  // nil if the source does not know the columns
 	LoadReason string                  `json:"load_reason,omitempty"` // why the source would load the table into all targets
+	BaseEpoch  string                  `json:"base_epoch,omitempty"`  // see [tablestream.Header]
 	Domain     table.Domain            `json:"domain,omitzero"`
 	Structure  *tablestream.Structure  `json:"structure,omitempty"` // with the full schema
 	Hidden     string                  `json:"hidden,omitempty"`    // see tablestream.Header

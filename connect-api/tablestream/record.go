@@ -92,6 +92,10 @@ type Header struct {
 	Scope       *Scope `json:"scope,omitempty"`
 	FormerEpoch string `json:"former_epoch,omitempty"`
 
+	// BaseEpoch is the epoch that the definition would have if its rule left no column out. It is empty if that is the same epoch,
+	// and for a merged table. In two epochs with the same base, the columns that both have hold the same values.
+	BaseEpoch string `json:"base_epoch,omitempty"`
+
 	// FollowsGap says that the source has not sent the changes before the record, for the Reason. Unlike an Invalid, such a record is
 	// never a repeat.
 	FollowsGap bool `json:"gap,omitempty"`

@@ -34,11 +34,12 @@ type target struct {
 
 func (t *target) Traits() replica.Traits {
 	return replica.Traits{
-		MaxNameBytes: 150,
-		FillsColumns: true,
-		Writers:      4,
-		BatchBytes:   4 << 20,
-		Stamping:     replica.StampsMarkedRows,
+		MaxNameBytes:  150,
+		FillsColumns:  true,
+		ErasesColumns: true,
+		Writers:       4,
+		BatchBytes:    4 << 20,
+		Stamping:      replica.StampsMarkedRows,
 	}
 }
 

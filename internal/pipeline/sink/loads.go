@@ -78,7 +78,7 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 		return next, err
 	}
 	if ld.table.state.Mode != contract.Mirror && ld.table.state.Live != nil {
-		if err := ld.schema.alter(ctx, r.Definition); err != nil {
+		if err := ld.schema.alter(ctx, r); err != nil {
 			return next, err
 		}
 	}

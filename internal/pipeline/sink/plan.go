@@ -175,6 +175,7 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 	if s.Staged != nil { // a resync is under way, after which the table has that shape
 		live = s.Staged
 	}
+	live = cmp.Or(t.shapeForErasure(d, stream.BaseEpoch), live)
 
 	e := pl.designer.Evolve(live, live.WithoutNewMarks(d))
 	pl.designer.FillFor(&e, d, t.state.IsPrepared)

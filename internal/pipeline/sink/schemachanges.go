@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -70,7 +71,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		if !sc.table.state.IsFollowing() {
 			return nil
 		}
-		if err := sc.alter(ctx, d); err != nil {
+		if err := sc.alter(ctx, r); err != nil {
 			return err
 		}
 	}
@@ -80,6 +81,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	}
 	if sc.table.state.IsFollowing() {
 		sc.table.fitted = d
+		sc.table.noteBase(r)
 	}
 	return nil
 }
@@ -139,13 +141,16 @@ func (t *storedTable) warnOfDepartures(d *tablestream.Definition) {
 	})
 }
 
-// alter gives the table the columns of a definition. If that is not possible, a mirror waits for a load, and any other table
+// alter gives the table the columns of a record. If that is not possible, a mirror waits for a load, and any other table
 // is put aside with its past rows. The buffer must be empty.
-func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) error {
-	old := sc.table.state.Live
+func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error {
+	old, d := sc.table.state.Live, r.Definition
 	if sc.designer.IsUpToDate(old, d) {
 		return nil
 	}
+
+	erased := sc.table.shapeForErasure(d, r.BaseEpoch)
+	old = cmp.Or(erased, old)
 
 	if sc.table.state.KeepsPastRows() && old.SecretID != "" && old.HasOtherSecretThan(d) {
 		return sc.archive(ctx, "has hashes of another secret than the pipeline now has, which new hashes would not match")
@@ -186,7 +191,7 @@ func (sc *schemaChanger) alter(ctx context.Context, d *tablestream.Definition) e
 	}
 
 	err = sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *contract.Step) error {
-		s.Fill = fill
+		s.Fill, s.Erases = fill, erased != nil && len(d.Columns) < len(old.SourceColumns())
 		return sc.target.Alter(ctx, s)
 	}))
 	if errclass.Is(err, errclass.NeedsLoad) && next.Mode != contract.Mirror {

@@ -79,6 +79,8 @@ func shellWord(text string) string {
 type waitingRules struct {
 	skips  map[string]tablestream.Skip // by topic
 	hiding *tablestream.Hiding         // nil unless the rules were edited
+
+	exclusions *tablestream.Hiding // hiding without its masks
 }
 
 func readWaitingRules(cfg contract.Config) (rules waitingRules, err error) {
@@ -93,6 +95,9 @@ func readWaitingRules(cfg contract.Config) (rules waitingRules, err error) {
 
 	read(tablestream.SkippedKey, cfg.Skipped, &rules.skips)
 	read(tablestream.HidingKey, cfg.Hiding, &rules.hiding)
+	if rules.hiding != nil {
+		rules.exclusions = withoutMasks(*rules.hiding)
+	}
 	return rules, err
 }
 
@@ -120,6 +125,10 @@ func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err erro
 		w.hidden = h.RevealedIn(r.Definition)
 	}
 	if len(w.hidden) == 0 {
+		w.table.checkBlanked(r.Definition)
+		return true, nil
+	}
+	if w.blank(r) {
 		return true, nil
 	}
 

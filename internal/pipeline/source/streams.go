@@ -70,6 +70,8 @@ type tableStream struct {
 	digest     string                  // of the definition
 	hidden     string                  // see tablestream.Header
 	rules      string                  // see tablestream.Run
+	base       string                  // the tablestream.Header.BaseEpoch of the definition
+	nextBase   string                  // that of the last result of applyRules
 	namesakes  []tablestream.Name      // see tablestream.Definition
 	forms      *nameForms              // see namesakes.go
 	isMerged   bool
@@ -337,6 +339,9 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	if err := p.Definition.Seal(); err != nil {
 		p.Definition, p.Problem = nil, fmt.Errorf("table %s can't be described: %w. Check its rule", s.name, err)
 	}
+	if p.Definition != nil {
+		s.nextBase = p.BaseEpoch()
+	}
 	if p.Problem != nil {
 		problem = cmp.Or(problem, obstacle{state: connectapi.TablePaused, cause: p.Problem.Error()})
 	}
@@ -356,7 +361,7 @@ func (set *Streams) setDefinition(s *tableStream, definition *tablestream.Defini
 	set.out.commits.beginStatement()
 	set.out.sendPending(s)
 	isRedefined = s.definition != nil
-	s.definition, s.digest = definition, digest
+	s.definition, s.digest, s.base = definition, digest, s.nextBase
 	if s.document == nil || set.state.isCaughtUp { // sinks would not take an old definition of documents for a repeat
 		set.describeLater(s)
 	}

@@ -41,12 +41,13 @@ func New(client *server.Client, layouts *replica.Layouts) *Target {
 func (t *Target) Traits() replica.Traits {
 	const maxNameBytes = 64 // a file is named after it, with three bytes for each that is no letter or digit
 	return replica.Traits{
-		MaxNameBytes: maxNameBytes,
-		FillsColumns: true,
-		Writers:      4,
-		Linger:       time.Second,
-		Layouts:      t.layouts,
-		Stamping:     replica.StampsMarkedRows,
+		MaxNameBytes:  maxNameBytes,
+		FillsColumns:  true,
+		ErasesColumns: true,
+		Writers:       4,
+		Linger:        time.Second,
+		Layouts:       t.layouts,
+		Stamping:      replica.StampsMarkedRows,
 	}
 }
 

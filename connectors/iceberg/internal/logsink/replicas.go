@@ -35,10 +35,11 @@ func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
 func (r *Replicas) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
-		Stamping:    replica.StampsNulls,
-		Concurrency: 16, // a small commit mostly waits for its files
-		HasScopes:   true,
-		BatchBytes:  r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
+		ErasesColumns: true,
+		Stamping:      replica.StampsNulls,
+		Concurrency:   16, // a small commit mostly waits for its files
+		HasScopes:     true,
+		BatchBytes:    r.BatchBytes, Linger: r.Linger, Layouts: r.Layouts,
 		Traffic: r.Warehouse.Traffic,
 	}
 }

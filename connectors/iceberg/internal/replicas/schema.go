@@ -269,7 +269,7 @@ func (c *commit) rewriteAll(ctx context.Context, of *replica.Table, change func(
 var errNoStaging = fmt.Errorf("%w: somebody has removed its branch %s", replica.ErrNeedsLoad, tables.StagingBranch)
 
 // Alter changes the schema, if Iceberg can read the files with the new one. To fill a new column it rewrites them, since
-// only format version 3 has defaults, and not all readers apply those.
+// only format version 3 has defaults, and not all readers apply those. It also rewrites them to erase a column.
 func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 	fill, err := replicarows.Filler(s)
 	if err != nil {
@@ -309,10 +309,13 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			return fmt.Errorf("%w: a partition field loses its column, or a column gets its name", replica.ErrNeedsLoad)
 		}
 
-		if fill == nil {
+		if fill == nil && !s.Erases {
 			return nil
 		}
 		c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), namesOf(added)
+		if fill == nil {
+			return c.rewriteAll(ctx, s.Table, func(row rows.Row) rows.Row { return row })
+		}
 		return c.rewriteAll(ctx, s.Table, fill)
 	})
 }

@@ -70,11 +70,12 @@ func (t *Target) Close(ctx context.Context) error {
 func (t *Target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes: 200, IgnoresCase: true, HasAtomicWrites: true, HasAtomicDDL: true, FillsColumns: true,
-		Stamping:    replica.StampsNulls,
-		HasScopes:   true,
-		Concurrency: 32, // a small commit mostly waits for its files
-		Traffic:     t.catalog.Traffic(),
-		BatchBytes:  t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
+		ErasesColumns: true,
+		Stamping:      replica.StampsNulls,
+		HasScopes:     true,
+		Concurrency:   32, // a small commit mostly waits for its files
+		Traffic:       t.catalog.Traffic(),
+		BatchBytes:    t.options.BatchBytes, Linger: t.options.Linger, Layouts: t.options.Layouts,
 	}
 }
 

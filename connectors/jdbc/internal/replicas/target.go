@@ -147,6 +147,7 @@ func (r *Target) Traits() replica.Traits {
 	traits := replica.Traits{
 		HasAtomicWrites:   true,
 		FillsColumns:      true,
+		ErasesColumns:     true,
 		HasScopes:         true,
 		KeepsTransactions: r.keepsTransactions,
 		Stamping:          replica.StampsNulls,

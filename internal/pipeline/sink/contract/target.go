@@ -102,6 +102,9 @@ type Traits struct {
 	// load.
 	FillsColumns bool
 
+	// ErasesColumns says that Alter obeys [Step.Erases]. Otherwise a column that a rule newly excludes needs a load.
+	ErasesColumns bool
+
 	Stamping Stamping
 
 	// HasScopes says that Swap and Sweep obey [Step.Scope]. Otherwise each resync has all rows.
@@ -184,6 +187,9 @@ type Step struct {
 	// Fill has the values that all rows get in some of the columns that Alter adds. It is a Patch with one row and without the key,
 	// or nil. If the target can't store a value exactly, Alter returns ErrNeedsLoad. For Sweep, see [Stamping].
 	Fill *Batch
+
+	// Erases says that a rule excludes the columns which Alter drops. Their values must not stay in the table's present files or rows.
+	Erases bool
 
 	// Scope limits Swap and Sweep to some rows, and is nil otherwise. Swap then replaces the table's rows in the scope by those of the
 	// staging table, which has the same columns. It must be atomic or repeatable, so the staging table goes after the State is stored.

@@ -85,6 +85,7 @@ func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
 func (g *Target) Traits() contract.Traits {
 	traits := g.real.Traits()
 	traits.HasAtomicDDL, traits.FillsColumns, traits.Stamping = true, false, contract.StampsMarkedRows
+	traits.ErasesColumns = false
 	traits.HasScopes = traits.HasScopes && g.canSweep()
 	return traits
 }

@@ -49,6 +49,11 @@ type State struct {
 	Live   *shapes.Shape `json:"live,omitempty"`   // nil while an adopted table still has its former columns
 	Staged *shapes.Shape `json:"staged,omitempty"` // of the staging table
 
+	Base Base `json:"base,omitzero"`
+
+	// Blanked has the source's ids of the excluded columns whose values were left out of waiting changes, until they are dropped.
+	Blanked []string `json:"blanked,omitempty"`
+
 	Clock Clock `json:"clock,omitzero"`
 
 	// The members from here to IsSwapRefused are those of the state machine in phases.go.
@@ -95,6 +100,12 @@ type State struct {
 
 	IsDropped bool   `json:"dropped,omitempty"`
 	MovedTo   string `json:"moved_to,omitempty"`
+}
+
+// Base has the [tablestream.Header.BaseEpoch] of an epoch.
+type Base struct {
+	Epoch string `json:"epoch"`
+	Of    string `json:"of"`
 }
 
 // NeedsEachChange reports whether a later load may not make up for a change that the table skips.

@@ -132,6 +132,24 @@ func TestExtractCountsOtherTypesOnceAndLeavesUnchangedValuesOut(t *testing.T) {
 	}
 }
 
+func TestOnlyExclusionsKeepTheBaseEpoch(t *testing.T) {
+	baseOf := func(keys string) string {
+		result := applyRule(t, keys, newOrders())
+		return cmp.Or(result.BaseEpoch(), result.Definition.Epoch)
+	}
+
+	for keys, isKept := range map[string]bool{
+		`"exclude": ["b"]`:                         true,
+		`"columns": ["id", "a"]`:                   true,
+		`"exclude": ["b"], "mask": {"a": "null"}`:  false,
+		`"exclude": ["b"], "where": "row.a != ''"`: false,
+	} {
+		if got := baseOf(keys) == baseOf(`"exclude": []`); got != isKept {
+			t.Errorf("%s keeps the base epoch: %t", keys, got)
+		}
+	}
+}
+
 func TestOnlyWhatChangesValuesChangesTheEpoch(t *testing.T) {
 	const listed = `"columns": ["id", "a"]`
 	epochOf := func(keys string, source *Table) string { return applyRule(t, keys, source).Definition.Epoch }

@@ -122,6 +122,31 @@ func (s *Set) HiddenInDocuments(d *tablestream.Definition) string {
 	return Digest(hidings...)
 }
 
+// exclusion is a part of the identity that only says which columns are left out.
+type exclusion struct{ value any }
+
+func (e exclusion) MarshalJSON() ([]byte, error) { return json.Marshal(e.value) }
+
+func (p *Result) noteExclusion(values ...any) {
+	for _, value := range values {
+		p.identity = append(p.identity, exclusion{value})
+	}
+}
+
+// BaseEpoch returns the value for [tablestream.Header.BaseEpoch].
+func (p *Result) BaseEpoch() string {
+	base := slices.DeleteFunc(slices.Clone(p.identity), func(part any) bool {
+		_, isExclusion := part.(exclusion)
+		return isExclusion
+	})
+
+	// A column of a merged table stays if only some shards exclude it, and a vector may be made of an excluded column.
+	if len(base) == len(p.identity) || p.IsMerged || p.Definition == nil || p.Definition.Epoch != Digest(p.identity...) {
+		return ""
+	}
+	return Digest(base...)
+}
+
 func (p *Result) note(problem error) {
 	p.Problem = cmp.Or(p.Problem, problem)
 }
@@ -131,7 +156,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	r := s.ruleFor(t.Name)
 	projection := &Projection{Failures: map[string]int64{}, mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
 	p.identity = append(p.identity, t.Epoch, r.Where, r.Add)
-	p.identity = append(p.identity, s.describeLists(t)...)
+	p.noteExclusion(s.describeLists(t)...)
 	p.hidings = append(p.hidings, s.describeLists(t)...)
 
 	key, err := s.keyOf(t)
@@ -139,8 +164,12 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	projection.key, projection.pairs = make([]int, len(key)), s.pairsOf(t)
 	for i := range t.Columns {
 		hidden := s.hidingOf(t, &t.Columns[i])
-		if hidden != shown { // so that no target keeps the values that it had before
+		if hidden == excluded { // so that no target keeps the values that it had before
+			p.noteExclusion(t.Columns[i].ID, hidden)
+		} else if hidden != shown {
 			p.identity = append(p.identity, t.Columns[i].ID, hidden)
+		}
+		if hidden != shown {
 			p.hidings = append(p.hidings, t.Columns[i].Name, hidden)
 		}
 		if hidden == excluded || !s.isListed(t, i) {
