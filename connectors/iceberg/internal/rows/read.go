@@ -37,12 +37,17 @@ type reader struct {
 }
 
 func (r reader) read(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit func(uint32, Row) error) error {
-	parquetFile, err := openParquet(ctx, in)
+	groups := &groupReader{ReaderAtSeeker: in}
+	parquetFile, err := openParquet(ctx, groups)
 	if err != nil {
 		return err
 	}
 	leaves, err := r.leavesOf(parquetFile, l)
 	if err != nil {
+		return err
+	}
+
+	if err := groups.plan(parquetFile, leaves); err != nil {
 		return err
 	}
 
