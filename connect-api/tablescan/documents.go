@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
@@ -82,16 +83,32 @@ func appendParts(dst []byte, t *table.Type, v connectapi.Value) []byte {
 
 // AppendJSON appends the canonical text for JSON other than null, such as a [table.JSONEncoder] writes with any options.
 func AppendJSON(dst []byte, t *table.Type, text []byte) []byte {
-	var inner string
-	switch {
+	switch inner, isString := unquote(text); {
 	case len(text) == 0:
 		return dst
-	case text[0] == '"' && json.Unmarshal(text, &inner) == nil:
-		return appendJSONString(dst, t, []byte(inner))
+	case isString:
+		return appendJSONString(dst, t, inner)
 	case t.Kind == table.Array, t.Kind == table.Map, t.Kind == table.Struct, t.Kind == table.Geometry:
 		return appendJSONParts(dst, t, text)
 	}
 	return AppendText(dst, t, text)
+}
+
+// unquote returns the text of a JSON string. It reports false for anything else.
+func unquote(text []byte) (_ []byte, isString bool) {
+	if len(text) < len(`""`) || text[0] != '"' {
+		return nil, false
+	}
+
+	inner := text[1 : len(text)-1]
+	needsDecoder := func(c byte) bool { return c < ' ' || c == '"' || c == '\\' }
+	if text[len(text)-1] == '"' && !slices.ContainsFunc(inner, needsDecoder) && utf8.Valid(inner) {
+		return inner, true
+	}
+
+	var decoded string
+	err := json.Unmarshal(text, &decoded)
+	return []byte(decoded), err == nil
 }
 
 func appendJSONString(dst []byte, t *table.Type, text []byte) []byte {

@@ -2,6 +2,7 @@ package tablescan
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -181,5 +182,16 @@ func TestFoldedTextsIgnoreCaseAccentsAndLastSpaces(t *testing.T) {
 	}
 	if folded(" a") == folded("a") || folded("") == TupleOf(nil, nil).Fold() {
 		t.Error("a first space is ignored, or an empty text is null")
+	}
+}
+
+func TestJSONStringsAreReadAsByTheStandardLibrary(t *testing.T) {
+	for _, text := range []string{`""`, `"plain é"`, `"a\"b\u00e9\n"`, "\"\xff\"", "\"a\nb\"", `"a"b"`, `"open`, `"`, `"a" `, `12`} {
+		want := text
+		_ = json.Unmarshal([]byte(text), &want) // anything else stays as it is
+
+		if got := AppendJSON(nil, table.TypeOf(connectapi.StringSchema), []byte(text)); string(got) != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
 	}
 }

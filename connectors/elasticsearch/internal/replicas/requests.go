@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
+	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
@@ -47,6 +48,10 @@ func (t *Target) call(ctx context.Context, doing string, request esapi.Request, 
 		return nil
 	}
 
+	if parsed, isLazy := result.(*gjson.Result); isLazy && gjson.ValidBytes(reply) {
+		*parsed = gjson.ParseBytes(reply)
+		return nil
+	}
 	if err := json.Unmarshal(reply, result); err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
 	}

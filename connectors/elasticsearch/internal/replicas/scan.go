@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
+	"github.com/tidwall/gjson"
 
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -58,28 +59,14 @@ func (t *Target) scan(
 	ctx context.Context, of *replica.Table, columns []replica.Column, query object, emit func(*tablescan.Row) error,
 ) error {
 	const pageSize, smallestPageSize = 2000, 10
-	var row tablescan.Row
-	hasOwnForms := make([]bool, len(columns))
-	for i, c := range columns {
-		hasOwnForms[i] = c.Type.Contains(hasOwnForm)
-	}
-
+	documents := newDocumentReader(columns)
 	for size, hasRows := pageSize, false; ; size /= 10 {
 		var failure error
-		for h, err := range t.search(ctx, aliasOf(of), object{"size": size, "query": query}) {
+		for h, err := range t.searchRaw(ctx, aliasOf(of), object{"size": size, "query": query}) {
 			if failure = err; err != nil {
 				break
 			}
-
-			row.Reset()
-			for i, c := range columns {
-				if value := h.valueOf(c, hasOwnForms[i]); value == nil {
-					row.AddNull()
-				} else {
-					row.Add(tablescan.AppendJSON(row.Buffer(), c.Type, value))
-				}
-			}
-			if hasRows, failure = true, emit(&row); failure != nil {
+			if hasRows, failure = true, emit(documents.textsOf(h.Get("_source"))); failure != nil {
 				break
 			}
 		}
@@ -93,19 +80,56 @@ func (t *Target) scan(
 	}
 }
 
-// valueOf returns the usual JSON of a document's column, or nil for null.
-func (h hit) valueOf(c replica.Column, hasOwnForms bool) []byte {
-	value := h.Source[c.Name]
-	if hasOwnForms {
-		if unindexed, exists := h.Source[c.Name+unindexedSuffix]; exists {
+// documentReader makes the canonical texts of documents. It reuses its memory, since decoding each document into a map would be
+// most of the work of a scan.
+type documentReader struct {
+	columns     []replica.Column
+	hasOwnForms []bool
+	places      map[string]int // in values, by the names of members
+
+	values [][]byte // the JSON of each column, and then that of each column's unindexed member; empty if it is missing
+	row    tablescan.Row
+}
+
+func newDocumentReader(columns []replica.Column) *documentReader {
+	r := &documentReader{columns: columns, places: map[string]int{}, values: make([][]byte, 2*len(columns))}
+	for i, c := range columns {
+		r.places[c.Name], r.hasOwnForms = i, append(r.hasOwnForms, c.Type.Contains(hasOwnForm))
+		if r.hasOwnForms[i] {
+			r.places[c.Name+unindexedSuffix] = len(columns) + i
+		}
+	}
+	return r
+}
+
+// textsOf returns the texts of a _source. They are valid until the next call.
+func (r *documentReader) textsOf(source gjson.Result) *tablescan.Row {
+	for i := range r.values {
+		r.values[i] = r.values[i][:0]
+	}
+	for name, value := range source.ForEach {
+		if i, isWanted := r.places[name.Str]; isWanted {
+			r.values[i] = append(r.values[i][:0], value.Raw...)
+		}
+	}
+
+	r.row.Reset()
+	for i, c := range r.columns {
+		value := r.values[i]
+		if unindexed := r.values[len(r.columns)+i]; len(unindexed) > 0 {
 			value = unindexed
 		}
-		value = usualJSON(c.Type, value)
+		if r.hasOwnForms[i] {
+			value = usualJSON(c.Type, value)
+		}
+
+		if len(value) == 0 || string(value) == "null" {
+			r.row.AddNull()
+		} else {
+			r.row.Add(tablescan.AppendJSON(r.row.Buffer(), c.Type, value))
+		}
 	}
-	if string(value) == "null" {
-		return nil
-	}
-	return value
+	return &r.row
 }
 
 // queryFor returns a query that leaves out most documents which a filter refuses.

@@ -30,7 +30,7 @@ func scopeQuery(t *replica.Table, scope *replica.Scope) object {
 			continue
 		case i != scope.Column && fieldType == "keyword":
 			choices = append(choices, object{"terms": object{c.Name: scope.Shards}})
-		case i == scope.Column && (fieldType == "long" || fieldType == "date"):
+		case i == scope.Column && (fieldType == "long" || fieldType == "date" || fieldType == nativeDecimal && !t.IsPrepared):
 			for _, span := range scope.Spans {
 				choices = append(choices, object{"range": object{c.Name: rangeOf(span, fieldType)}})
 			}
@@ -50,7 +50,11 @@ func rangeOf(span tablestream.Span, fieldType string) object {
 	if span[0] > math.MinInt64 {
 		limits["gte"] = span[0] / unit
 	}
-	if span[1] < math.MaxInt64 {
+	switch {
+	case span[1] == math.MaxInt64:
+	case fieldType == nativeDecimal: // the next number may be the same double
+		limits["lte"] = span[1]
+	default:
 		limits["lt"] = (span[1] + 1) / unit
 	}
 	return limits
@@ -63,23 +67,22 @@ func (t *Target) searchScope(ctx context.Context, s *replica.Step, query object)
 	}
 
 	var fields []string
+	var columns []replica.Column
 	deciding := s.Scope.Columns()
 	for _, i := range deciding {
-		fields = append(fields, s.Table.Columns[i].Name, s.Table.Columns[i].Name+unindexedSuffix)
+		c := s.Table.Columns[i]
+		fields, columns = append(fields, c.Name, c.Name+unindexedSuffix), append(columns, c)
 	}
 	query = object{"bool": object{"filter": []object{query, scopeQuery(s.Table, s.Scope)}}}
 
 	return func(yield func(hit, error) bool) {
-		for h, err := range t.search(ctx, aliasOf(s.Table), object{"size": idsInPage, "_source": fields, "query": query}) {
-			isOutside := err == nil && slices.ContainsFunc(deciding, func(i int) bool {
-				c := s.Table.Columns[i]
-				text := h.valueOf(c, hasOwnForm(c.Type))
-				if text != nil {
-					text = tablescan.AppendJSON([]byte{}, c.Type, text)
-				}
-				return !s.Scope.HasText(i, text)
-			})
-			if !isOutside && !yield(h, err) {
+		documents := newDocumentReader(columns)
+		for h, err := range t.searchRaw(ctx, aliasOf(s.Table), object{"size": idsInPage, "_source": fields, "query": query}) {
+			texts, isInside := documents.textsOf(h.Get("_source")), true
+			for at, i := range deciding {
+				isInside = isInside && s.Scope.HasText(i, texts.Text(at))
+			}
+			if (isInside || err != nil) && !yield(hit{ID: h.Get("_id").Str}, err) {
 				return
 			}
 		}
@@ -157,4 +160,14 @@ func (t *Target) ScanScope(
 	ctx context.Context, of *replica.Table, columns []replica.Column, scope *replica.Scope, emit func(*tablescan.Row) error,
 ) error {
 	return t.scan(ctx, of, columns, scopeQuery(of, scope), emit)
+}
+
+// RangeRows implements [replica.RangeScanner]. A field that a user has mapped may have another order, or no index.
+func (*Target) RangeRows(_ context.Context, of *replica.Table, column int) (int64, error) {
+	c := of.Columns[column]
+	isNumber := fieldTypeOf(c.Native) == "long" || fieldTypeOf(c.Native) == nativeDecimal
+	if !isNumber || of.IsPrepared || settingsIn(c.Type, tablestream.MappingParameter) != nil {
+		return 0, nil
+	}
+	return 1, nil
 }

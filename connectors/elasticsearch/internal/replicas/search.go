@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
+	"github.com/tidwall/gjson"
 
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
@@ -32,22 +33,13 @@ type hit struct {
 	Term     int64 `json:"_primary_term"`
 }
 
-// page is the response to a search. That to a refresh has only its Shards.
-type page struct {
-	ScrollID string               `json:"_scroll_id"`
-	Shards   struct{ Failed int } `json:"_shards"`
-	Hits     struct {
-		Total struct{ Value int }
-		Hits  []hit
-	}
-}
-
 // callShards is like call, but it is an error if any shard has failed.
-func (t *Target) callShards(ctx context.Context, doing string, request esapi.Request) (p page, err error) {
-	if err = t.call(ctx, doing, request, &p); err == nil && p.Shards.Failed > 0 {
-		err = fmt.Errorf("%s: %d shards have failed. Check the health of the cluster", doing, p.Shards.Failed)
+func (t *Target) callShards(ctx context.Context, doing string, request esapi.Request) (response gjson.Result, err error) {
+	err = t.call(ctx, doing, request, &response)
+	if failed := response.Get("_shards.failed").Int(); err == nil && failed > 0 {
+		err = fmt.Errorf("%s: %d shards have failed. Check the health of the cluster", doing, failed)
 	}
-	return p, err
+	return response, err
 }
 
 func (t *Target) refresh(ctx context.Context, name string) error {
@@ -58,8 +50,23 @@ func (t *Target) refresh(ctx context.Context, name string) error {
 // search yields all documents that match, of those that were written before it. An error ends the sequence.
 func (t *Target) search(ctx context.Context, alias string, body object) iter.Seq2[hit, error] {
 	return func(yield func(hit, error) bool) {
+		for raw, err := range t.searchRaw(ctx, alias, body) {
+			var h hit
+			if err == nil {
+				err = json.Unmarshal([]byte(raw.Raw), &h)
+			}
+			if !yield(h, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// searchRaw is like search, but does not decode the hits.
+func (t *Target) searchRaw(ctx context.Context, alias string, body object) iter.Seq2[gjson.Result, error] {
+	return func(yield func(gjson.Result, error) bool) {
 		if err := t.refresh(ctx, alias); err != nil {
-			yield(hit{}, err)
+			yield(gjson.Result{}, err)
 			return
 		}
 
@@ -74,20 +81,21 @@ func (t *Target) search(ctx context.Context, alias string, body object) iter.Seq
 			Scroll:                    scrollTime,
 			AllowPartialSearchResults: esapi.BoolPtr(false),
 		}
-		for count := 0; ; {
-			p, err := t.callShards(ctx, "searching index "+alias, request)
+		for count := int64(0); ; {
+			page, err := t.callShards(ctx, "searching index "+alias, request)
 			if err != nil {
-				yield(hit{}, err)
+				yield(gjson.Result{}, err)
 				return
 			}
 
-			scrollID = p.ScrollID
-			for _, h := range p.Hits.Hits {
-				if !yield(h, nil) {
+			scrollID = page.Get("_scroll_id").Str
+			earlier := count
+			for _, h := range page.Get("hits.hits").ForEach {
+				if count++; !yield(h, nil) {
 					return
 				}
 			}
-			if count += len(p.Hits.Hits); len(p.Hits.Hits) == 0 || count >= p.Hits.Total.Value {
+			if count == earlier || count >= page.Get("hits.total.value").Int() {
 				return
 			}
 			request = esapi.ScrollRequest{Body: cluster.JSONBody(object{"scroll_id": scrollID}), Scroll: scrollTime}

@@ -90,7 +90,7 @@ func ask(t *testing.T, method, path, body string) []byte {
 func read(t *testing.T, name, query string) map[string]replicatest.Row {
 	t.Helper()
 	ask(t, "POST", "/"+url.PathEscape(name)+"/_refresh", "")
-	var p page
+	var p struct{ Hits struct{ Hits []hit } }
 	must(t, json.Unmarshal(ask(t, "POST", "/"+url.PathEscape(name)+"/_search?size=10000", query), &p))
 
 	rows := map[string]replicatest.Row{}
