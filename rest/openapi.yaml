@@ -3042,6 +3042,7 @@ components:
         duration_ms: {type: integer}
         source_rows: {type: integer}
         target_rows: {type: integer}
+        ranges: {type: integer, description: The number of key ranges in which the table was compared.}
         missing: {type: integer}
         extra: {type: integer}
         changed: {type: integer}

@@ -187,6 +187,16 @@ func (l engineLog) PrepareRead(r tableread.Request) (tableread.Func, error) {
 	return readsOf(l.stream)(r)
 }
 
+func (l engineLog) PrepareKeySearch(r tableread.Request, n int) (tableread.KeyFunc, error) {
+	searcher, canSearch := l.stream.(KeySearcher)
+	if !canSearch {
+		return nil, ErrNoRanges
+	}
+
+	find, err := searcher.PrepareKeySearch(tableReadOf(r), n)
+	return func(ctx context.Context) ([]string, error) { return find(ctx) }, err
+}
+
 // readsOf returns the engine's form of PrepareRead, or nil if a stream or a database is no [TableReader].
 func readsOf(from any) func(tableread.Request) (tableread.Func, error) {
 	reader, canRead := from.(TableReader)

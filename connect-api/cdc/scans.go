@@ -2,9 +2,11 @@ package cdc
 
 import (
 	"context"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
@@ -14,6 +16,18 @@ type TableReader interface {
 	// PrepareRead returns the function that reads a table with its present definition. It is called between two transactions.
 	PrepareRead(r TableRead) (ReadFunc, error)
 }
+
+// KeySearcher is a [TableReader] whose tables can be compared in ranges. Each of its reads must pass on exactly the rows that meet
+// [TableRead.RangeCondition].
+type KeySearcher interface {
+	// PrepareKeySearch is like PrepareRead. The function returns the value of [TableRead.RangeColumn] in the nth row of the range,
+	// in decimal digits, or nil if the range has fewer rows. If n is 0, it returns the highest value in the table. The error is
+	// [ErrNoRanges] unless the column is an integer with which an index begins.
+	PrepareKeySearch(r TableRead, n int) (func(context.Context) (Bound, error), error)
+}
+
+// ErrNoRanges makes a comparison read its table whole.
+var ErrNoRanges = tableread.ErrNoRanges
 
 // DialectNamer is a [Database] whose rows have originals.
 type DialectNamer interface {
@@ -40,8 +54,26 @@ type TableRead struct {
 
 	ChunkRows int // limits the rows of a query, so that the table is not locked for long
 
+	RangeColumn string // that ranges refer to
+
+	keys    *tablescan.Range // nil: all
 	filter  *tablescan.Filter
 	sources []string // for each replicated column, the source's column that has the same values, or ""
+}
+
+// RangeCondition returns SQL that selects the rows of the read's range, or "" if it has none. quote quotes the name of a column.
+func (r TableRead) RangeCondition(dialect string, quote func(string) string) string {
+	if r.keys == nil {
+		return ""
+	}
+	scope := scopes.Filter{Type: &table.Type{Kind: table.Int64}, Values: r.keys.Values()}
+	return scope.Condition(dialect, quote(r.RangeColumn))
+}
+
+// IsOneChunk reports whether the read's range can't have more than ChunkRows rows in a table with a unique key. That spares the
+// database from counting them.
+func (r TableRead) IsOneChunk(key []string) bool {
+	return r.keys != nil && r.keys.IsNarrowerThan(int64(r.ChunkRows)) && slices.Equal(key, []string{r.RangeColumn})
 }
 
 // Lookup returns a condition for the rows that are needed, and the source's names of its columns. canUse says which of those the
@@ -85,6 +117,8 @@ func tableReadOf(r tableread.Request) TableRead {
 		NeedsStreamed:  r.NeedsStreamed,
 		NeedsOriginals: r.NeedsOriginals,
 		ChunkRows:      r.ChunkRows,
+		RangeColumn:    r.RangeColumn,
+		keys:           r.Range,
 		filter:         r.Filter,
 		sources:        r.Sources,
 	}

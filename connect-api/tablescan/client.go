@@ -2,7 +2,6 @@ package tablescan
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,7 +32,8 @@ func (c Client) do(ctx context.Context, r Request, read func(*connectapi.Reader)
 		if read == nil {
 			return errors.New("the plugin has sent rows that were not asked for")
 		}
-		for in := connectapi.NewReader(data); in.Len() > 0; {
+		in := connectapi.NewReader(data) // as a variable of the loop, it would be allocated for each row
+		for in.Len() > 0 {
 			if err := read(&in); err != nil {
 				return err
 			}
@@ -56,21 +56,29 @@ func (c Client) do(ctx context.Context, r Request, read func(*connectapi.Reader)
 // OpenSource begins a session with a source. It returns the table's present definition, and its masked columns. Later requests
 // fail with ErrChanged once the table has another definition.
 func (c Client) OpenSource(ctx context.Context, topic string) (d *tablestream.Definition, masked []string, err error) {
-	result, err := c.do(ctx, Request{Op: OpOpen, Topic: topic}, nil)
-	switch {
-	case err != nil:
-		return nil, nil, err
-	case result.Definition == nil:
-		return nil, nil, errors.New("the plugin has not described the table")
-	}
-	return result.Definition, result.Masked, result.Definition.Seal()
+	result, err := c.Open(ctx, topic, nil)
+	return result.Definition, result.Masked, err
 }
 
 // OpenTarget begins a session with a sink, and returns the values that its columns can't hold. It fails with ErrChanged unless
 // the replica has the definition. It may be repeated.
 func (c Client) OpenTarget(ctx context.Context, topic string, d *tablestream.Definition) ([]table.Limits, error) {
-	result, err := c.do(ctx, Request{Op: OpOpen, Topic: topic, Definition: d}, nil)
+	result, err := c.Open(ctx, topic, d)
 	return result.Limits, err
+}
+
+// Open is like OpenTarget, or without a definition like OpenSource. It returns the whole result.
+func (c Client) Open(ctx context.Context, topic string, d *tablestream.Definition) (Result, error) {
+	result, err := c.do(ctx, Request{Op: OpOpen, Topic: topic, Definition: d}, nil)
+	switch {
+	case err != nil:
+		return Result{}, err
+	case d != nil:
+		return result, nil
+	case result.Definition == nil:
+		return Result{}, errors.New("the plugin has not described the table")
+	}
+	return result, result.Definition.Seal()
 }
 
 // Limit makes a source replace values as a target does, before it makes their texts.
@@ -90,15 +98,7 @@ func (c Client) Digests(ctx context.Context, rowsPerSecond int, each func(key []
 func (c Client) DigestsWithExceptions(
 	ctx context.Context, rowsPerSecond int, each func(key []byte, hash uint64) error,
 ) ([]Exception, error) {
-	const hashBytes = 8
-	result, err := c.do(ctx, Request{Op: OpDigests, Query: Query{RowsPerSecond: rowsPerSecond}}, func(in *connectapi.Reader) error {
-		key, hash := in.Bytes(), in.Rest()
-		if in.Advance(hashBytes); in.Err() != nil {
-			return in.Err()
-		}
-		return each(key, binary.LittleEndian.Uint64(hash))
-	})
-	return result.Exceptions, err
+	return c.DigestsIn(ctx, AllRows(), rowsPerSecond, each)
 }
 
 // Rows calls each with the rows of a query, in any order. Its match must not have a tuple twice. Those of a source have all

@@ -20,4 +20,9 @@
 //
 // A [Match] selects rows by their canonical texts, whatever the collation is. Each side applies a [Filter] to all rows that it
 // reads. So the [Lookup] that it passes to its database may find too many rows, and it may do without one.
+//
+// # Ranges
+//
+// A [Range] selects rows by the number in their first key column. A source leaves that to its database, whose ranges have each row
+// once. A sink checks each row, so its target may find too many.
 package tablescan

@@ -18,7 +18,7 @@ import (
 // Op is what a [Request] asks for. The methods of [Client] explain each.
 type Op string
 
-// The operations. A session about a table begins with OpOpen. A sink knows only the first three.
+// The operations. A session about a table begins with OpOpen. A sink knows only the first three, and OpRangeRows.
 const (
 	OpOpen    Op = "open"
 	OpDigests Op = "digests"
@@ -33,6 +33,9 @@ const (
 	OpNextCascade   Op = "next-cascade"
 	OpEndCascade    Op = "end-cascade"
 	OpAwaitCascades Op = "await-cascades"
+
+	OpFindKey   Op = "find-key"
+	OpRangeRows Op = "range-rows"
 
 	OpCommitted Op = "committed"
 	OpPreview   Op = "preview"
@@ -54,7 +57,7 @@ type Request struct {
 	Reason     string                  `json:"reason,omitempty"`     // the same
 	Outcome    Outcome                 `json:"outcome,omitzero"`     // of OpEndCascade
 	Barriers   map[string]int64        `json:"barriers,omitempty"`   // of OpCommitted, by topic
-	Count      int                     `json:"count,omitempty"`      // of OpPreview
+	Count      int                     `json:"count,omitempty"`      // of OpPreview and OpFindKey
 	Plan       *PlanRequest            `json:"plan,omitempty"`       // of OpPlan
 
 	Sequences []Sequence `json:"sequences,omitempty"` // of OpSetSequences
@@ -73,6 +76,8 @@ type Query struct {
 	Abbreviates bool `json:"abbreviates,omitempty"`
 
 	RowsPerSecond int `json:"rows_per_second,omitempty"` // of a source; 0: there is no limit
+
+	Range *Range `json:"range,omitempty"` // of OpDigests and OpFindKey; nil: all
 }
 
 // Result ends the response to a request.
@@ -89,6 +94,11 @@ type Result struct {
 	Preview    *Preview                `json:"preview,omitempty"`    // of OpPreview
 	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
 	Sequences  []Sequence              `json:"sequences,omitempty"`  // of OpSequences
+
+	// KnowsRanges is set by OpOpen unless the plugin is too old for OpFindKey, OpRangeRows and [Query.Range].
+	KnowsRanges bool   `json:"knows_ranges,omitempty"`
+	RangeRows   int64  `json:"range_rows,omitempty"` // of OpRangeRows
+	Place       *int64 `json:"place,omitempty"`      // of OpFindKey
 
 	Activity *Activity   `json:"activity,omitempty"` // of OpActivity
 	Gaps     []SchemaGap `json:"gaps,omitempty"`     // of OpValidate and OpAddDeferred

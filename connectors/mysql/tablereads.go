@@ -35,14 +35,61 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 
 	first := s.conn
 	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
-		conn, err := first.Another(ctx)
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		defer context.AfterFunc(ctx, conn.Abort)()
-		return readTable(ctx, r, &tableScan{conn: conn, capture: capture}, emit)
+		return withAnother(ctx, first, func(conn *server.Conn) error {
+			return readTable(ctx, r, &tableScan{conn: conn, capture: capture}, emit)
+		})
 	}, nil
+}
+
+// withAnother calls work with a new connection to the same server, which is aborted if ctx ends meanwhile.
+func withAnother(ctx context.Context, first *server.Conn, work func(*server.Conn) error) error {
+	conn, err := first.Another(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, conn.Abort)()
+	return work(conn)
+}
+
+// PrepareKeySearch implements [cdc.KeySearcher].
+func (s *stream) PrepareKeySearch(r cdc.TableRead, n int) (func(context.Context) (cdc.Bound, error), error) {
+	definition := s.tables.Catalog.Table(schema.FromCDC(r.Table))
+	if definition == nil {
+		return nil, tablescan.ErrChanged
+	}
+	i := definition.Column(r.RangeColumn)
+	if i < 0 || len(definition.Key) == 0 || definition.Column(definition.Key[0]) != i {
+		return nil, cdc.ErrNoRanges
+	}
+	if c := definition.Columns[i]; c.IsNullable || !slices.Contains(comparableTypes[table.Int64], c.Type) {
+		return nil, cdc.ErrNoRanges
+	}
+
+	first := s.conn
+	return func(ctx context.Context) (key cdc.Bound, err error) {
+		err = withAnother(ctx, first, func(conn *server.Conn) error {
+			chunker, err := server.NewChunker(conn, definition, definition.Key[:1], rangeCondition(r))
+			if err == nil && n == 0 {
+				key, err = chunker.HighestKey(conn)
+			} else if err == nil {
+				key, err = chunker.NextBound(conn, server.Range{}, n)
+			}
+			return explainRead(conn, definition, err)
+		})
+		return key, err
+	}, nil
+}
+
+func rangeCondition(r cdc.TableRead) string {
+	return r.RangeCondition(tablestream.MySQL, server.QuoteName)
+}
+
+// filteredScan is a scan whose chunks end with the rows that meet its filter.
+type filteredScan struct{ *tableScan }
+
+func (s filteredScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+	return s.chunker.Where(s.filter).NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
 }
 
 func readTable(ctx context.Context, r cdc.TableRead, scan *tableScan, emit func(*cdc.Table, *cdc.Row) error) (err error) {
@@ -57,7 +104,9 @@ func readTable(ctx context.Context, r cdc.TableRead, scan *tableScan, emit func(
 	}
 
 	if scan.filter = lookupCondition(r, scan.capture, scan.chunker); scan.filter == "" {
-		return explainRead(conn, definition, cdc.ReadChunks(ctx, scan, r.ChunkRows, emit))
+		if scan.filter = rangeCondition(r); !r.IsOneChunk(definition.Key) {
+			return explainRead(conn, definition, cdc.ReadChunks(ctx, filteredScan{scan}, r.ChunkRows, emit))
+		}
 	}
 	err = scan.Read(ctx, cdc.Chunk{}, emit)
 	if slices.Contains(refusalsOfLookups, server.Code(err)) {

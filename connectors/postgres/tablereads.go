@@ -34,6 +34,7 @@ func (*task) Dialect() string { return tablestream.PostgreSQL }
 // tableRead reads a table beside the stream.
 type tableRead struct {
 	*tableScan
+	request   cdc.TableRead
 	invisible []uint32 // transactions that were streamed, and that queries may have yet to see
 
 	settings    *config.Settings
@@ -51,6 +52,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 
 	read := tableRead{
 		tableScan:   &tableScan{table: table, needsOriginals: r.NeedsOriginals},
+		request:     r,
 		settings:    s.settings,
 		factory:     s.factory.Fork(),
 		publication: s.coverage.PublicationOf(table, s.offset.Publications),
@@ -67,7 +69,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 			if err := read.awaitVisibility(ctx); err != nil {
 				return err
 			}
-			if err := conn.InSnapshot(func(server.Visibility) error { return read.plan(r) }); err != nil {
+			if err := conn.InSnapshot(func(server.Visibility) error { return read.plan() }); err != nil {
 				return err
 			}
 			return cdc.ReadChunks(ctx, read, r.ChunkRows, emit)
@@ -84,7 +86,8 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 }
 
 // plan completes the scan with the columns and rows that the stream has of the table.
-func (r tableRead) plan(request cdc.TableRead) error {
+func (r tableRead) plan() error {
+	request := r.request
 	definitions, err := r.conn.Definitions(r.table.OID)
 	d := definitions[r.table.OID]
 	if d == nil {
@@ -104,8 +107,58 @@ func (r tableRead) plan(request cdc.TableRead) error {
 		return err
 	}
 	r.job = cdc.Job{Table: request.Table, TableNumber: request.Number, Condition: lookupCondition(request, d)}
-	r.chunker, err = r.conn.NewChunker(r.table, d, d.Key, filter, r.job.Condition)
+	r.chunker, err = r.conn.NewChunker(r.table, d, d.Key, filter, r.job.Condition, rangeCondition(request))
 	return err
+}
+
+func rangeCondition(r cdc.TableRead) string {
+	return r.RangeCondition(tablestream.PostgreSQL, server.QuoteName)
+}
+
+// PrepareKeySearch implements [cdc.KeySearcher].
+func (s *stream) PrepareKeySearch(r cdc.TableRead, n int) (func(context.Context) (cdc.Bound, error), error) {
+	t := s.coverage.Table(r.Number)
+	if t == nil {
+		return nil, tablescan.ErrChanged
+	}
+
+	first := s.conn
+	return func(ctx context.Context) (key cdc.Bound, err error) {
+		err = first.WithSibling(ctx, func(conn *server.Conn) error {
+			return conn.InSnapshot(func(server.Visibility) (err error) {
+				key, err = searchKey(conn, t, r, n)
+				return err
+			})
+		})
+		if errors.Is(err, server.ErrTableChanged) {
+			return nil, tablescan.ErrChanged
+		}
+		return key, err
+	}, nil
+}
+
+// searchKey does the work of PrepareKeySearch within a transaction.
+func searchKey(conn *server.Conn, t *server.Table, r cdc.TableRead, n int) (cdc.Bound, error) {
+	definitions, err := conn.Definitions(t.OID)
+	d := definitions[t.OID]
+	switch {
+	case d == nil:
+		return nil, cmp.Or(err, error(tablescan.ErrChanged))
+	case len(d.Key) == 0 || d.Columns[d.Key[0]].Name != r.RangeColumn || !d.Columns[d.Key[0]].CanBoundRanges():
+		return nil, cdc.ErrNoRanges
+	}
+
+	chunker, err := conn.NewChunker(t, d, d.Key[:1], rangeCondition(r))
+	if err == nil {
+		err = chunker.Hold(conn, []string{r.RangeColumn})
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case n == 0:
+		return chunker.HighestKey(conn)
+	}
+	return chunker.NextBoundAmongMatches(conn, server.Range{}, n)
 }
 
 func (r tableRead) awaitVisibility(ctx context.Context) error {
@@ -124,13 +177,18 @@ func (r tableRead) awaitVisibility(ctx context.Context) error {
 	return nil
 }
 
-// NextBound makes a lookup one chunk.
+// NextBound makes a lookup one chunk, and also a narrow range.
 func (r tableRead) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err error) {
-	if r.job.Condition != "" {
+	if r.job.Condition != "" || r.request.IsOneChunk(r.chunker.KeyNames()) {
 		return nil, nil
 	}
+
+	nextBound := r.chunker.NextBound
+	if rangeCondition(r.request) != "" && r.chunker.HasKey() {
+		nextBound = r.chunker.NextBoundAmongMatches
+	}
 	err = r.holding(func() (err error) {
-		bound, err = r.tableScan.NextBound(within, rows)
+		bound, err = nextBound(r.conn, server.Range{After: within.After, Last: within.Last}, rows)
 		return err
 	})
 	return bound, err

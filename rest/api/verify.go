@@ -81,6 +81,7 @@ type TableVerification struct {
 
 	SourceRows int64 `json:"source_rows"`
 	TargetRows int64 `json:"target_rows"`
+	Ranges     int64 `json:"ranges,omitempty"` // in which they were compared
 
 	Missing   int64 `json:"missing,omitempty"`   // rows that the target lacks
 	Extra     int64 `json:"extra,omitempty"`     // rows that only the target has

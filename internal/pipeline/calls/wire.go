@@ -17,7 +17,7 @@ import (
 // arguments. The response has the members of the result, or the member problem.
 
 var opsOfReads = []tablescan.Op{
-	tablescan.OpOpen, tablescan.OpDigests, tablescan.OpRows, tablescan.OpLimit,
+	tablescan.OpOpen, tablescan.OpDigests, tablescan.OpRows, tablescan.OpLimit, tablescan.OpFindKey, tablescan.OpRangeRows,
 	tablescan.OpWatch, tablescan.OpChanged, tablescan.OpBarrier, tablescan.OpCommitted, tablescan.OpRepair, tablescan.OpLoad,
 	tablescan.OpNextCascade, tablescan.OpEndCascade, tablescan.OpAwaitCascades,
 }

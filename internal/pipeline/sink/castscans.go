@@ -5,22 +5,19 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 )
 
-// scanAsSource is like [contract.Scanner.Scan], but the filter and the rows have the source's texts in the columns that the
+// scanAsSource is like scanStored, but the filter and the rows have the source's texts in the columns that the
 // engine has converted. The first columns must be those of the source.
-func (s *scanSession) scanAsSource(
-	ctx context.Context, enc *rowbuffer.Encoder, columns []contract.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
-) error {
+func (s *scanSession) scanAsSource(ctx context.Context, scan storedScan, emit func(*tablescan.Row) error) error {
+	enc, columns, f := scan.encoder, scan.columns, scan.filter
 	if !enc.Shape.HasCasts() {
-		return s.target.Scanner.Scan(ctx, enc.Table, columns, f, emit)
+		return s.scanStored(ctx, scan, emit)
 	}
 
 	isCast := func(column int) bool { return column < enc.SourceCount() && enc.Casts[column] != nil }
 	if len(f.Columns()) == 0 || slices.ContainsFunc(f.Columns(), isCast) {
-		f = nil
+		scan.filter = nil
 	}
 	normalizers := make([]tablescan.Normalizer, len(columns))
 	for i := range normalizers {
@@ -30,7 +27,7 @@ func (s *scanSession) scanAsSource(
 	}
 
 	var row tablescan.Row
-	return s.target.Scanner.Scan(ctx, enc.Table, columns, f, func(stored *tablescan.Row) error {
+	return s.scanStored(ctx, scan, func(stored *tablescan.Row) error {
 		row.Reset()
 		for i := range columns {
 			switch text := stored.Text(i); {

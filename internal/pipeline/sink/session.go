@@ -123,9 +123,13 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 			}
 			result.Limits = append(result.Limits, limits)
 		}
+		result.KnowsRanges = true
 		return result, s.target.Scanner.CheckColumns(ctx, l.Table, l.Columns)
+	case tablescan.OpRangeRows:
+		result.RangeRows, err = s.rangeRows(ctx, l)
+		return result, err
 	case tablescan.OpDigests, tablescan.OpRows:
-		return result, s.scanRows(ctx, l, columns, out)
+		return result, s.scanRows(ctx, storedScan{encoder: l, columns: columns, keys: r.Range}, out)
 	}
 	return result, fmt.Errorf("a sink has no operation %.40q", r.Op)
 }
@@ -155,16 +159,15 @@ func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, erro
 	return nil, tablescan.ErrMissing
 }
 
-func (s *scanSession) scanRows(ctx context.Context, enc *rowbuffer.Encoder, columns []contract.Column, out *tablescan.Output) error {
-	filter, err := out.Begin(s.definition)
-	if err != nil {
+func (s *scanSession) scanRows(ctx context.Context, scan storedScan, out *tablescan.Output) (err error) {
+	if scan.filter, err = out.Begin(s.definition); err != nil {
 		return err
 	}
 
 	count := len(s.definition.Columns)
-	return s.scanAsSource(ctx, enc, columns, filter, func(row *tablescan.Row) error {
-		isDeleted := len(columns) > count && string(row.Text(count)) == "true"
-		if row.Truncate(count); isDeleted || !filter.Accepts(row) {
+	return s.scanAsSource(ctx, scan, func(row *tablescan.Row) error {
+		isDeleted := len(scan.columns) > count && string(row.Text(count)) == "true"
+		if row.Truncate(count); isDeleted || !scan.filter.Accepts(row) {
 			return nil
 		}
 		row.CheckVectors(s.definition)

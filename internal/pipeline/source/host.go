@@ -90,6 +90,10 @@ type Log interface {
 	CanRead() bool
 	PrepareRead(r tableread.Request) (tableread.Func, error)
 
+	// PrepareKeySearch is like PrepareRead for the key of the nth row of the request's range, or with 0 for the table's highest key.
+	// It or the function returns [tableread.ErrNoRanges] if the table can't be read in ranges.
+	PrepareKeySearch(r tableread.Request, n int) (tableread.KeyFunc, error)
+
 	// DescribeRanges returns the Details of a [tableread.Member], or [ErrNotReady].
 	DescribeRanges(table tablestream.Name, number uint32) (json.RawMessage, error)
 

@@ -91,6 +91,8 @@ func (s *scanSession) handle(
 		s.limits = r.Limits
 	case tablescan.OpDigests, tablescan.OpRows:
 		result.Exceptions, err = s.sendRows(ctx, r, out)
+	case tablescan.OpFindKey:
+		result.Place, err = s.findKey(ctx, r.Range, r.Count)
 	case tablescan.OpWatch:
 		s.watch.end()
 		s.watch, err = s.beginWatch(ctx)
@@ -178,7 +180,7 @@ func (s *scanSession) open(ctx context.Context, topic string) (result tablescan.
 		return result, err
 	}
 
-	result.Definition = s.definition
+	result.Definition, result.KnowsRanges = s.definition, true
 	if s.plan != nil {
 		result.Masked = s.plan.Masked
 	}
@@ -227,6 +229,7 @@ func (s *scanSession) sendRows(ctx context.Context, r *tablescan.Request, out *t
 		NeedsStreamed:  r.Op == tablescan.OpRows,
 		NeedsOriginals: tablescan.HasForms(s.limits),
 		Filter:         filter,
+		Range:          r.Range,
 	}
 	send := func(_ tablestream.Change, row *tablescan.Row) error { return out.Add(row) }
 	if err := s.read(ctx, read, r.RowsPerSecond, send); err != nil {
@@ -239,12 +242,7 @@ func (s *scanSession) sendRows(ctx context.Context, r *tablescan.Request, out *t
 func (s *scanSession) read(
 	ctx context.Context, read tableread.Request, rowsPerSecond int, each func(tablestream.Change, *tablescan.Row) error,
 ) error {
-	const usualChunkRows = 100_000
-	read.ChunkRows = usualChunkRows
-	if rowsPerSecond > 0 {
-		read.ChunkRows = min(rowsPerSecond, usualChunkRows)
-	}
-
+	read.ChunkRows = tablescan.ChunkRows(rowsPerSecond)
 	encoder, err := tablescan.NewEncoder(s.definition, s.limits)
 	if err != nil {
 		return err
@@ -252,6 +250,7 @@ func (s *scanSession) read(
 	s.encoder = encoder
 
 	pace := tableread.Throttle{RowsPerSecond: rowsPerSecond, Due: time.Now()}
+	defer pace.Settle(ctx)
 	offer := func(encoded tablestream.Change) error {
 		texts, err := encoder.RowWithOriginals(encoded.Row, encoded.Originals)
 		if err != nil || !read.Filter.Accepts(texts) {
@@ -293,13 +292,7 @@ func (s *scanSession) read(
 
 // readMember reads one source table. If the database refuses the values of a lookup, it reads all rows.
 func (s *scanSession) readMember(ctx context.Context, read tableread.Request, m *tableread.Member, emit tableread.Emit) error {
-	read.Table, read.Number, read.Sources = m.Name, m.Number, make([]string, len(s.definition.Columns))
-	for i := range read.Sources {
-		if column := m.Projection.SourceOf(i); column >= 0 {
-			read.Sources[i] = m.Columns[column].Name
-		}
-	}
-
+	s.aimAtMember(&read, m)
 	run, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, _ *tableStream) (tableread.Func, error) {
 		return log.PrepareRead(read)
 	})
@@ -316,11 +309,7 @@ func (s *scanSession) readMember(ctx context.Context, read tableread.Request, m 
 
 // readDocuments is the part of read that is for documents.
 func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request, each func([]byte) error) error {
-	root := s.plan.Root()
-	read.Table, read.Number, read.Sources = root.Name, root.Number, make([]string, len(s.definition.Columns))
-	for i := range read.Sources {
-		read.Sources[i] = s.plan.SourceOf(i)
-	}
+	s.aimAtRoot(&read)
 
 	var plan *documents.Plan // it may be newer than the session's, with the same definition
 	var builder *documents.Builder

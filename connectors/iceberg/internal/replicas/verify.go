@@ -1,9 +1,12 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sort"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -97,4 +100,60 @@ func (t *Target) findMatches(
 		}
 		return nil
 	})
+}
+
+// RangeRows implements [replica.RangeScanner]. A range reads all files whose bounds it meets, so the more the files overlap, the
+// larger it has to be.
+func (t *Target) RangeRows(ctx context.Context, of *replica.Table, column int) (int64, error) {
+	loaded, err := t.load(ctx, of)
+	if err != nil {
+		return 0, err
+	}
+	contents, err := loaded.Contents(ctx)
+	if err != nil {
+		return 0, explain(err)
+	}
+
+	field, _ := tables.ColumnNamed(loaded.Schema(), of.Columns[column].Name)
+	var files []fileKeys
+	for _, f := range contents.Data {
+		keys := tablescan.AllRows()
+		low, high := tables.BoundsOf(f, field)
+		first, hasFirst := low.(int64)
+		if last, hasLast := high.(int64); hasFirst && hasLast {
+			keys = tablescan.Range{first, last}
+		}
+		files = append(files, fileKeys{keys, f.Count()})
+	}
+	return rangeRowsOf(files), nil
+}
+
+// fileKeys describes a data file.
+type fileKeys struct {
+	keys tablescan.Range
+	rows int64
+}
+
+// rangeRowsOf returns the size of the ranges that read about a quarter more rows than they have. It returns 0 if the files have
+// not even two such ranges.
+func rangeRowsOf(files []fileKeys) int64 {
+	const rowsPerWastedRow = 4
+	slices.SortFunc(files, func(a, b fileKeys) int { return cmp.Compare(a.keys[0], b.keys[0]) })
+	rowsBefore := make([]float64, len(files)+1)
+	for i, f := range files {
+		rowsBefore[i+1] = rowsBefore[i] + float64(f.rows)
+	}
+
+	// This sums the rows of all pairs of files that overlap. For each row, a range at its key would read about so many.
+	var pairs float64
+	for i, f := range files {
+		end := sort.Search(len(files), func(j int) bool { return files[j].keys[0] > f.keys[1] })
+		pairs += float64(f.rows) * (float64(f.rows) + 2*(rowsBefore[max(end, i+1)]-rowsBefore[i+1]))
+	}
+
+	total := rowsBefore[len(files)]
+	if rows := rowsPerWastedRow * pairs / max(total, 1); 2*rows <= total {
+		return int64(rows)
+	}
+	return 0
 }

@@ -111,6 +111,28 @@ func (r *Target) Scan(
 	return r.scan(ctx, t, columns, func(stored []replica.Column) string { return r.whereClause(stored, f) }, emit)
 }
 
+// RangeRows implements [replica.RangeScanner]. The table's primary key must begin with the column, and that must hold only whole
+// numbers. A user may have created the table in another way.
+func (r *Target) RangeRows(ctx context.Context, t *replica.Table, column int) (int64, error) {
+	description, err := r.DB.Describe(ctx, r.DB, r.NameOf(t))
+	if description == nil {
+		return 0, cmp.Or(r.Explain(err), error(tablescan.ErrChanged))
+	}
+	c := t.Columns[column]
+	found := description.Column(c.Name)
+	if found == nil || len(description.Key) == 0 || description.Key[0] != c.Name {
+		return 0, nil
+	}
+
+	kind := cells.NewColumn(r.DB.Dialect, *found).Kind
+	isWholeNumber := kind.IsInteger() || kind == table.Decimal && found.Size > 0 && found.Scale <= 0
+	isCastInScopes := r.DB.Dialect == sqldb.SQLite && c.Type.Kind == table.Decimal // so no index is used
+	if !isWholeNumber || isCastInScopes {
+		return 0, nil
+	}
+	return 1, nil
+}
+
 // scan is Scan for the rows of a clause WHERE, which is made for the columns as the table has them.
 func (r *Target) scan(
 	ctx context.Context, t *replica.Table, columns []replica.Column, where func([]replica.Column) string, emit func(*tablescan.Row) error,

@@ -113,8 +113,11 @@ func (k *Chunker) HasIntegerKey() bool {
 	return len(k.key) == 1 && slices.Contains([]uint32{pgtype.Int4OID, pgtype.Int8OID}, k.definition.Columns[k.key[0]].Type)
 }
 
+// KeyNames returns the columns of that key.
+func (k *Chunker) KeyNames() []string { return k.definition.Names(k.key) }
+
 func (k *Chunker) keyList() string {
-	return join(k.definition.Names(k.key), QuoteName)
+	return join(k.KeyNames(), QuoteName)
 }
 
 // NextBound returns the end of a chunk of about so many rows at the start of a range, or nil if that is all of it.

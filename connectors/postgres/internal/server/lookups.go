@@ -28,6 +28,11 @@ func (c *Column) CanBeFoundBy(kind table.Kind) bool {
 	return c.IsComparable() && (c.isEnum && kind == table.Enum || slices.Contains(comparableTypes[kind], c.baseName))
 }
 
+// CanBoundRanges reports whether each row has an integer in the column.
+func (c *Column) CanBoundRanges() bool {
+	return !c.IsNullable && c.baseSchema == "pg_catalog" && slices.Contains([]string{"int2", "int4", "int8"}, c.baseName)
+}
+
 // OneOf returns the condition that some columns have one of the values of a lookup.
 func OneOf(columns []*Column, l *tablescan.Lookup) string {
 	if len(columns) == 1 {

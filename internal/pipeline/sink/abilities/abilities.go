@@ -46,6 +46,7 @@ type Target struct {
 
 	// Reads, erasures and tags:
 	Purger       contract.Purger
+	RangeScanner contract.RangeScanner
 	Remover      contract.Remover
 	Rewriter     contract.Rewriter
 	Scanner      contract.Scanner
@@ -91,6 +92,7 @@ func Of(target contract.Target) *Target {
 	t.Transactor, _ = target.(contract.Transactor)
 
 	t.Purger, _ = target.(contract.Purger)
+	t.RangeScanner, _ = target.(contract.RangeScanner)
 	t.Remover, _ = target.(contract.Remover)
 	t.Rewriter, _ = target.(contract.Rewriter)
 	t.Scanner, _ = target.(contract.Scanner)

@@ -17,3 +17,12 @@ type Scanner interface {
 	// leave out the rows that the filter refuses, whose indexes are those of the columns. emit may change the row.
 	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
 }
+
+// RangeScanner is a [Scanner] whose tables can be compared range by range. A range is a scope with one span of whole numbers.
+type RangeScanner interface {
+	ScopeScanner
+
+	// RangeRows returns the fewest rows that a range of a column should have, so that reading all ranges costs little more than
+	// one scan. That is 1 if an index finds them. It returns 0 if the table should be read whole.
+	RangeRows(ctx context.Context, t *Table, column int) (int64, error)
+}

@@ -38,6 +38,9 @@ type declined interface {
 	contract.Spooler
 	contract.Transactor
 
+	// The key of a part begins with its shard, which is no number.
+	contract.RangeScanner
+
 	// These would remove or tag the rows of other servers too. See [Target.Erasable].
 	contract.Purger
 	contract.Remover

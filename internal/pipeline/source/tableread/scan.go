@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -87,7 +88,16 @@ type Request struct {
 
 	Filter  *tablescan.Filter
 	Sources []string
+
+	Range       *tablescan.Range // nil: all rows
+	RangeColumn string           // the source's name of the column that ranges refer to, or ""
 }
+
+// KeyFunc returns the value that a row has in the column of ranges, or nil if there is no such row.
+type KeyFunc func(ctx context.Context) ([]string, error)
+
+// ErrNoRanges is the error of a search for a key in a table that can only be read whole.
+var ErrNoRanges = fmt.Errorf("%w in ranges, since no index has a whole number as its first key column", tablescan.ErrUnsupported)
 
 // These are errors of reads.
 var (
@@ -109,6 +119,14 @@ type Throttle struct {
 func (t *Throttle) Wait(ctx context.Context) {
 	const stepsPerSecond = 10
 	if t.rows++; t.RowsPerSecond <= 0 || t.rows*stepsPerSecond < t.RowsPerSecond {
+		return
+	}
+	t.Settle(ctx)
+}
+
+// Settle waits for the time of all rows so far. Without it, many short reads would exceed the limit.
+func (t *Throttle) Settle(ctx context.Context) {
+	if t.RowsPerSecond <= 0 {
 		return
 	}
 

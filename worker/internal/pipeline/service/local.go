@@ -35,6 +35,11 @@ func (p *localPipeline) Observe() (pipeline.Flow, <-chan struct{}) {
 	return p.pipelines.flows.observe(p.members), changed
 }
 
+func (p *localPipeline) Readers() int {
+	stored, _ := p.configs.Pipeline(p.members.pipeline)
+	return stored.File.Loads.Readers
+}
+
 func (p *localPipeline) OpenSource(ctx context.Context) (connectapi.Scanner, error) {
 	runner, err := p.herder.AwaitRunner(ctx, p.members.source)
 	if err != nil {

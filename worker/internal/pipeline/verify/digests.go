@@ -11,8 +11,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
-// A key belongs to one bucket, and a bucket to one partition. Equal sums prove a bucket equal. The digests of the other buckets
-// are read again from the blocks of their partitions, so no table is scanned twice.
+// A key belongs to one bucket, and a bucket to one partition. Equal sums prove a partition or a bucket equal. A scan keeps only the
+// sums of partitions, which fit into the CPU's cache. The digests of the partitions that differ are read again from their blocks,
+// so no table is scanned twice.
 const (
 	partitions          = 256
 	bucketsPerPartition = 512
@@ -23,11 +24,11 @@ const (
 
 // digests has the key and the hash of each row of one side.
 type digests struct {
-	seed    maphash.Seed
-	rows    int64
-	buckets *bucketArray
+	seed maphash.Seed
+	rows int64
+	sums [partitions]bucket
 
-	pending [partitions][]byte  // the last block of each
+	pending *pendingBlocks
 	blocks  [partitions][]int64 // the offsets of the others; each begins with its length
 	file    *os.File            // nil until a block is full
 	size    int64
@@ -38,40 +39,46 @@ type bucket struct {
 	rows int64
 }
 
+func (b *bucket) add(hash uint64) { b.sum, b.rows = b.sum+hash, b.rows+1 }
+
 const lengthBytes = 4
 
-type bucketArray [partitions * bucketsPerPartition]bucket
+// pendingBlocks has the last block of each partition.
+type pendingBlocks [partitions][]byte
 
-// emptyBuckets are reused, since allocating them costs more than verifying a small table.
-var emptyBuckets = sync.Pool{New: func() any { return new(bucketArray) }}
+// emptyBlocks are reused, since each range would otherwise allocate megabytes.
+var emptyBlocks = sync.Pool{New: func() any { return new(pendingBlocks) }}
 
 // newDigests returns those of the source and of the target.
 func newDigests() (source, target *digests) {
 	seed := maphash.MakeSeed()
-	return &digests{seed: seed, buckets: emptyBuckets.Get().(*bucketArray)}, &digests{seed: seed, buckets: emptyBuckets.Get().(*bucketArray)}
+	source = &digests{seed: seed, pending: emptyBlocks.Get().(*pendingBlocks)}
+	return source, &digests{seed: seed, pending: emptyBlocks.Get().(*pendingBlocks)}
 }
 
 func (d *digests) close() {
-	clear(d.buckets[:])
-	emptyBuckets.Put(d.buckets)
-	d.buckets = nil
+	for i, block := range d.pending {
+		d.pending[i] = block[:0]
+	}
+	emptyBlocks.Put(d.pending)
+	d.pending = nil
 
 	if d.file != nil {
 		_ = d.file.Close() // it has no name, and is not read again
 	}
 }
 
-func (d *digests) bucketOf(key []byte) int {
-	return int(maphash.Bytes(d.seed, key) % (partitions * bucketsPerPartition))
+// placeOf returns the partition of a key, and its bucket within that.
+func (d *digests) placeOf(key []byte) (partition, bucket int) {
+	hash := maphash.Bytes(d.seed, key)
+	return int(hash % partitions), int(hash / partitions % bucketsPerPartition)
 }
 
 func (d *digests) add(key []byte, hash uint64) error {
-	i := d.bucketOf(key)
-	d.buckets[i].sum += hash
-	d.buckets[i].rows++
+	partition, _ := d.placeOf(key)
+	d.sums[partition].add(hash)
 	d.rows++
 
-	partition := i / bucketsPerPartition
 	block := d.pending[partition]
 	if len(block) == 0 {
 		block = append(block, make([]byte, lengthBytes)...)
@@ -138,31 +145,56 @@ type suspect struct {
 
 func findSuspects(source, target *digests, each func(suspect) error) error {
 	for partition := range partitions {
-		differing, rows := map[int]bool{}, int64(0)
-		for i, end := partition*bucketsPerPartition, (partition+1)*bucketsPerPartition; i < end; i++ {
-			if source.buckets[i] != target.buckets[i] {
-				differing[i], rows = true, rows+source.buckets[i].rows+target.buckets[i].rows
-			}
-			if isLast := i == end-1; len(differing) == 0 || rows < maxKeysInMemory && !isLast {
-				continue
-			}
-
-			if err := compareBuckets(source, target, partition, differing, each); err != nil {
-				return err
-			}
-			differing, rows = map[int]bool{}, 0
+		if source.sums[partition] == target.sums[partition] {
+			continue
+		}
+		if err := comparePartition(source, target, partition, each); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func compareBuckets(source, target *digests, partition int, buckets map[int]bool, each func(suspect) error) error {
+// comparePartition compares the keys of the buckets that differ, in groups that fit into memory.
+func comparePartition(source, target *digests, partition int, each func(suspect) error) error {
+	var sums [bucketsPerPartition][2]bucket
+	for i, side := range []*digests{source, target} {
+		err := side.visit(partition, func(key []byte, hash uint64) {
+			_, b := side.placeOf(key)
+			sums[b][i].add(hash)
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	var differing bucketSet
+	var rows int64
+	for b, both := range sums {
+		if both[0] != both[1] {
+			differing[b], rows = true, rows+both[0].rows+both[1].rows
+		}
+		if isLast := b == len(sums)-1; rows == 0 || rows < maxKeysInMemory && !isLast {
+			continue
+		}
+
+		if err := compareBuckets(source, target, partition, &differing, each); err != nil {
+			return err
+		}
+		differing, rows = bucketSet{}, 0
+	}
+	return nil
+}
+
+type bucketSet [bucketsPerPartition]bool
+
+func compareBuckets(source, target *digests, partition int, buckets *bucketSet, each func(suspect) error) error {
 	byKey := map[tablescan.Tuple][2]bucket{}
 	for i, side := range []*digests{source, target} {
 		err := side.visit(partition, func(key []byte, hash uint64) {
-			if buckets[side.bucketOf(key)] {
+			if _, b := side.placeOf(key); buckets[b] {
 				sums := byKey[tablescan.Tuple(key)]
-				sums[i] = bucket{sums[i].sum + hash, sums[i].rows + 1}
+				sums[i].add(hash)
 				byKey[tablescan.Tuple(key)] = sums
 			}
 		})

@@ -2,14 +2,15 @@
 // runs on the worker that runs the source's task, and reads both sides through their plugins (package tablescan).
 //
 //   - table.go opens a table on both sides, and waits for barriers.
-//   - digests.go finds the suspects: the keys whose rows have other hashes in one scan of each side.
+//   - cutter.go divides a table into ranges, and scan.go reads both sides of those with several readers.
+//   - digests.go finds the suspects: the keys whose rows have other hashes in the two scans of a range.
 //   - recheck.go decides which suspects really differ.
 //   - verify.go turns that into a verdict, and repairs.
 //   - many.go verifies small tables concurrently.
 //   - exceptions.go adds to a report what no comparison can see.
 //   - cascade.go repairs the rows that foreign keys have changed, as the source asks for it.
 //   - migration.go verifies and repairs a table that an online migration has replaced.
-//   - resync.go carries out a resync by comparison.
+//   - resync.go carries out a resync by comparison, and progress.go has what it knows of the ranges so far.
 //
 // # Why a recheck is exact
 //
@@ -21,5 +22,6 @@
 //
 //	I1  A table is only called equal or repaired if both sides were read whole, and each suspect was then seen equal.
 //	I2  Nothing is written to a target but by its sink, from the table's stream.
-//	I3  Memory does not grow with the size of a table, except for eight bytes for each block of the spill file.
+//	I3  Memory does not grow with the size of a table, except for eight bytes for each block of a spill file.
+//	I4  The ranges of a scan have each number once, and the first and the last are open-ended. So no row of a target escapes it.
 package verify

@@ -88,11 +88,12 @@ func runSmall(ctx context.Context, p Pipeline, keys []pipeline.Key, report func(
 
 // compareAtOnce scans both sides without a barrier. It reports whether they are equal, and only then sets the verdict.
 func (f *findings) compareAtOnce(ctx context.Context) (isEqual bool, _ error) {
-	source, target := newDigests()
-	defer source.close()
-	defer target.close()
-
-	if err := f.scan(ctx, 0, source, target); err != nil || *source.buckets != *target.buckets {
+	isEqual = true
+	err := f.scan(ctx, 0, func(r *scannedRange) error {
+		isEqual = isEqual && r.source.sums == r.target.sums
+		return nil
+	})
+	if err != nil || !isEqual {
 		return false, err
 	}
 	f.conclude(api.VerdictEqual)

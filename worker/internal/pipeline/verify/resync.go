@@ -1,14 +1,17 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -17,17 +20,21 @@ import (
 
 // A resync by comparison needs no report, so it does not read the suspects in the target, which in a lake would cost a commit and
 // a scan for each batch. The source begins to note the keys that its changes settle, and the target commits all earlier changes.
-// Then both sides are scanned. A suspect that no change has settled since really differs, and is sent again.
+// Then both sides are scanned, range by range. A suspect that no change has settled since really differs, and is sent again. The
+// source stores which ranges are done, after their repairs.
+//
+// The first ranges are a sample of the table. Those among them in which many rows differ are postponed, since their repairs would
+// be wasted if the table turns out to need a load.
 //
 // One batch of the repaired keys is then rechecked. That notices a target which can't be repaired by keys, as when it takes
 // two of them for one.
 
 const (
-	// maxDifferingShare is the share of the rows beyond which a load is faster than their repair.
-	maxDifferingShare = 0.2
+	// usualRoundTime is how long ranges are begun with one watch. The source notes only so many keys in a watch.
+	usualRoundTime = time.Minute
 
-	// fewDifferences can be repaired at no noticeable cost, even if they are all rows of a table.
-	fewDifferences = 10
+	// maxFullReads is how many repairs may read all rows of the source, since a lookup has missed some.
+	maxFullReads = 4
 )
 
 // ErrLarge is the error of [Resync] for a table that is not small.
@@ -38,6 +45,8 @@ type ResyncOptions struct {
 	Readers        int  // 0: the default of loads
 	RowsPerSecond  int  // 0: there is no limit
 	IsOnlyForSmall bool // it runs beside others, and fails with ErrLarge for a table that has many rows
+
+	roundTime time.Duration // 0: usualRoundTime
 }
 
 // endError ends a comparison before the table is equal.
@@ -83,7 +92,13 @@ type resyncing struct {
 	options ResyncOptions
 	state   comparisons.Comparison
 
-	sample []tablescan.Tuple // of the repaired keys
+	scan     *rangeScan
+	done     tablestream.Values
+	estimate estimate
+	reporter *Table // a session for the progress within a range; nil until it is needed
+
+	sample    []tablescan.Tuple // of the repaired keys
+	fullReads int
 }
 
 func (r *resyncing) run(ctx context.Context) error {
@@ -97,12 +112,6 @@ func (r *resyncing) run(ctx context.Context) error {
 		return err
 	}
 
-	if _, err := comparisons.Watch.Call(ctx, r.Source.Scanner, calls.None{}); err != nil {
-		return inSource(err)
-	}
-	if err := r.awaitCheck(ctx); err != nil {
-		return err
-	}
 	if err := r.compare(ctx); err != nil {
 		return err
 	}
@@ -124,16 +133,17 @@ func (r *resyncing) openTarget(ctx context.Context) (err error) {
 		return err
 	}
 
-	r.limits, err = r.Target.OpenTarget(ctx, r.key.Topic, r.Definition)
+	opened, err := r.Target.Open(ctx, r.key.Topic, r.Definition)
 	if errors.Is(err, tablescan.ErrChanged) { // the sink may lag behind a schema change
 		if err := r.awaitCheck(ctx); err != nil {
 			return err
 		}
-		r.limits, err = r.Target.OpenTarget(ctx, r.key.Topic, r.Definition)
+		opened, err = r.Target.Open(ctx, r.key.Topic, r.Definition)
 	}
 	if err != nil {
 		return inTarget(err)
 	}
+	r.limits, r.targetKnowsRanges = opened.Limits, opened.KnowsRanges
 	return inSource(r.Source.Limit(ctx, r.limits))
 }
 
@@ -163,50 +173,137 @@ func (t *Table) awaitCheck(ctx context.Context) error {
 	})
 }
 
-// compare scans both sides, and repairs the rows that differ.
-func (r *resyncing) compare(ctx context.Context) error {
-	source, target := newDigests()
-	defer source.close()
-	defer target.close()
-
-	f := &findings{Table: r.Table, isOnlyForSmall: r.options.IsOnlyForSmall}
-	if err := f.scan(ctx, r.options.RowsPerSecond, source, target); err != nil {
-		return err
-	}
-
-	var differing int64
-	err := r.forUnsettled(ctx, source, target, func(suspects []suspect) error {
-		if differing += int64(len(suspects)); isTooMany(differing, max(source.rows, target.rows)) {
-			return giveUp("more than a fifth of its rows differ")
-		}
-		return nil
+// compare scans the ranges that are not done, and repairs the rows that differ.
+func (r *resyncing) compare(ctx context.Context) (err error) {
+	r.done = decodeDone(r.state.Done)
+	r.scan, err = r.planScan(ctx, scanOptions{
+		readers:        r.options.Readers,
+		rowsPerSecond:  r.options.RowsPerSecond,
+		done:           r.done,
+		isOnlyForSmall: r.options.IsOnlyForSmall,
+		onRows:         func(rows int64) error { return r.reportRows(ctx, rows) },
 	})
 	if err != nil {
 		return err
 	}
+	defer r.closeScan()
 
+	if r.scan.rangeRows() == 0 || r.done.IsEmpty() {
+		r.state.Progress, r.done = comparisons.Progress{}, tablestream.Values{}
+	}
+	r.estimate = estimate{rangeRows: r.scan.rangeRows(), expectedRows: r.state.ExpectedRows, rows: r.state.Rows}
+
+	if err := r.runRounds(ctx, r.judgeRange); err != nil || r.estimate.postponed == 0 {
+		return err
+	}
+	if r.estimate.isRestTooMuch() {
+		return errTooMany
+	}
+	r.scan.cutter.resume(r.done)
+	return r.runRounds(ctx, r.repairRange)
+}
+
+var errTooMany = giveUp("more than a fifth of its rows differ")
+
+func (r *resyncing) closeScan() {
+	r.scan.close()
+	if r.reporter != nil {
+		r.reporter.Close()
+	}
+}
+
+// runRounds calls each with the ranges that the scan has left. Each round has a new watch, and ends when none of its ranges is read
+// any more.
+func (r *resyncing) runRounds(ctx context.Context, each func(context.Context, *scannedRange, unsettled) error) error {
+	for {
+		if _, err := comparisons.Watch.Call(ctx, r.Source.Scanner, calls.None{}); err != nil {
+			return inSource(err)
+		}
+		if err := r.awaitCheck(ctx); err != nil {
+			return err
+		}
+
+		end := time.Now().Add(cmp.Or(r.options.roundTime, usualRoundTime))
+		err := r.scan.runWhile(ctx, func() bool { return time.Now().Before(end) }, func(scanned *scannedRange) error {
+			differing, err := r.countUnsettled(ctx, scanned)
+			if err != nil {
+				return err
+			}
+			return each(ctx, scanned, differing)
+		})
+		if err != nil || !r.scan.hasRangesLeft() {
+			return err
+		}
+	}
+}
+
+// judgeRange is like repairRange, but may postpone the range, or give the comparison up.
+func (r *resyncing) judgeRange(ctx context.Context, scanned *scannedRange, differing unsettled) error {
+	isBad := isTooMany(differing.all(), scanned.rows())
+	r.estimate.add(scanned, differing.all())
+
+	switch isWhole := scanned.keys == tablescan.AllRows(); {
+	case isWhole && isBad, !isWhole && r.estimate.isTooMuch():
+		return errTooMany
+	case isBad && r.state.Ranges+r.estimate.postponed < maxLanes:
+		r.estimate.postpone(scanned, differing.all())
+		return nil
+	}
+	return r.repairRange(ctx, scanned, differing)
+}
+
+// repairRange repairs the rows of a range that differ, and notes that it is done.
+func (r *resyncing) repairRange(ctx context.Context, scanned *scannedRange, differing unsettled) error {
 	// The extra rows go first, since a target may take one of their keys for that of a missing row, as when only the case differs.
 	for _, isExtra := range []bool{true, false} {
-		err := forBatches(source, target, func(s suspect) bool { return differing > 0 && (s.sourceRows == 0) == isExtra },
+		if isExtra && differing.extra == 0 || !isExtra && differing.others == 0 {
+			continue
+		}
+		err := forBatches(scanned, func(s suspect) bool { return (s.sourceRows == 0) == isExtra },
 			func(suspects []suspect) error { return r.repair(ctx, suspects, !isExtra) })
 		if err != nil {
 			return err
 		}
 	}
 
-	r.state.Rows, r.state.Repaired = source.rows, differing
-	_, err = comparisons.Note.Call(ctx, r.Source.Scanner, r.state)
+	p := &r.state.Progress
+	p.Rows, p.Repaired = p.Rows+scanned.source.rows, p.Repaired+differing.all()
+	if r.scan.rangeRows() > 0 {
+		r.done = r.done.Union(scanned.keys.Values())
+		p.Done, p.Ranges = encodeDone(r.done), p.Ranges+1
+		p.ExpectedRanges = p.Ranges + r.expectedRangesLeft()
+	}
+	_, err := comparisons.Note.Call(ctx, r.Source.Scanner, r.state)
 	return inSource(err)
 }
 
-func isTooMany(differing, rows int64) bool {
-	return differing > fewDifferences && float64(differing) > maxDifferingShare*float64(rows)
+// expectedRangesLeft returns about how many ranges are not done.
+func (r *resyncing) expectedRangesLeft() int64 {
+	rows := cmp.Or(r.state.ExpectedRows, r.scan.cutter.expectedRows) - r.state.Rows
+	if spans := int64(len(r.done.Complement().Spans)); spans > 0 {
+		return max(rows/r.scan.rangeRows(), spans)
+	}
+	return 0
+}
+
+// reportRows shows how many rows were read of a table that is one range.
+func (r *resyncing) reportRows(ctx context.Context, rows int64) (err error) {
+	if r.reporter == nil {
+		if r.reporter, err = r.openSibling(ctx); err != nil {
+			return err
+		}
+	}
+
+	c := r.state
+	c.Rows = rows
+	_, err = comparisons.Note.Call(ctx, r.reporter.Source.Scanner, c)
+	return err
 }
 
 // forBatches calls each with those suspects that are wanted, in batches that fit into a request.
-func forBatches(source, target *digests, isWanted func(suspect) bool, each func([]suspect) error) error {
+func forBatches(scanned *scannedRange, isWanted func(suspect) bool, each func([]suspect) error) error {
 	var batch []suspect
-	err := findSuspects(source, target, func(s suspect) error {
+	err := findSuspects(scanned.source, scanned.target, func(s suspect) error {
 		if !isWanted(s) {
 			return nil
 		}
@@ -222,9 +319,16 @@ func forBatches(source, target *digests, isWanted func(suspect) bool, each func(
 	return each(batch)
 }
 
-// forUnsettled calls each with the suspects that no change has settled.
-func (r *resyncing) forUnsettled(ctx context.Context, source, target *digests, each func([]suspect) error) error {
-	return forBatches(source, target, func(suspect) bool { return true }, func(suspects []suspect) error {
+// unsettled counts the suspects of a range that no change has settled.
+type unsettled struct {
+	extra  int64 // that the source's scan has not found
+	others int64
+}
+
+func (u unsettled) all() int64 { return u.extra + u.others }
+
+func (r *resyncing) countUnsettled(ctx context.Context, scanned *scannedRange) (count unsettled, err error) {
+	err = forBatches(scanned, func(suspect) bool { return true }, func(suspects []suspect) error {
 		if slices.ContainsFunc(suspects, func(s suspect) bool { return s.targetRows > 1 }) { // a change would replace only one
 			return giveUp("it has several rows with the same key")
 		}
@@ -234,14 +338,18 @@ func (r *resyncing) forUnsettled(ctx context.Context, source, target *digests, e
 			return inSource(err)
 		}
 
-		var unsettled []suspect
 		for i, s := range suspects {
-			if _, isSettled := slices.BinarySearch(settled.Indexes, i); !isSettled {
-				unsettled = append(unsettled, s)
+			switch _, isSettled := slices.BinarySearch(settled.Indexes, i); {
+			case isSettled:
+			case s.sourceRows == 0:
+				count.extra++
+			default:
+				count.others++
 			}
 		}
-		return each(unsettled)
+		return nil
 	})
+	return count, err
 }
 
 func keysOf(suspects []suspect) []tablescan.Tuple {
@@ -258,6 +366,12 @@ func (r *resyncing) repair(ctx context.Context, suspects []suspect, wereFound bo
 	request := comparisons.Keys{Generation: r.comparison, Keys: keysOf(suspects), Existing: wereFound}
 	r.sample = append(r.sample, request.Keys[:min(len(request.Keys), r.batchSize()-len(r.sample))]...)
 	for _, avoidsLookups := range []bool{false, true} {
+		if avoidsLookups {
+			if r.fullReads++; r.fullReads > maxFullReads {
+				break
+			}
+		}
+
 		request.AvoidsLookups, request.Existing = avoidsLookups, wereFound && !avoidsLookups
 		left, err := comparisons.Repair.Call(ctx, r.Source.Scanner, request)
 		if err != nil || len(left.Indexes) == 0 {

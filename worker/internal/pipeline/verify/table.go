@@ -21,6 +21,9 @@ type Pipeline interface {
 	// Observe returns what its connectors report now, and a channel that is closed when that may have changed.
 	Observe() (pipeline.Flow, <-chan struct{})
 
+	// Readers returns how many ranges may be read at once, or 0 for the default.
+	Readers() int
+
 	OpenSource(ctx context.Context) (connectapi.Scanner, error)
 
 	// OpenTarget returns an error that wraps tablescan.ErrUnsupported if the target holds no current rows.
@@ -37,6 +40,8 @@ type Table struct {
 	pipeline Pipeline
 	key      pipeline.Key
 	limits   []table.Limits
+
+	sourceKnowsRanges, targetKnowsRanges bool
 
 	awaitsCascades bool  // before each barrier
 	comparison     int64 // the generation if the table is open for its resync, see resync.go
@@ -61,42 +66,41 @@ func (t *Table) open(ctx context.Context) (err error) {
 		return err
 	}
 
-	limits, err := t.Target.OpenTarget(ctx, t.key.Topic, t.Definition)
+	opened, err := t.Target.Open(ctx, t.key.Topic, t.Definition)
 	flow, _ := t.pipeline.Observe()
 	isReported := targetOf(flow, t.key.Target).Tables[t.key.Topic].State == connectapi.TableStreaming
 	if errors.Is(err, tablescan.ErrChanged) || errors.Is(err, tablescan.ErrMissing) && !isReported {
 		if err := t.AwaitBarrier(ctx); err != nil {
 			return err
 		}
-		limits, err = t.Target.OpenTarget(ctx, t.key.Topic, t.Definition)
+		opened, err = t.Target.Open(ctx, t.key.Topic, t.Definition)
 	}
 	if err != nil { // the sink may have altered or renamed the table, and then the source has another definition by now
 		return cmp.Or(inSource(t.Source.Watch(ctx)), inTarget(err))
 	}
-	t.limits = limits
-	return inSource(t.Source.Limit(ctx, limits))
+	t.limits, t.targetKnowsRanges = opened.Limits, opened.KnowsRanges
+	return inSource(t.Source.Limit(ctx, t.limits))
 }
 
 func (t *Table) openSource(ctx context.Context) (err error) {
-	if t.Source.Scanner, err = t.pipeline.OpenSource(ctx); err == nil {
-		t.Definition, t.Masked, err = t.Source.OpenSource(ctx, t.key.Topic)
+	if t.Source.Scanner, err = t.pipeline.OpenSource(ctx); err != nil {
+		return inSource(err)
 	}
+
+	opened, err := t.Source.Open(ctx, t.key.Topic, nil)
+	t.Definition, t.Masked, t.sourceKnowsRanges = opened.Definition, opened.Masked, opened.KnowsRanges
 	return inSource(err)
 }
 
 // watch returns another session with the source, which notes the keys that change from now on. The caller closes it.
 func (t *Table) watch(ctx context.Context) (*Table, error) {
-	other := &Table{pipeline: t.pipeline, key: t.key}
-	err := other.openSource(ctx)
-	if err == nil {
-		err = inSource(other.Source.Limit(ctx, t.limits))
-	}
-	if err == nil {
-		err = inSource(other.Source.Watch(ctx))
-	}
+	other, err := t.openSibling(ctx)
 	if err != nil {
-		other.Close()
 		return nil, err
+	}
+	if err := other.Source.Watch(ctx); err != nil {
+		other.Close()
+		return nil, inSource(err)
 	}
 	return other, nil
 }

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -170,16 +168,9 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 		return err
 	}
 
-	source, target := newDigests()
-	defer source.close()
-	defer target.close()
-
-	if err := f.scan(ctx, rowsPerSecond, source, target); err != nil {
-		return err
-	}
-
+	// The suspects of many ranges are rechecked together, since each recheck waits for a barrier.
 	var suspects []suspect
-	err = findSuspects(source, target, func(s suspect) error {
+	collect := func(s suspect) error {
 		if len(f.differing) >= maxDifferences {
 			f.report.Unchecked, f.deletes = f.report.Unchecked+1, f.deletes+max(s.targetRows-s.sourceRows, 0)
 			return ctx.Err()
@@ -189,7 +180,8 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 		}
 		defer func() { suspects = nil }()
 		return f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
-	})
+	}
+	err = f.scan(ctx, rowsPerSecond, func(r *scannedRange) error { return findSuspects(r.source, r.target, collect) })
 	if err == nil {
 		err = f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
 	}
@@ -201,35 +193,30 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 	return err
 }
 
-// scan reads the digests of both sides.
-func (f *findings) scan(ctx context.Context, rowsPerSecond int, source, target *digests) error {
-	f.report.Exceptions = nil
-
-	scans, scanCtx := errgroup.WithContext(ctx)
-	addToSource, addToTarget := source.add, target.add
-	if f.isOnlyForSmall {
-		addToSource, addToTarget = failIfLarge(source.add), failIfLarge(target.add)
-		scans.SetLimit(1) // a lake may need much memory before the first row of a large table
-	}
-	scans.Go(func() error {
-		exceptions, err := f.Source.DigestsWithExceptions(scanCtx, rowsPerSecond, addToSource)
-		for _, e := range exceptions {
-			described := api.Exception{Kind: string(e.Kind), Column: e.Column, Reason: e.Reason, Count: e.Count}
-			f.report.Exceptions = append(f.report.Exceptions, described)
-		}
-		return inSource(err)
-	})
-	scans.Go(func() error {
-		if err := scanCtx.Err(); err != nil {
-			return err
-		}
-		return inTarget(f.Target.Digests(scanCtx, 0, addToTarget))
-	})
-	if err := scans.Wait(); err != nil {
+// scan calls each with the digests of all ranges, and notes their rows and exceptions in the report.
+func (f *findings) scan(ctx context.Context, rowsPerSecond int, each func(*scannedRange) error) error {
+	options := scanOptions{readers: f.pipeline.Readers(), rowsPerSecond: rowsPerSecond, isOnlyForSmall: f.isOnlyForSmall}
+	scan, err := f.planScan(ctx, options)
+	if err != nil {
 		return err
 	}
-	f.report.SourceRows, f.report.TargetRows = source.rows, target.rows
-	return nil
+	defer scan.close()
+
+	var exceptions []tablescan.Exception
+	f.report.SourceRows, f.report.TargetRows, f.report.Ranges, f.report.Exceptions = 0, 0, 0, nil
+	err = scan.run(ctx, func(r *scannedRange) error {
+		f.report.SourceRows += r.source.rows
+		f.report.TargetRows += r.target.rows
+		f.report.Ranges++
+		exceptions = addExceptions(exceptions, r.exceptions)
+		return each(r)
+	})
+
+	for _, e := range exceptions {
+		described := api.Exception{Kind: string(e.Kind), Column: e.Column, Reason: e.Reason, Count: e.Count}
+		f.report.Exceptions = append(f.report.Exceptions, described)
+	}
+	return err
 }
 
 // conclude sets a good verdict, unless some keys are undecided.

@@ -32,13 +32,16 @@ type fake struct {
 	loads          int
 	outcome        tablescan.Outcome // of the last cascade
 
+	definition *tablestream.Definition
+	fakeRanges
+
 	atBarrier        func() // may be nil
 	afterTargetRead  func() // may be nil
 	hasBrokenLookups bool   // of the source
 }
 
 func newFake(rows int) *fake {
-	f := &fake{source: map[string]string{}}
+	f := &fake{source: map[string]string{}, definition: definition}
 	for i := range rows {
 		f.source[strconv.Itoa(i)] = "a"
 	}
@@ -50,8 +53,10 @@ func (f *fake) write(key, value string) {
 	f.source[key], f.target[key], f.changes = value, value, append(f.changes, key)
 }
 
+var testKey = pipeline.Key{Target: "copy", Topic: "t"}
+
 func (f *fake) run(t *testing.T, request api.VerifyRequest) api.TableVerification {
-	return Run(t.Context(), f, pipeline.Key{Target: "copy", Topic: "t"}, request)
+	return Run(t.Context(), f, testKey, request)
 }
 
 func (f *fake) Observe() (pipeline.Flow, <-chan struct{}) {
@@ -64,6 +69,8 @@ func (f *fake) Observe() (pipeline.Flow, <-chan struct{}) {
 		Targets: []pipeline.Side{{Name: "copy", IsRunning: true, Tables: tables}},
 	}, nil
 }
+
+func (f *fake) Readers() int { return f.readers }
 
 func (f *fake) OpenSource(context.Context) (connectapi.Scanner, error) {
 	return &session{fake: f, isSource: true}, nil
@@ -89,13 +96,19 @@ func (*session) Close(context.Context) error { return nil }
 func (s *session) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return tablescan.Serve(ctx, request, send, s.handle)
+	return tablescan.Serve(ctx, request, func(rows []byte) error {
+		s.mu.Unlock() // their receiver may use other sessions
+		defer s.mu.Lock()
+		return send(rows)
+	}, s.handle)
 }
 
 func (s *session) handle(_ context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
 	switch r.Op {
 	case tablescan.OpOpen:
-		result.Definition = definition
+		result.Definition, result.KnowsRanges = s.definition, s.knowsRanges()
+	case tablescan.OpFindKey, tablescan.OpRangeRows:
+		return s.planRanges(r)
 	case tablescan.OpDigests, tablescan.OpRows:
 		err = s.read(r, out)
 	case tablescan.OpWatch:
@@ -134,13 +147,16 @@ func (s *session) read(r *tablescan.Request, out *tablescan.Output) error {
 	} else if s.afterTargetRead != nil {
 		defer s.afterTargetRead()
 	}
-	filter, err := out.Begin(definition)
+	filter, err := out.Begin(s.definition)
 	if err != nil || filter != nil && s.isSource && s.hasBrokenLookups && !r.AvoidsLookups {
 		return err
 	}
 
 	var row tablescan.Row
 	for key, value := range rows {
+		if r.Op == tablescan.OpDigests && !s.scans(r, key) {
+			continue
+		}
 		row.Reset()
 		row.Add(append(row.Buffer(), key...))
 		if row.Add(append(row.Buffer(), value...)); filter.Accepts(&row) && err == nil {

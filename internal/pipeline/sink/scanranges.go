@@ -1,0 +1,51 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+)
+
+// canScanRanges reports whether the target may find the rows of a range. A key that the engine has converted has another order.
+func (s *scanSession) canScanRanges(enc *rowbuffer.Encoder) bool {
+	return s.target.RangeScanner != nil && tablescan.CanHaveRanges(s.definition) && enc.Casts[s.definition.Key[0]] == nil
+}
+
+// rangeRows serves [tablescan.Client.RangeRows].
+func (s *scanSession) rangeRows(ctx context.Context, enc *rowbuffer.Encoder) (int64, error) {
+	if !s.canScanRanges(enc) {
+		return 0, nil
+	}
+	return s.target.RangeScanner.RangeRows(ctx, enc.Table, s.definition.Key[0])
+}
+
+// scanStored is like [contract.Scanner.Scan], but passes on exactly the rows of a range unless that is nil.
+func (s *scanSession) scanStored(ctx context.Context, scan storedScan, emit func(*tablescan.Row) error) error {
+	t := scan.encoder.Table
+	switch {
+	case scan.keys == nil:
+		return s.target.Scanner.Scan(ctx, t, scan.columns, scan.filter, emit)
+	case !s.canScanRanges(scan.encoder):
+		return fmt.Errorf("%w: the target can't read table %s in ranges", tablescan.ErrUnsupported, t.Name)
+	}
+
+	column := s.definition.Key[0]
+	scope := &contract.Scope{Column: column, Type: t.Columns[column].Type, Values: scan.keys.Values()}
+	return s.target.RangeScanner.ScanScope(ctx, t, scan.columns, scope, func(row *tablescan.Row) error {
+		if !scan.keys.Has(row.Text(column)) {
+			return nil
+		}
+		return emit(row)
+	})
+}
+
+// storedScan describes a scan of a replica.
+type storedScan struct {
+	encoder *rowbuffer.Encoder
+	columns []contract.Column
+	filter  *tablescan.Filter // may be nil
+	keys    *tablescan.Range  // nil: all
+}

@@ -1,0 +1,160 @@
+package pipelines
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// With these, a range has 200 rows.
+const rangesFile, rangesRate = "name: shop\nsource: {url: 'SOURCE'}\nloads: {readers: 8}\n", "--rows-per-second=1600"
+
+// expectRanges checks how many rows of a table were read in the source, and whether they were compared in several ranges.
+func expectRanges(t *testing.T, report api.Verification, table, target string, rows int64, hasRanges bool) {
+	t.Helper()
+	for _, r := range report.Tables {
+		if !strings.HasSuffix(r.Table, "."+table) || r.Target != target {
+			continue
+		}
+		if r.SourceRows != rows || r.TargetRows != rows+r.Extra-r.Missing || (r.Ranges > 1) != hasRanges {
+			t.Errorf("%s in %s has %d and %d rows in %d ranges", table, target, r.SourceRows, r.TargetRows, r.Ranges)
+		}
+	}
+}
+
+//tier:long It verifies three tables in five targets, at a low rate.
+func TestVerifyFindsDifferencesInAllRangesFromMySQL(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE signed (id INT PRIMARY KEY, v INT); INSERT INTO signed SELECT CAST(seq AS SIGNED) - 300, 0 FROM seq_1_to_600;
+		CREATE TABLE huge (id BIGINT UNSIGNED PRIMARY KEY, v INT); INSERT INTO huge SELECT 9223372036854775307 + seq, 0 FROM seq_1_to_600;
+		CREATE TABLE pairs (tenant SMALLINT, name VARCHAR(9), v INT, PRIMARY KEY (tenant, name));
+		INSERT INTO pairs SELECT IF(seq <= 450, 7, seq), seq, 0 FROM seq_1_to_600`)
+	targets := []string{iceberg, elasticsearch, postgres, mySQL, sqlite}
+	p := newPipeline(db, targets...)
+	file := rangesFile + "targets:\n"
+	for i, target := range targets {
+		file += fmt.Sprintf("  %s: {url: 'TARGET%d'}\n", target, i)
+	}
+	p.useFile(db, file)
+	p.start()
+	p.awaitStreaming()
+
+	db.unlogged(`DELETE FROM signed WHERE id IN (-299, 300); UPDATE signed SET v = 1 WHERE id = 0; INSERT INTO signed VALUES (9999, 0);
+		DELETE FROM huge WHERE id = 9223372036854775308; UPDATE huge SET v = 1 WHERE id = 9223372036854775907;
+		UPDATE pairs SET v = 1 WHERE name IN ('449', '599')`)
+	report := p.verify(rangesRate)
+
+	for _, target := range targets {
+		expectSummary(t, report, "signed", target, "differs changed:0/v extra:300 extra:-299 missing:9999")
+		expectSummary(t, report, "huge", target, "differs extra:9223372036854775308 changed:9223372036854775907/v")
+		expectSummary(t, report, "pairs", target, "differs changed:7:449/v changed:599:599/v")
+
+		hasIndex := target != iceberg
+		expectRanges(t, report, "signed", target, 599, hasIndex)
+		expectRanges(t, report, "huge", target, 599, hasIndex && target != sqlite)
+		expectRanges(t, report, "pairs", target, 600, hasIndex)
+	}
+}
+
+func TestVerifyFindsDifferencesInAllRangesFromPostgreSQL(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	const rows = " FROM generate_series(1, 600) n;"
+	db.exec(`CREATE TABLE small (id smallint PRIMARY KEY, v int); INSERT INTO small SELECT 32167 + n, 0` + rows + `
+		CREATE TABLE parts (id bigint, day int, v int, PRIMARY KEY (id, day)) PARTITION BY HASH (day);
+		CREATE TABLE parts_0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+		CREATE TABLE parts_1 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+		INSERT INTO parts SELECT greatest(n, 450)::bigint << 40, n, 0` + rows + `
+		CREATE TABLE filtered (id int PRIMARY KEY, v int); INSERT INTO filtered SELECT n, n % 2` + rows + `
+		CREATE TABLE masked (id int PRIMARY KEY, v int); INSERT INTO masked SELECT n, 0` + rows + `
+		CREATE TABLE texts (id text PRIMARY KEY, v int); INSERT INTO texts SELECT n, 0` + rows)
+	p := newPipeline(db, postgres)
+	p.useFile(db, rangesFile+`targets: {copy: {url: 'TARGET0', mode: soft_delete}}
+tables: [{match: filtered, where: "row.v == 1"}, {match: masked, mask: {id: hash}}, {match: "*"}]`)
+	p.once()
+
+	p.targets[0].exec(`UPDATE small SET id = -5 WHERE id = 32767; UPDATE parts SET v = 1 WHERE day IN (449, 600);
+		UPDATE filtered SET _is_deleted = true WHERE id = 301; UPDATE texts SET v = 1 WHERE id = '599'`)
+	report := p.verify(rangesRate)
+
+	for _, c := range []struct {
+		table, summary string
+		rows           int64
+		hasRanges      bool
+	}{
+		{"small", "differs extra:-5 missing:32767", 600, true},
+		{"parts", fmt.Sprintf("differs changed:%d:449/v changed:%d:600/v", 450<<40, 600<<40), 600, true},
+		{"filtered", "differs missing:301", 300, true},
+		{"masked", "equal", 600, false},
+		{"texts", "differs changed:599/v", 600, false},
+	} {
+		expectSummary(t, report, c.table, "copy", c.summary)
+		expectRanges(t, report, c.table, "copy", c.rows, c.hasRanges)
+	}
+}
+
+// storedComparedRows returns how many rows the source's stored offset counts as compared.
+func (s *server) storedComparedRows() (rows int) {
+	offsets, _ := s.Client().Offsets(s.t.Context(), pipelinefile.ConnectorName("shop", pipelinefile.SourceName)) // none after an error
+	for _, o := range offsets.Offsets {
+		if match := regexp.MustCompile(`done[^,]*,\\*"rows\\*":(\d+)`).FindSubmatch(o.Offset); match != nil {
+			rows, _ = strconv.Atoi(string(match[1]))
+		}
+	}
+	return rows
+}
+
+func TestAComparisonDoesNotReadItsFinishedRangesAgainAfterAKill(t *testing.T) {
+	tier.In(t, tier.Full)
+	const rows, spacing = 20_000, 25
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.fill("orders", rows)
+	s := startServer(db)
+	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url}
+	s.apply()
+	isStreaming := func(status api.PipelineStatus) bool {
+		return status.State == api.TableStreaming && len(status.Tables) == 1
+	}
+	s.await("the table streams", isStreaming)
+	damage := func(remainder int) {
+		copied.exec(fmt.Sprintf("UPDATE orders SET n = %d WHERE id %% %d = %[1]d", remainder, spacing))
+	}
+
+	damage(1)
+	s.file.Loads = api.LoadLimits{Readers: 2, RowsPerSecond: 200}
+	s.apply()
+	_, err := s.Client().ResyncPipeline(t.Context(), "shop", api.PipelineRequest{Compares: true})
+	must(t, err)
+	doneRows := 0
+	status := s.await("some ranges are stored as done", func(status api.PipelineStatus) bool {
+		doneRows = s.storedComparedRows()
+		return doneRows >= 200 && status.Tables[0].Targets["copy"].Ranges > 0
+	})
+	if shown := status.Tables[0].Targets["copy"]; shown.Rows == 0 || shown.ExpectedRanges <= shown.Ranges {
+		t.Errorf("the status shows %+v", shown)
+	}
+	s.Kill()
+
+	// This damage stays only in the rows that are not read again.
+	damage(2)
+	s.Start(t)
+	s.await("the comparison goes on", func(status api.PipelineStatus) bool {
+		return len(status.Tables) == 1 && status.Tables[0].Targets["copy"].IsCompared
+	})
+	s.file.Loads.RowsPerSecond = 20_000
+	s.apply()
+	s.await("the comparison has ended", isStreaming)
+
+	var first, second int
+	must(t, copied.QueryRow("SELECT count(*) FILTER (WHERE n = 1), count(*) FILTER (WHERE n = 2) FROM orders").Scan(&first, &second))
+	if first != 0 || second < doneRows/spacing || second == rows/spacing {
+		t.Errorf("after %d rows were done, %d rows have the first damage, and %d the second", doneRows, first, second)
+	}
+}
