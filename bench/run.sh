@@ -110,6 +110,7 @@ part sync-workers "how three workers on Apache Kafka share a load" benchmark ./i
 part sync-changes "a backlog and the latency, beside Debezium with its JDBC sink" program path -only sync-changes -rounds 3
 part sync-transactions "whole transactions, beside a native subscription" program path -only sync-transactions -rows 200000 -rounds 3
 part sync-verify "penstock verify beside the load, and beside reladiff" program path -only sync-verify -rows 10000000 -rounds 1
+part sync-compare "a resync by comparison beside one by a load, under writes" program path -only sync-compare -rows 10000000
 part sync-schema "the full schema from MariaDB into PostgreSQL, beside pgloader" program path -only sync-schema -rows 10000000 -rounds 3
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3
 part sync-outage "the disk that a load takes while its target is down" program path -only sync-outage -rows 30000000

@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-var binFolder = flag.String("bin", "", "a folder with penstock and its plugins, which the sections sync-bucket and sync-flink "+
+var binFolder = flag.String("bin", "", "a folder with penstock and its plugins, which the sections sync-bucket, sync-compare and sync-flink "+
 	"measure in the place of a new build")
 
 // bucketPipeline is a pipeline of penstock sync from MySQL into a bucket.
@@ -30,10 +30,15 @@ type bucketPipeline struct {
 }
 
 // newBucketPipeline writes the file of a pipeline, without starting it.
-func newBucketPipeline(s source, rule, target map[string]any) (_ *bucketPipeline, err error) {
+func newBucketPipeline(s source, rule, target map[string]any) (*bucketPipeline, error) {
+	return newPipelineInto("iceberg", s, rule, target)
+}
+
+// newPipelineInto is like newBucketPipeline for the target of any plugin.
+func newPipelineInto(plugin string, s source, rule, target map[string]any) (_ *bucketPipeline, err error) {
 	bin := *binFolder
 	if bin == "" {
-		if bin, err = testenv.Build("mysql", "iceberg"); err != nil {
+		if bin, err = testenv.Build("mysql", plugin); err != nil {
 			return nil, err
 		}
 	}

@@ -57,6 +57,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-cascades":     cascadesSection,
 	"sync-documents":    documentsSection,
 	"sync-verify":       verifySection,
+	"sync-compare":      compareSection,
 	"sync-schema":       fullSchemaSection,
 	"sync-vectors":      vectorsSection,
 }

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"strconv"
@@ -22,6 +23,20 @@ func CPU(pid int) time.Duration {
 		return 0
 	}
 	return time.Duration(ts.Nano())
+}
+
+// CPUWithEndedChildren is like CPU, and adds that of the children which the process has waited for.
+func CPUWithEndedChildren(pid int) time.Duration {
+	const tick, userField, systemField = 10 * time.Millisecond, 13, 14 // counted from the field after the name
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))          // empty if the process has ended
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	if len(fields) <= systemField {
+		return 0
+	}
+
+	user, _ := strconv.Atoi(fields[userField])
+	system, _ := strconv.Atoi(fields[systemField])
+	return CPU(pid) + time.Duration(user+system)*tick
 }
 
 // ResidentMB returns the resident memory of a process, including the pages that it shares with others.
