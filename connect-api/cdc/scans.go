@@ -48,6 +48,10 @@ type TableRead struct {
 	// a commit is logged before it is visible.
 	NeedsStreamed bool
 
+	// NeedsUnstreamed requires the read to wait for the open transactions whose changes of the table the stream may never have, as
+	// the read of a load does.
+	NeedsUnstreamed bool
+
 	// NeedsOriginals asks for the original of each value whose field is not the server's own form, and not only of those
 	// that their fields do not hold.
 	NeedsOriginals bool
@@ -112,15 +116,16 @@ type LockWatcher interface {
 
 func tableReadOf(r tableread.Request) TableRead {
 	return TableRead{
-		Table:          idOf(r.Table),
-		Number:         r.Number,
-		NeedsStreamed:  r.NeedsStreamed,
-		NeedsOriginals: r.NeedsOriginals,
-		ChunkRows:      r.ChunkRows,
-		RangeColumn:    r.RangeColumn,
-		keys:           r.Range,
-		filter:         r.Filter,
-		sources:        r.Sources,
+		Table:           idOf(r.Table),
+		Number:          r.Number,
+		NeedsStreamed:   r.NeedsStreamed,
+		NeedsUnstreamed: r.NeedsUnstreamed,
+		NeedsOriginals:  r.NeedsOriginals,
+		ChunkRows:       r.ChunkRows,
+		RangeColumn:     r.RangeColumn,
+		keys:            r.Range,
+		filter:          r.Filter,
+		sources:         r.Sources,
 	}
 }
 

@@ -103,7 +103,7 @@ type Header struct {
 	// HidingID is the ID of the [Hiding] of the source's rules, if it has one.
 	HidingID string `json:"hiding,omitempty"`
 
-	// Hidden is set in a Describe if the rules hide columns of the table. It is a digest of their names and masks.
+	// Hidden is set in a Describe if the rules hide columns of the table, or add vectors. It is a digest of those rules.
 	Hidden string `json:"hidden,omitempty"`
 
 	// Run is set by a source that repeats the same changes when it reads its log again. Resumes is only set in the first record

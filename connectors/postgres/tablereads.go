@@ -36,6 +36,7 @@ type tableRead struct {
 	*tableScan
 	request   cdc.TableRead
 	invisible []uint32 // transactions that were streamed, and that queries may have yet to see
+	earlier   []uint32 // see [task.earlierWritersOf]
 
 	settings    *config.Settings
 	factory     *captures.Factory
@@ -61,12 +62,18 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 	if r.NeedsStreamed {
 		read.invisible = slices.Clone(s.incremental.streamed)
 	}
+	if r.NeedsUnstreamed {
+		read.earlier = s.earlierWritersOf(table.OID)
+	}
 
 	first := s.conn
 	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
 		err := first.WithSibling(ctx, func(conn *server.Conn) error {
 			read.conn = conn
 			if err := read.awaitVisibility(ctx); err != nil {
+				return err
+			}
+			if err := read.awaitEarlierWriters(ctx); err != nil {
 				return err
 			}
 			if err := conn.InSnapshot(func(server.Visibility) error { return read.plan() }); err != nil {
@@ -171,6 +178,36 @@ func (r tableRead) awaitVisibility(ctx context.Context) error {
 		case time.Since(started) > patience:
 			return fmt.Errorf("transaction %d is logged but not yet visible. Check the synchronous standbys", r.invisible[0])
 		case !wait.Sleep(ctx, 10*time.Millisecond):
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// awaitEarlierWriters returns when none of the earlier transactions still writes the table. A standby can't tell which tables they
+// write, so it waits for all of them.
+func (r tableRead) awaitEarlierWriters(ctx context.Context) error {
+	const patience = time.Minute
+	for started := time.Now(); len(r.earlier) > 0; {
+		seen, err := r.conn.Visibility()
+		if err != nil {
+			return err
+		}
+		r.earlier = slices.DeleteFunc(r.earlier, seen.Has)
+
+		if len(r.earlier) > 0 && !r.conn.IsStandby {
+			writers, err := r.conn.WritersOf(r.table)
+			if err != nil {
+				return err
+			}
+			r.earlier = slices.DeleteFunc(r.earlier, func(xid uint32) bool { return !slices.Contains(writers, xid) })
+		}
+
+		switch {
+		case len(r.earlier) == 0:
+		case time.Since(started) > patience:
+			return fmt.Errorf("waiting for the end of open transactions: %s", r.conn.DescribeTransaction(r.earlier[0]))
+		case !wait.Sleep(ctx, 100*time.Millisecond):
 			return ctx.Err()
 		}
 	}

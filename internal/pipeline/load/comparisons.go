@@ -95,7 +95,8 @@ func (s *Scheduler) beginComparisons(now time.Time, stream Stream) {
 		}
 
 		l.Targets, l.Compares, l.Loaded = loaded, ComparesNone, nil
-		if s.journal.noteQueue(l.Topic); len(loaded) == 0 {
+		s.journal.noteQueue(l.Topic)
+		if len(loaded) == 0 {
 			s.end(l)
 		}
 		return true
@@ -179,13 +180,14 @@ func (s *Scheduler) HasComparisons() bool {
 	return len(s.compared.byGeneration) > 0
 }
 
-// IsCompared reports whether a table is compared in some target.
+// IsCompared reports whether a table is compared in some target, or may be about to be. After a restart, a sink is still in a
+// comparison that is only queued here.
 func (s *Scheduler) IsCompared(topic string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	t := s.tables[topic]
-	return t != nil && slices.ContainsFunc(t.loads, func(l *load) bool { return l.Comparison != nil })
+	return t != nil && slices.ContainsFunc(t.loads, func(l *load) bool { return l.Compares != ComparesNone })
 }
 
 // ListComparisons returns the comparisons for a worker that carries them out, the oldest first.
@@ -204,6 +206,15 @@ func (s *Scheduler) ListComparisons() (all []comparisons.Comparison) {
 		})
 	}
 	return all
+}
+
+// HasComparison reports whether a table has the comparison with a generation.
+func (s *Scheduler) HasComparison(topic string, generation int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	l := s.compared.byGeneration[generation]
+	return l != nil && l.Topic == topic
 }
 
 // CheckMark returns the mark for a barrier of a table's comparison, or false if that has ended. Other targets that have a load

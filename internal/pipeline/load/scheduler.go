@@ -217,7 +217,8 @@ func (s *Scheduler) queue(t *table, r Request) {
 		queued = &load{progress: progress{Topic: t.topic, Request: r}, table: t}
 		s.queued.add(queued)
 	}
-	if queued.Request = queued.join(r); queued.Compares != ComparesNone {
+	queued.Request = queued.join(r)
+	if queued.Compares != ComparesNone {
 		s.compared.offered = append(s.compared.offered, queued)
 	}
 	s.tables[t.topic] = t

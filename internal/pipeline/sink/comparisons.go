@@ -48,7 +48,9 @@ func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) er
 		return err
 	}
 	if why != "" {
-		s.NeedLoad(r.Reason)
+		if !s.IsCurrent() || s.IsComparing { // else it keeps taking changes, and gets its load without asking
+			s.NeedLoad(r.Reason)
+		}
 		s.WhyLoaded = why
 		return nil
 	}
@@ -66,11 +68,13 @@ func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) er
 func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) error {
 	next, shape := t.table.state, t.table.comparedShape(r.Definition).InEpochOf(r.Definition)
 	isAdopted, isPrepared := next.Live == nil || next.SkipsChanges, next.Live == nil && next.IsPrepared
-	if next.BeginComparison(r, shape); isAdopted { // it keeps the values that its former owner has written
+	next.BeginComparison(r, shape)
+	if isAdopted { // it keeps the values that its former owner has written
 		next.Fidelity = t.table.formerFidelity
 	}
 
-	if isPrepared { // no step of a pipeline may have made room for its state
+	// A write can't store the first state of a table. Alter can, and changes no column here.
+	if isPrepared {
 		return t.writer.unlessLoadIsNeeded(t.table.change(ctx, next, shape, t.target.Alter))
 	}
 	t.table.state = next
@@ -115,8 +119,8 @@ func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) s
 		return "the target can't be verified"
 	case t.catalog.shared != nil, t.cfg.Copy != "", d.IsOnlyCopy:
 		return "its kind of source has no comparisons"
-	case hidden != "" && hidden != t.state.Hidden: // a lake would keep the former values in its files
-		return "its rules hide other columns than before"
+	case hidden != "" && hidden != t.state.Hidden: // a lake would keep the former values, and a search mix two kinds of vectors
+		return "its rules hide or embed other columns than before"
 	}
 
 	live := t.comparedShape(d)

@@ -132,7 +132,7 @@ func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err erro
 		return true, nil
 	}
 
-	isOfLoad := r.Generation != 0
+	isOfLoad := r.Generation != 0 // or of a comparison
 	if !isOfLoad && r.Kind != tablestream.Changes && !hasFill(r.Definition, w.hidden) {
 		return true, nil
 	}

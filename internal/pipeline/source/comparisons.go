@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -51,12 +52,17 @@ func (s *tableStream) noteWholeRow(c *tablestream.Change) {
 
 	s.wholeRows = slices.DeleteFunc(s.wholeRows, func(w *watch) bool { return w.hasEnded.Load() })
 	for _, w := range s.wholeRows {
-		w.tryToNote(s.definition, c) // a key that is not noted only gets a repair that it does not need
+		w.tryToNote(s.definition, c) // a key that is not noted counts as differing
 	}
 }
 
+// listComparisons fails during an outage, so that the worker makes no attempts that would fail too.
 func (s *scanSession) listComparisons(context.Context, calls.None) (comparisons.Comparisons, error) {
-	return comparisons.Comparisons{All: s.engine.scheduler.ListComparisons()}, nil
+	all := s.engine.scheduler.ListComparisons()
+	if outage := s.engine.requests.outage.Load(); outage != nil {
+		return comparisons.Comparisons{}, *outage
+	}
+	return comparisons.Comparisons{All: all}, nil
 }
 
 var errNoTable = errors.New("the session has no table")
@@ -73,7 +79,7 @@ func (s *scanSession) watchSettled(ctx context.Context, _ calls.None) (none call
 
 // checkCompared returns an error unless the session's table has a comparison with a generation.
 func (s *scanSession) checkCompared(generation int64) error {
-	if _, isCompared := s.engine.scheduler.CheckMark(s.topic, generation); !isCompared {
+	if !s.engine.scheduler.HasComparison(s.topic, generation) {
 		return tablescan.ErrChanged
 	}
 	return nil
@@ -84,7 +90,7 @@ func (s *scanSession) sendCheck(ctx context.Context, b comparisons.Barrier) (com
 	afterDocuments := request{needsEnd: true, drainedTopic: s.topic}
 	return onStream(ctx, s, afterDocuments, func(ctx context.Context, _ Log, stream *tableStream) (comparisons.Barrier, error) {
 		header, isCompared := e.scheduler.CheckMark(s.topic, b.Generation)
-		if !isCompared {
+		if !isCompared || stream.awaitsSnapshot { // a scan could miss the rows of transactions that only the snapshot waits for
 			return b, tablescan.ErrChanged
 		}
 
@@ -114,58 +120,58 @@ func (s *scanSession) repairCompared(ctx context.Context, r comparisons.Keys) (l
 		return left, errors.New("the session watches no keys")
 	}
 
-	isOpen := make(map[tablescan.Tuple]bool, len(r.Keys))
-	for _, key := range r.Keys {
-		isOpen[key] = true
-	}
-	isClosed := func(key tablescan.Tuple) bool { return !isOpen[key] }
-
-	for round := 0; round < rounds && len(isOpen) > 0; round++ {
-		request := &tablescan.Request{Keys: slices.DeleteFunc(slices.Clone(r.Keys), isClosed), AvoidsLookups: r.AvoidsLookups}
-		repaired, err := s.repairOnce(ctx, r, request)
+	isRepaired := make(map[tablescan.Tuple]bool, len(r.Keys)) // it lacks the keys that are to be tried
+	isDecided := func(key tablescan.Tuple) bool { _, exists := isRepaired[key]; return exists }
+	keys := slices.Clone(r.Keys)
+	for round := 0; round < rounds && len(keys) > 0; round++ {
+		outcomes, err := s.repairOnce(ctx, r, keys)
 		if err != nil {
-			return left, err
+			return left, s.classify(err)
 		}
-		for _, key := range repaired {
-			delete(isOpen, key)
-		}
+		maps.Copy(isRepaired, outcomes)
+		keys = slices.DeleteFunc(keys, isDecided)
 	}
 
 	for i, key := range r.Keys {
-		if isOpen[key] {
+		if !isRepaired[key] {
 			left.Indexes = append(left.Indexes, i)
 		}
 	}
 	return left, nil
 }
 
-// repairOnce returns the keys of a request that it has repaired, or that are settled.
-func (s *scanSession) repairOnce(ctx context.Context, r comparisons.Keys, request *tablescan.Request) ([]tablescan.Tuple, error) {
+// repairOnce returns true for those of some keys that it has repaired or that are settled, and false for those that it can't
+// repair. It leaves out the keys that have changed while they were read.
+func (s *scanSession) repairOnce(ctx context.Context, r comparisons.Keys, keys []tablescan.Tuple) (map[tablescan.Tuple]bool, error) {
 	e, settled := s.engine, s.settled
-	var repaired []tablescan.Tuple // belongs to the task's goroutine until the last request has returned without an error
-	err := s.readForRepair(ctx, request, func(ctx context.Context, stream *tableStream, keys []tablescan.Tuple, rows repairedRows) error {
-		if err := s.checkCompared(r.Generation); err != nil {
-			return err
-		}
+	outcomes := map[tablescan.Tuple]bool{} // it belongs to the task's goroutine until the last request has returned without an error
 
-		keys = slices.DeleteFunc(keys, func(key tablescan.Tuple) bool { return settled.has(key) || r.Existing && rows[key].Row == nil })
-		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, keys)
-		for _, key := range keys {
-			if isAdded, err := e.changes.addRepair(ctx, stream, key, rows[key], r.Generation); err != nil {
-				return err
-			} else if isAdded {
-				repaired = append(repaired, key)
+	request := &tablescan.Request{Keys: keys, AvoidsLookups: r.AvoidsLookups}
+	err := s.readForRepair(ctx, request, func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error {
+		err := s.checkCompared(r.Generation)
+		unchanged = slices.DeleteFunc(unchanged, settled.has)
+		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, unchanged)
+
+		for _, key := range unchanged {
+			if isMissed := r.Existing && rows[key].Row == nil; isMissed || err != nil {
+				outcomes[key] = false
+			} else {
+				outcomes[key], err = e.changes.addRepair(ctx, stream, key, rows[key], r.Generation)
 			}
 		}
-		return nil
+		return err
 	})
 	if err != nil {
-		return nil, s.classify(err)
+		return nil, err
 	}
 
-	return onStream(ctx, s, atOnce, func(context.Context, Log, *tableStream) ([]tablescan.Tuple, error) {
-		isUnsettled := func(key tablescan.Tuple) bool { return !settled.has(key) }
-		return append(repaired, slices.DeleteFunc(request.Keys, isUnsettled)...), nil
+	return onStream(ctx, s, atOnce, func(context.Context, Log, *tableStream) (map[tablescan.Tuple]bool, error) {
+		for _, key := range keys {
+			if settled.has(key) {
+				outcomes[key] = true
+			}
+		}
+		return outcomes, nil
 	})
 }
 

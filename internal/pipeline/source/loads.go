@@ -230,7 +230,7 @@ func (l *Loads) queue(s *tableStream, next Load) {
 	old, isRepeated := s.load, s.isSent
 	running, isRunning := l.scheduler.RequestOf(s.route.Topic)
 	if isRunning {
-		old.Targets, old.Reason = running.Targets, running.Reason
+		old.Targets, old.Reason, old.isNotCompared = running.Targets, running.Reason, running.Compares == load.ComparesNone
 	}
 	if isRunning || old.hasJobs() {
 		if len(next.Targets) == 0 || len(old.Targets) == 0 {

@@ -243,6 +243,10 @@ func (s *scanSession) read(
 	ctx context.Context, read tableread.Request, rowsPerSecond int, each func(tablestream.Change, *tablescan.Row) error,
 ) error {
 	read.ChunkRows = tablescan.ChunkRows(rowsPerSecond)
+	if s.engine.scheduler.IsCompared(s.topic) { // the target has skipped changes, which only this read can bring back
+		read.NeedsStreamed, read.NeedsUnstreamed = true, true
+	}
+
 	encoder, err := tablescan.NewEncoder(s.definition, s.limits)
 	if err != nil {
 		return err

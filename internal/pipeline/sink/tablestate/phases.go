@@ -237,7 +237,7 @@ func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
 	if !s.NeedsLoad || s.Cause == "" {
 		s.Cause = r.Reason
 	}
-	s.Live, s.Staged, s.Scopes = live, nil, Scopes{}
+	s.Live, s.Staged, s.Scopes, s.Hidden = live, nil, Scopes{}, r.Hidden
 	s.setProgress(s.Progress().BeginComparison(r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
 	s.HasLoaded, s.NeedsLoad, s.SkipsChanges = true, false, false

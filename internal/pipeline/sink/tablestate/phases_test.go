@@ -67,9 +67,9 @@ func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
 }
 
 func TestAnEarlierReleaseLoadsATableThatIsBeingCompared(t *testing.T) {
-	s := State{Mode: contract.Mirror, HasLoaded: true, Hidden: "9f2c"}
+	s := State{Mode: contract.Mirror, HasLoaded: true, Hidden: "of former rules"}
 	s.NeedResync("the replication slot is lost")
-	s.BeginComparison(&tablestream.Record{Header: tablestream.Header{Generation: 7}}, nil)
+	s.BeginComparison(&tablestream.Record{Header: tablestream.Header{Generation: 7, Hidden: "9f2c"}}, nil)
 
 	data, err := Encode(s)
 	if err != nil {

@@ -213,7 +213,7 @@ func (s *Set) addVectors(p *Result, tables []*Table) {
 		return
 	}
 
-	p.Definition.Epoch = Digest(p.Definition.Epoch, vectors.Identity)
+	p.Definition.Epoch, p.hidings = Digest(p.Definition.Epoch, vectors.Identity), append(p.hidings, p.Definition.Vectors)
 	for _, projection := range p.Projections {
 		projection.vectors = vectors
 	}

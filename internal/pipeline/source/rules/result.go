@@ -29,7 +29,7 @@ type Result struct {
 	Problem error
 
 	identity []any  // all that the epoch depends on
-	hidings  []any  // the columns that are masked or left out, by their names
+	hidings  []any  // the columns that are masked or left out, by their names, and the vectors
 	secretID string // empty unless a column is hashed
 }
 
@@ -110,7 +110,7 @@ func (p *Result) Hidden() string {
 
 // HiddenInDocuments is like [Result.Hidden] for joined documents, which may embed any table.
 func (s *Set) HiddenInDocuments(d *tablestream.Definition) string {
-	hidings := []any{d.SecretID}
+	hidings := []any{d.SecretID, d.Vectors}
 	for _, c := range d.Columns {
 		hidings = append(hidings, c.Name)
 	}

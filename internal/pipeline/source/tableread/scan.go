@@ -84,7 +84,7 @@ type Request struct {
 	Number    uint32
 	ChunkRows int
 
-	NeedsStreamed, NeedsOriginals bool
+	NeedsStreamed, NeedsUnstreamed, NeedsOriginals bool
 
 	Filter  *tablescan.Filter
 	Sources []string

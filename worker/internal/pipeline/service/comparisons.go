@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	// Small tables consist of round trips and barriers, so several are compared at once. One of the others runs beside them.
+	// Small tables consist of round trips and barriers, so several are compared at once. One large table is compared beside them.
 	// If the pipeline limits its loads, no table counts as small.
 	concurrentComparisons = 16
 	maxSmallRows          = 20_000
 
-	// After so many errors in a row that are no outage, a table is loaded instead.
-	maxComparisonFailures = 3
+	// After so many failed attempts without progress, a table is loaded instead. An outage does not count.
+	maxComparisonFailures = 8
 )
 
 // hasComparisons reports whether the source of a pipeline runs on this worker, and asks for comparisons.
@@ -88,6 +88,7 @@ type comparisonJob struct {
 	hasEnded bool
 
 	failures int
+	done     string // see comparisons.Progress; at the last attempt
 	pauses   wait.Backoff
 	retryAt  time.Time
 }
@@ -146,6 +147,7 @@ func (c *comparer) list(ctx context.Context) (all []comparisons.Comparison, _ er
 
 // startJobs starts those comparisons that are due and have room, and stops the ones that the source no longer has.
 func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, small, large *errgroup.Group, ended chan struct{}) {
+	flow, _ := c.local.Observe()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -159,25 +161,31 @@ func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, 
 			continue
 		}
 
-		group := small
-		isLimited := c.pipeline.File.Loads.RowsPerSecond > 0 || c.pipeline.File.Loads.Readers > 0
-		if job.isLarge = job.isLarge || isLimited || one.ExpectedRows > maxSmallRows || one.Done != ""; job.isLarge {
-			group = large
+		// A large table that its sink does not compare must not wait for its turn before it gets its load.
+		options, group := c.optionsFor(job, one), small
+		attempt := func(ctx context.Context) (comparisons.Outcome, error) {
+			return verify.Resync(ctx, c.local, one, options)
 		}
+		if job.isLarge && verify.IsAccepted(flow, one) {
+			group = large
+		} else if job.isLarge {
+			attempt = func(ctx context.Context) (comparisons.Outcome, error) { return verify.AwaitAnswer(ctx, c.local, one) }
+		}
+
 		jobCtx, cancel := context.WithCancel(ctx)
-		job.cancel = cancel
-		options, failures := c.optionsFor(job), job.failures
+		isLastAttempt := job.failures+1 >= maxComparisonFailures
 		hasStarted := group.TryGo(func() error {
-			c.finish(job, one, c.compare(jobCtx, one, options, failures))
+			c.finish(job, one, c.compare(jobCtx, one, attempt, isLastAttempt))
 			select {
 			case ended <- struct{}{}:
 			default:
 			}
 			return nil
 		})
-		if !hasStarted {
+		if hasStarted {
+			job.cancel = cancel
+		} else {
 			cancel()
-			job.cancel = nil
 		}
 	}
 
@@ -188,16 +196,29 @@ func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, 
 	}
 }
 
-func (c *comparer) optionsFor(job *comparisonJob) verify.ResyncOptions {
+// optionsFor updates a job from the present progress of its comparison, and returns the options for its next attempt.
+func (c *comparer) optionsFor(job *comparisonJob, one comparisons.Comparison) verify.ResyncOptions {
 	limits := c.pipeline.File.Loads
+	isLimited := limits.RowsPerSecond > 0 || limits.Readers > 0
+	job.isLarge = job.isLarge || isLimited || one.ExpectedRows > maxSmallRows || one.Done != ""
+	if job.done != one.Done {
+		job.done, job.failures = one.Done, 0
+	}
+
 	return verify.ResyncOptions{Readers: limits.Readers, RowsPerSecond: limits.RowsPerSecond, IsOnlyForSmall: !job.isLarge}
 }
 
-// compare makes one attempt at a comparison that has failed so often before, and tells the source how it has ended.
-func (c *comparer) compare(ctx context.Context, one comparisons.Comparison, options verify.ResyncOptions, failures int) error {
-	outcome, err := verify.Resync(ctx, c.local, one, options)
-	if err = cmp.Or(ctx.Err(), err); err != nil {
-		if ctx.Err() != nil || errors.Is(err, verify.ErrLarge) || verify.IsPassing(err) || failures+1 < maxComparisonFailures {
+// attemptFunc is one attempt at a comparison.
+type attemptFunc = func(context.Context) (comparisons.Outcome, error)
+
+// compare makes an attempt, and tells the source if the comparison has ended.
+func (c *comparer) compare(ctx context.Context, one comparisons.Comparison, attempt attemptFunc, isLastAttempt bool) error {
+	outcome, err := attempt(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		if errors.Is(err, verify.ErrLarge) || verify.IsPassing(err) || !isLastAttempt {
 			return err
 		}
 		outcome.Result, outcome.Why = comparisons.GivenUp, fmt.Sprintf("its comparison has failed %d times", maxComparisonFailures)
@@ -219,13 +240,15 @@ func (c *comparer) finish(job *comparisonJob, one comparisons.Comparison, err er
 	job.cancel, job.hasEnded = nil, err == nil
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
+		return
 	case errors.Is(err, verify.ErrLarge):
 		job.isLarge = true
-	default:
-		if job.retryAt = time.Now().Add(job.pauses.Next()); !verify.IsPassing(err) {
-			job.failures++
-		}
-		c.log.Info("the comparison of a table is tried again", "pipeline", c.pipeline.File.Name, "target", c.target,
-			"topic", one.Topic, "error", err)
+		return
+	case !verify.IsPassing(err):
+		job.failures++
 	}
+
+	job.retryAt = time.Now().Add(job.pauses.Next())
+	c.log.Info("the comparison of a table is tried again", "pipeline", c.pipeline.File.Name, "target", c.target,
+		"topic", one.Topic, "error", err)
 }

@@ -66,7 +66,32 @@ func Resync(ctx context.Context, p Pipeline, c comparisons.Comparison, options R
 	defer t.Close()
 
 	r := &resyncing{Table: t, options: options, state: c}
-	err := r.run(ctx)
+	return outcomeOf(c, r.run(ctx))
+}
+
+// AwaitAnswer is like [Resync], but returns [ErrLarge] as soon as the sink has accepted the comparison.
+func AwaitAnswer(ctx context.Context, p Pipeline, c comparisons.Comparison) (comparisons.Outcome, error) {
+	t := &Table{pipeline: p, key: pipeline.Key{Target: c.Target, Topic: c.Topic}, comparison: c.Generation}
+	defer t.Close()
+
+	err := t.openSource(ctx)
+	if err == nil {
+		err = t.awaitCheck(ctx)
+	}
+	if err == nil {
+		err = ErrLarge
+	}
+	return outcomeOf(c, err)
+}
+
+// IsAccepted reports whether the sink of a comparison takes part in it.
+func IsAccepted(flow pipeline.Flow, c comparisons.Comparison) bool {
+	p, _ := load.ProgressOf(targetOf(flow, c.Target).Tables[c.Topic].Loads, c.Target)
+	return p.Comparison == c.Generation
+}
+
+// outcomeOf returns how a comparison ends after an attempt, or the error of that attempt if it goes on.
+func outcomeOf(c comparisons.Comparison, err error) (comparisons.Outcome, error) {
 	if errors.Is(err, tablescan.ErrUnsupported) || errors.Is(err, host.ErrCannotScan) {
 		err = giveUp("it can't be verified")
 	} else if errors.Is(err, tablescan.ErrMissing) || errors.Is(err, tablescan.ErrAltered) || errors.Is(err, tablescan.ErrNoKey) {
@@ -82,8 +107,7 @@ func Resync(ctx context.Context, p Pipeline, c comparisons.Comparison, options R
 // IsPassing reports whether an error of [Resync] is likely to end by itself, or by what a user has to do anyway.
 func IsPassing(err error) bool {
 	kind := connectapi.KindOf(err)
-	isAway := kind == connectapi.NotConnected || kind == connectapi.Transient
-	return isAway || errors.Is(err, errHalted) || errors.Is(err, tablescan.ErrChanged)
+	return kind == connectapi.NotConnected || kind == connectapi.Transient || errors.Is(err, errHalted)
 }
 
 // resyncing is one attempt at a comparison.
@@ -121,7 +145,7 @@ func (r *resyncing) run(ctx context.Context) error {
 // awaitAnswer returns when the sink has accepted the comparison.
 func (r *resyncing) awaitAnswer(ctx context.Context) error {
 	flow, _ := r.pipeline.Observe()
-	if p, _ := load.ProgressOf(targetOf(flow, r.key.Target).Tables[r.key.Topic].Loads, r.key.Target); p.Comparison == r.comparison {
+	if IsAccepted(flow, r.state) {
 		return nil
 	}
 	return r.awaitCheck(ctx)
@@ -148,12 +172,36 @@ func (r *resyncing) openTarget(ctx context.Context) (err error) {
 }
 
 // awaitCheck is AwaitBarrier for a table that is open for its resync. It returns an endError if the sink does not compare it.
+//
+// It sends the barrier again from time to time, since the broker may have deleted it with a backlog that was given up.
 func (t *Table) awaitCheck(ctx context.Context) error {
+	for patience := firstCheckPatience; ; patience = min(2*patience, barrierPatience) {
+		if err := t.awaitOneCheck(ctx, patience); !errors.Is(err, errBehind) {
+			return err
+		}
+	}
+}
+
+// firstCheckPatience is how long the first barrier of awaitCheck may take.
+const firstCheckPatience = 30 * time.Second
+
+// isAway reports whether a target takes no records of a table now.
+func isAway(target pipeline.Side, topic string) bool {
+	sink := target.Tables[topic]
+	return !target.IsRunning || target.IsUnreachable || sink.State == connectapi.TablePaused || sink.FailedAttempts > 0
+}
+
+// awaitOneCheck returns errBehind if the target has not committed a new barrier in time.
+func (t *Table) awaitOneCheck(ctx context.Context, patience time.Duration) error {
+	if flow, _ := t.pipeline.Observe(); isAway(targetOf(flow, t.key.Target), t.key.Topic) { // each barrier makes other targets commit
+		return errHalted
+	}
 	barrier, err := comparisons.Check.Call(ctx, t.Source.Scanner, comparisons.Barrier{Generation: t.comparison, Number: t.nextBarrier()})
 	if err != nil {
 		return inSource(err)
 	}
 
+	deadline := time.Now().Add(patience)
 	return awaitFlow(ctx, t.pipeline, func(flow pipeline.Flow) (bool, error) {
 		target := targetOf(flow, t.key.Target)
 		sink := target.Tables[t.key.Topic]
@@ -165,9 +213,11 @@ func (t *Table) awaitCheck(ctx context.Context) error {
 		case sink.Barrier >= barrier.Number && sink.NeedsLoad:
 			return false, endError{comparisons.Declined, sink.Cause}
 		case sink.Barrier >= barrier.Number:
-			return false, endError{comparisons.Ignored, "the target's plugin does not compare it"}
-		case !target.IsRunning || target.IsUnreachable || sink.State == connectapi.TablePaused || sink.FailedAttempts > 0:
+			return false, endError{comparisons.Ignored, "the target has declined a comparison"}
+		case isAway(target, t.key.Topic):
 			return false, errHalted
+		case time.Now().After(deadline):
+			return false, errBehind
 		}
 		return false, nil
 	})
@@ -333,23 +383,32 @@ func (r *resyncing) countUnsettled(ctx context.Context, scanned *scannedRange) (
 			return giveUp("it has several rows with the same key")
 		}
 
-		settled, err := comparisons.Settled.Call(ctx, r.Source.Scanner, comparisons.Keys{Generation: r.comparison, Keys: keysOf(suspects)})
-		if err != nil {
-			return inSource(err)
-		}
-
-		for i, s := range suspects {
-			switch _, isSettled := slices.BinarySearch(settled.Indexes, i); {
-			case isSettled:
-			case s.sourceRows == 0:
+		suspects, err := r.withoutSettled(ctx, suspects)
+		for _, s := range suspects {
+			if s.sourceRows == 0 {
 				count.extra++
-			default:
+			} else {
 				count.others++
 			}
 		}
-		return nil
+		return err
 	})
 	return count, err
+}
+
+// withoutSettled returns those of some suspects that no change has settled.
+func (r *resyncing) withoutSettled(ctx context.Context, suspects []suspect) (left []suspect, _ error) {
+	settled, err := comparisons.Settled.Call(ctx, r.Source.Scanner, comparisons.Keys{Generation: r.comparison, Keys: keysOf(suspects)})
+	if err != nil {
+		return nil, inSource(err)
+	}
+
+	for i, s := range suspects {
+		if _, isSettled := slices.BinarySearch(settled.Indexes, i); !isSettled {
+			left = append(left, s)
+		}
+	}
+	return left, nil
 }
 
 func keysOf(suspects []suspect) []tablescan.Tuple {
@@ -363,6 +422,11 @@ func keysOf(suspects []suspect) []tablescan.Tuple {
 // repair has some rows sent again. If the source's scan has found them, it does not believe a lookup that misses one, since a
 // database may compare a key in a way that does. It reads all rows for such keys.
 func (r *resyncing) repair(ctx context.Context, suspects []suspect, wereFound bool) error {
+	suspects, err := r.withoutSettled(ctx, suspects) // on a busy table, they would fill the sample
+	if err != nil || len(suspects) == 0 {
+		return err
+	}
+
 	request := comparisons.Keys{Generation: r.comparison, Keys: keysOf(suspects), Existing: wereFound}
 	r.sample = append(r.sample, request.Keys[:min(len(request.Keys), r.batchSize()-len(r.sample))]...)
 	for _, avoidsLookups := range []bool{false, true} {
