@@ -89,6 +89,47 @@ func TestAResyncKeepsNoBoundOfTheRowsThatItReplaces(t *testing.T) {
 	}
 }
 
+func TestNoManifestKeepsABoundOfAnErasedColumn(t *testing.T) {
+	const erasedID = 2
+	p, narrow := newPartitioned(t, inFolder(t), "", tableWith("pin", connectapi.Int32Schema)), tableWith()
+	expectNoBounds := func(when string) {
+		loaded := p.load()
+		fs, err := loaded.FS(t.Context())
+		must(t, err)
+		manifests, err := loaded.Head().Manifests(fs)
+		must(t, err)
+
+		bounded := map[int]bool{}
+		for _, m := range manifests {
+			for entry, err := range m.Entries(fs, false) {
+				must(t, err)
+				for _, bounds := range []map[int][]byte{entry.DataFile().LowerBoundValues(), entry.DataFile().UpperBoundValues()} {
+					for id := range bounds {
+						bounded[id] = true
+					}
+				}
+			}
+		}
+		if bounded[erasedID] || !bounded[1] {
+			t.Errorf("%s the manifests have bounds of the columns %v", when, bounded)
+		}
+	}
+	must(t, p.write(p.table, 1, 2))
+
+	must(t, p.step(narrow, func(s *replica.Step) error {
+		s.Erases = true
+		return p.target.Alter(t.Context(), s)
+	}))
+	expectNoBounds("after the alteration")
+
+	p.table = narrow
+	must(t, p.write(narrow, 3))
+	expectNoBounds("after a later commit")
+	if rows := read(t, p.load()); len(rows) != 3 {
+		t.Errorf("the table has the rows %v", rows)
+	}
+}
+
 func TestAResyncRepairsATableWhoseManifestsAreLostOrDamaged(t *testing.T) {
 	for i := range 4 {
 		losesList, damage := i%2 == 0, []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 100) }}[i/2]

@@ -246,10 +246,10 @@ func (c *commit) repartition(ctx context.Context, of *replica.Table) error {
 	if len(c.table.SpecsToRemove(c.table.Schema())) == 0 || !slices.ContainsFunc(contents.All(), isMisplaced) {
 		return nil
 	}
-	return c.rewriteAll(ctx, of, func(row rows.Row) rows.Row { return row })
+	return c.rewriteAll(ctx, of, nil)
 }
 
-// rewriteAll plans to replace each row by what change returns for it.
+// rewriteAll plans to replace each row by what change returns for it. With nil, it only writes the rows again.
 func (c *commit) rewriteAll(ctx context.Context, of *replica.Table, change func(rows.Row) rows.Row) error {
 	contents, err := c.table.Contents(ctx)
 	if err != nil {
@@ -260,6 +260,10 @@ func (c *commit) rewriteAll(ctx context.Context, of *replica.Table, change func(
 	if err != nil {
 		return err
 	}
+	if change == nil {
+		change = func(row rows.Row) rows.Row { return row }
+	}
+
 	c.Removed = contents.All()
 	return c.addAll(ctx, layout, func(add func(rows.Row) error) error {
 		return c.scan(ctx, c.table, layout, func(_ *tables.File, _ uint32, row rows.Row) error { return add(change(row)) })
@@ -313,9 +317,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			return nil
 		}
 		c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), namesOf(added)
-		if fill == nil {
-			return c.rewriteAll(ctx, s.Table, func(row rows.Row) rows.Row { return row })
-		}
+		c.ErasesColumns = s.Erases
 		return c.rewriteAll(ctx, s.Table, fill)
 	})
 }

@@ -32,6 +32,10 @@ type Change struct {
 
 	ErasesRows bool // the copies of Rewrites lack some rows
 
+	// ErasesColumns says that the removed files have columns whose values must go. Their entries then lose their bounds, since later
+	// snapshots keep the manifests with those entries.
+	ErasesColumns bool
+
 	dropsRemovedEntries bool // see Table.Purge
 
 	Properties map[string]string // are set in the table and in the summary of the snapshot
@@ -330,7 +334,7 @@ func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan *ne
 			switch {
 			case err != nil:
 			case isRemoved[idOf(entry.DataFile())]:
-				err = manifest.Delete(entry)
+				err = w.writeRemoved(manifest, entry)
 			default:
 				err = manifest.Existing(entry)
 			}
@@ -340,4 +344,13 @@ func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan *ne
 		}
 	}
 	return nil
+}
+
+func (w *snapshotWriter) writeRemoved(manifest *iceberg.ManifestWriter, entry iceberg.ManifestEntry) (err error) {
+	if w.change.ErasesColumns {
+		if entry, err = w.withoutStatistics(entry); err != nil {
+			return err
+		}
+	}
+	return manifest.Delete(entry)
 }
