@@ -28,7 +28,8 @@ type pipeline struct {
 	target replica.Target
 	task   connectapi.SinkTask
 
-	column                 string // the name of the column
+	column                 string               // the name of the column
+	further                []tablestream.Column // for tests that send no rows while a table has these
 	key                    []int
 	topics                 map[string][][]byte
 	position               uint64
@@ -100,6 +101,7 @@ func (p *pipeline) restart() {
 func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: p.key}
 	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
+	d.Columns = append(d.Columns, p.further...)
 	must(p.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()

@@ -98,6 +98,21 @@ func (r *Record) LastPosition() (Position, error) {
 	return last, nil
 }
 
+// LastChange returns the last change in a record of the kind Changes, or nil if the record has none.
+func (r *Record) LastChange() (last *Change, _ error) {
+	if r.Kind != Changes {
+		return nil, nil
+	}
+
+	for c, err := range r.All() {
+		if err != nil {
+			return nil, err
+		}
+		last = c
+	}
+	return last, nil
+}
+
 // TopicPatternWithCommits is like [TopicPattern], for a sink that reads the commits too.
 func TopicPatternWithCommits(prefix string) string {
 	return "(?:" + TopicPattern(prefix) + "|" + regexp.QuoteMeta(prefix+CommitsTopicSuffix) + ")"

@@ -106,8 +106,8 @@ type Header struct {
 	// Hidden is set in a Describe if the rules hide columns of the table, or add vectors. It is a digest of those rules.
 	Hidden string `json:"hidden,omitempty"`
 
-	// Run is set by a source that repeats the same changes when it reads its log again. Resumes is only set in the first record
-	// that a run sends for the table.
+	// Run is zero in the records of earlier releases, and of topics as a source. Resumes is only set in the first record that a
+	// run with a log sends for the table.
 	Run     Run         `json:"run,omitzero"`
 	Resumes *Resumption `json:"resumes,omitempty"`
 

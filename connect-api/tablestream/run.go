@@ -10,9 +10,12 @@ import (
 // offsets no longer tell which records it has.
 type Run struct {
 	ID    int64  `json:"id"`              // when the task began, in microseconds since 1970
-	Log   string `json:"log,omitempty"`   // a digest of the name of the log that the record's positions are in
-	Rules string `json:"rules,omitempty"` // a digest of what the table's rules filter, hide and compute; empty if they do nothing
+	Log   string `json:"log,omitempty"`   // a digest of the name of the log that the record's positions are in, if there is one
+	Rules string `json:"rules,omitempty"` // a digest of what the table's rules filter, hide and compute
 }
+
+// HasLog reports whether the source repeats the same changes when it reads from an earlier offset.
+func (r Run) HasLog() bool { return r.Log != "" }
 
 // Resumption is the stored offset at which a run has begun. The run sends all changes after it.
 type Resumption struct {

@@ -42,6 +42,8 @@ type Action struct {
 	Kind     Kind
 	Cause    string               // for users, if the table needs a load afterwards
 	Position tablestream.Position // of the table afterwards
+
+	LastChange *tablestream.Change // of Apply: the last one in the record; nil if the record is damaged
 }
 
 // CauseOfJump is the Cause of a [Jump].
@@ -173,7 +175,11 @@ func (m *move) takeMark(offset int64, mark *tablestream.RangeMark) {
 
 // takeSourceRecord takes a record about the source's table, unless a restarted source has repeated it.
 func (m *move) takeSourceRecord(r *tablestream.Record) {
-	last, damage := r.LastPosition()
+	last := r.Position
+	change, damage := r.LastChange()
+	if change != nil {
+		last = change.Position
+	}
 	order, after := last.Compare(m.Position), m.State
 	after.Position = last
 
@@ -187,6 +193,7 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 			m.add(Apply, m.State, "")
 		} else if order > 0 {
 			m.add(Apply, after.undrop(), "")
+			m.actions[len(m.actions)-1].LastChange = change
 		}
 	case tablestream.Truncate:
 		if order > 0 {

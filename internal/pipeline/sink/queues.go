@@ -50,6 +50,8 @@ type queue struct {
 	needed, reached tablestream.Position
 	neededBefore    tablestream.Position // what needed was before the commit listedIn
 	passed          tablestream.Position // the highest of a record that it was passed, which it has to reach again after a rewind
+	taken           tablestream.Position // the table's own, as far as it counts for transactions.latest
+	history         string               // of the last record that it was passed
 	listedIn        int64                // the number of the last commit that has listed the table
 	invalidIn       int64                // the number of the last commit that has listed an Invalid of the table; see isObsolete
 	invalidsUntil   int64                // the number of a commit up to which the table has taken all Invalids since its last rewind

@@ -32,7 +32,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		t.jump(origin, r)
 	}
 
-	if s.Rejoin != (tablestate.Rejoin{}) && t.rejoin(r) {
+	if s.IsRejoining() && t.rejoin(r) {
 		s.Offset++
 		t.writer.isIdle, t.writer.isDirty = false, true
 		return nil
@@ -112,9 +112,7 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 	if s := &t.table.state; s.NeedsScope() {
 		t.loader.checkScope(s.Stale, r)
 	}
-	if r.Run.ID != 0 {
-		t.table.state.Run, t.table.state.Rules = r.Run.ID, r.Run.Rules
-	}
+	t.table.state.NoteRun(r)
 	t.table.state.Offset = offset + 1
 	if r.Barrier == next.Barrier { // a load may have reset an earlier one
 		t.table.state.Barrier = next.Barrier
@@ -139,7 +137,7 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 	case follow.Describe:
 		return t.takeDescription(ctx, r)
 	case follow.Apply:
-		return t.takeChanges(ctx, r, action.Position)
+		return t.takeChanges(ctx, r, action)
 	case follow.Truncate:
 		return t.truncate(ctx, r)
 	case follow.Drop:
@@ -205,8 +203,8 @@ func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string)
 	return nil
 }
 
-// takeChanges takes the changes of a record, of which the last has a position.
-func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last tablestream.Position) error {
+// takeChanges carries out the action Apply.
+func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action follow.Action) error {
 	add := (*rowbuffer.Builder).AddChanges
 	mayNameLoadedRow := t.table.state.Mode != contract.History && t.writer.buffer.HasLoadedRows()
 	canSpool := t.target.Spooler != nil
@@ -239,8 +237,10 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, last t
 	if t.table.state.KeepsPastRows() && t.table.state.IsFollowing() {
 		t.table.state.ChangeMillis = r.Millis
 	}
-	t.table.state.Position = last
-	t.table.state.NoteLastChange(r)
+	t.table.state.Position = action.Position
+	if action.LastChange != nil {
+		t.table.state.NoteLastChange(r, action.LastChange)
+	}
 	return nil
 }
 
@@ -257,7 +257,7 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 
 	next := t.table.state
 	next.Position = r.Position
-	next.NoteLastChange(r)
+	next.NoteTruncation(r)
 	switch {
 	case !next.IsFollowing():
 		t.table.state = next

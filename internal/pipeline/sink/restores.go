@@ -1,14 +1,11 @@
 package sink
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // When a data directory is restored from a backup, its topics begin another history, and its source goes back to the position of the
@@ -16,11 +13,13 @@ import (
 //
 // Positions alone can't tell it which those are. Their eras are counted in the data directory, so after a failover the same numbers
 // may name another server's log. And a database that was restored too writes other transactions at the same places. So the table
-// skips records until the topic repeats its last change, with the same row, position and log. That proves that all before it is the
-// same too. If the topic passes that position without the change, or the source reaches the end of its log first, the table is
+// skips records until the topic repeats its last change, with the same row, position and log. Only that one row is compared, and the
+// changes before it are assumed to be the same too. Schema changes don't move a table's position, so the topic must also repeat the
+// table's columns. If the topic passes that position without both, or the source reaches the end of its log first, the table is
 // resynced.
 
-const causeOfDoubt = "the data directory was restored, and the binlog or WAL has not repeated the table's last change, as after a failover"
+const causeOfDoubt = "the data directory was restored, and the binlog or WAL has not repeated the table's last change or schema " +
+	"change, as after a failover"
 
 // enterHistory moves the table to the first record that it gets of another history of its topic.
 func (t *replica) enterHistory(origin connectapi.Origin, r *tablestream.Record) error {
@@ -29,14 +28,14 @@ func (t *replica) enterHistory(origin connectapi.Origin, r *tablestream.Record) 
 	}
 
 	s := &t.table.state
-	if r.Run.ID == 0 || !connectapi.IsSameTopic(s.History, origin.History) {
+	if !r.Run.HasLog() || !connectapi.IsSameTopic(s.History, origin.History) {
 		s.EndRejoin()
 		t.jump(origin, r)
 		return nil
 	}
 
-	rejoin := tablestate.Rejoin{History: origin.History, HasMet: s.IsWhereRunBegins(origin, r)}
-	if s.HasLoad() || s.IsComparing { // the source no longer knows of that
+	rejoin := s.RejoinAt(origin, r)
+	if s.HasLoad() || s.IsComparing { // the restored source lacks the progress of that load or comparison
 		t.jump(origin, r)
 	}
 	s.Offset, s.RestoredRun, s.Rejoin = origin.Offset, r.Run.ID, rejoin
@@ -46,15 +45,12 @@ func (t *replica) enterHistory(origin connectapi.Origin, r *tablestream.Record) 
 // rejoin reports whether the table skips a record of its restored topic. The first record that it does not skip ends its search.
 func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
 	s := &t.table.state
-	if s.IsLastChangeIn(r) || s.IsDropped && r.Kind == tablestream.Drop {
-		s.Rejoin.HasMet = true
-	}
+	s.NoteRepeat(r)
 
 	last, damage := r.LastPosition()
 	isBeyond := last.Compare(s.Position) > 0
-	isOwnLoad := follow.BeginsLoadFor(t.cfg.TargetName, r) || slices.Contains(r.Targets, t.cfg.TargetName)
 	switch {
-	case damage != nil, r.Run.ID == 0, r.FollowsGap, isOwnLoad, r.IsCaughtUp:
+	case damage != nil || t.endsSearch(r):
 	case r.Generation != 0:
 		return true
 	case r.Kind == tablestream.Describe: // the table may have followed later DDL, which does not move its position
@@ -64,18 +60,30 @@ func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
 		return true
 	}
 
-	if !s.Rejoin.HasMet {
+	if !s.Rejoin.HasMet || !s.Rejoin.HasShape {
 		t.table.noteGap(causeOfDoubt)
-		if !isBeyond { // the changes that follow must not be taken for repeats
-			s.Position = tablestream.Position{}
-		}
+	}
+	if !s.Rejoin.HasMet && !isBeyond { // the changes that follow must not be taken for repeats
+		s.Position = tablestream.Position{}
 	}
 	s.EndRejoin()
 	return false
 }
 
-// noteRepeatedInvalid asks for a resync if a skipped record is an Invalid. The table has had one since. But the restored source does
-// not know that, and sends no further Invalid until a resync has begun.
+// endsSearch reports whether the table has to take a record of its restored topic, at whatever position.
+func (t *replica) endsSearch(r *tablestream.Record) bool {
+	if r.IsCaughtUp || r.FollowsGap || !r.Run.HasLog() {
+		return true
+	}
+
+	// The restored source resumes a load that was under way at the backup. If the table has ended that load or given it up, the
+	// load's writers find that in the stored state.
+	isPastLoad := r.Ranges != nil && r.Generation <= t.table.state.Generation
+	return !isPastLoad && (follow.BeginsLoadFor(t.cfg.TargetName, r) || slices.Contains(r.Targets, t.cfg.TargetName))
+}
+
+// noteRepeatedInvalid asks for a resync if a skipped record is an Invalid. The table may have been resynced for that Invalid before
+// the restore. But the restored source does not know that, and sends no further Invalid until a resync has begun.
 func (t *replica) noteRepeatedInvalid(r *tablestream.Record) {
 	switch {
 	case r.Kind != tablestream.Invalid || r.Scope != nil:
@@ -89,12 +97,11 @@ func (t *replica) noteRepeatedInvalid(r *tablestream.Record) {
 // awaitApprovalOfRules returns an error if a restore may have brought back rules that a user has replaced, which could undo a mask.
 func (t *storedTable) awaitApprovalOfRules(origin connectapi.Origin, r *tablestream.Record) error {
 	s := &t.state
-	if s.Run == 0 || r.Run.ID == 0 || s.Rules == r.Run.Rules {
+	if s.Rules == "" || r.Run.Rules == "" || s.Rules == r.Run.Rules {
 		return nil
 	}
 
-	sum := sha256.Sum256([]byte(origin.Topic + origin.History + r.Run.Rules))
-	approval := hex.EncodeToString(sum[:6])
+	approval := approvalFor([]byte(origin.Topic + origin.History + r.Run.Rules))
 	if slices.ContainsFunc(t.cfg.Approved, func(a string) bool { return a == approval || tablestream.ParseApprovalOfRules(a) > s.Run }) {
 		return nil
 	}

@@ -71,6 +71,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		if !sc.table.state.IsFollowing() {
 			return nil
 		}
+		sc.table.state.NoteAlteration(r)
 		if err := sc.alter(ctx, r); err != nil {
 			return err
 		}
@@ -82,6 +83,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	if sc.table.state.IsFollowing() {
 		sc.table.fitted = d
 		sc.table.noteBase(r)
+		sc.table.state.NoteFills(d)
 	}
 	return nil
 }
@@ -159,6 +161,7 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 	sc.table.checkIdentity(ctx) // the alteration forgets it
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
 	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
+	next.NoteFills(d)
 	if next.Live = e.Next; e.WhyLoad != "" {
 		if d.IsOnlyCopy && next.Mode == contract.Mirror {
 			return holdChanges(fmt.Errorf("it can't be changed in place: %s", e.WhyLoad))
@@ -442,6 +445,11 @@ func (sc *schemaChanger) unlessRejected(ctx context.Context, err error) error {
 // approvalOf returns the text with which a user approves a definition.
 func approvalOf(d *tablestream.Definition) string {
 	text, _ := json.Marshal(d) // it has been decoded from JSON
+	return approvalFor(text)
+}
+
+// approvalFor returns the short hash by which a user approves what a text describes.
+func approvalFor(text []byte) string {
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:6])
 }

@@ -301,14 +301,36 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 		hasPassed = true
 	}
 
-	if q.isMember { // it may have later changes, from an earlier task or from before it has joined
-		taken := x.dispatcher.topics[r.origin.Topic].replica.table.state.Position
-		x.latest = later(x.latest, q.passed, taken)
-	}
+	x.noteLatest(q, r.origin)
 	if errors.Is(err, errDeferred) {
 		return false, nil
 	}
 	return hasPassed, err
+}
+
+// noteLatest is called when a table was passed a record. A member may have later changes, from an earlier task or from before it
+// has joined, and the next boundary must be after those.
+//
+// That does not hold for a position from before a restore, which the restored source may never reach. Such a position may have been
+// counted already, since the task can first read records that the backup has, and learns of the restore only after those.
+func (x *transactions) noteLatest(q *queue, origin connectapi.Origin) {
+	q.taken = tablestream.Position{}
+	if q.isMember {
+		s := &x.dispatcher.topics[origin.Topic].replica.table.state
+		if !connectapi.IsEarlierHistory(s.History, origin.History) && !s.IsRejoining() {
+			q.taken = s.Position
+		}
+		x.latest = later(x.latest, q.passed, q.taken)
+	}
+
+	isRestored := connectapi.IsEarlierHistory(q.history, origin.History)
+	q.history = origin.History
+	if isRestored {
+		x.latest = tablestream.Position{}
+		for _, member := range x.members {
+			x.latest = later(x.latest, member.passed, member.taken)
+		}
+	}
 }
 
 // admit decides whether a table takes a record as a member or on its own. It is called when the table is open. x may be nil.

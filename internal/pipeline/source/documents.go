@@ -137,8 +137,8 @@ func (d documentStream) Define(definition *tablestream.Definition, wasSent bool)
 	if definition != nil {
 		d.s.hidden = d.set.settings.Rules.HiddenInDocuments(definition)
 	}
-	d.s.rules = d.set.settings.Rules.DigestFor(nil)
-	return d.set.streams.setDefinition(d.s, definition)
+	d.s.rules = d.set.settings.Rules.DigestForDocuments()
+	return d.set.streams.setDefinition(d.s, definition, "")
 }
 
 func (d documentStream) Invalidate(reason string) {

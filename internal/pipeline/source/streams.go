@@ -71,7 +71,6 @@ type tableStream struct {
 	hidden     string                  // see tablestream.Header
 	rules      string                  // see tablestream.Run
 	base       string                  // the tablestream.Header.BaseEpoch of the definition
-	nextBase   string                  // that of the last result of applyRules
 	namesakes  []tablestream.Name      // see tablestream.Definition
 	forms      *nameForms              // see namesakes.go
 	isMerged   bool
@@ -272,7 +271,7 @@ func (set *Streams) drop(s *tableStream) {
 // refresh makes the definition of a stream, and pauses it or queues its load if its tables call for that.
 func (set *Streams) refresh(s *tableStream) {
 	wasFlowing := s.isFlowing() || s.hasOtherMembers && s.obstacle.cause == "" && !s.load.IsRequired
-	definition, problem := set.applyRules(s)
+	definition, base, problem := set.applyRules(s)
 	problem = cmp.Or(problem, s.failure.obstacle)
 
 	isStale := problem.cause != "" || slices.ContainsFunc(s.members, func(t *sourceTable) bool { return t.IsStale })
@@ -282,7 +281,7 @@ func (set *Streams) refresh(s *tableStream) {
 		header := tablestream.Header{Kind: tablestream.Invalid, Position: set.out.position(invalidSlot), Reason: reason}
 		set.out.send(s, header, nil)
 	}
-	isRedefined := set.setDefinition(s, definition)
+	isRedefined := set.setDefinition(s, definition, base)
 
 	set.setObstacle(s, problem)
 	for _, t := range s.members {
@@ -307,8 +306,8 @@ func (set *Streams) refresh(s *tableStream) {
 }
 
 // applyRules applies the rules to the members of a stream, and sets their projections. It returns the sealed
-// definition, or nil.
-func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, problem obstacle) {
+// definition, or nil, and the base epoch of that definition.
+func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, base string, problem obstacle) {
 	slices.SortFunc(s.members, func(a, b *sourceTable) int { return cmp.Compare(a.Name.String(), b.Name.String()) })
 	tables := make([]*rules.Table, len(s.members))
 	for i, t := range s.members {
@@ -322,7 +321,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	s.rules = set.rules.DigestFor(tables)
 	s.isMerged, s.hidden = p.IsMerged, p.Hidden()
 	if p.Definition == nil {
-		return nil, problem
+		return nil, "", problem
 	}
 	for i, t := range s.members {
 		t.projection = p.Projections[i]
@@ -339,17 +338,14 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, probl
 	if err := p.Definition.Seal(); err != nil {
 		p.Definition, p.Problem = nil, fmt.Errorf("table %s can't be described: %w. Check its rule", s.name, err)
 	}
-	if p.Definition != nil {
-		s.nextBase = p.BaseEpoch()
-	}
 	if p.Problem != nil {
 		problem = cmp.Or(problem, obstacle{state: connectapi.TablePaused, cause: p.Problem.Error()})
 	}
-	return p.Definition, problem
+	return p.Definition, p.BaseEpoch(), problem
 }
 
-// setDefinition sets a stream's definition, and reports whether it replaces a different one. It ignores nil.
-func (set *Streams) setDefinition(s *tableStream, definition *tablestream.Definition) (isRedefined bool) {
+// setDefinition sets a stream's definition with its base epoch, and reports whether it replaces a different one. It ignores nil.
+func (set *Streams) setDefinition(s *tableStream, definition *tablestream.Definition, base string) (isRedefined bool) {
 	if definition == nil {
 		return false
 	}
@@ -361,7 +357,7 @@ func (set *Streams) setDefinition(s *tableStream, definition *tablestream.Defini
 	set.out.commits.beginStatement()
 	set.out.sendPending(s)
 	isRedefined = s.definition != nil
-	s.definition, s.digest, s.base = definition, digest, s.nextBase
+	s.definition, s.digest, s.base = definition, digest, base
 	if s.document == nil || set.state.isCaughtUp { // sinks would not take an old definition of documents for a repeat
 		set.describeLater(s)
 	}
@@ -429,8 +425,8 @@ func (set *Streams) restore() {
 	}
 
 	restore := func(s *tableStream) {
-		definition, _ := set.applyRules(s)
-		set.setDefinition(s, definition)
+		definition, base, _ := set.applyRules(s)
+		set.setDefinition(s, definition, base)
 		s.isSent = definition != nil
 	}
 

@@ -52,7 +52,7 @@ type streamWriter struct {
 	millis          int64                // when that was committed
 	clock           int64                // see nextTime
 
-	run        tablestream.Run // without the rules; zero if the source has no log
+	run        tablestream.Run // without the rules
 	resumption tablestream.Resumption
 
 	commits *commitWriter // nil unless a sink keeps transactions whole
@@ -298,26 +298,31 @@ const maxVectorBytes = 2 << 20
 
 // beginRun notes where the task begins. It is called before the task has moved in its log.
 func (w *streamWriter) beginRun() {
+	w.run.ID = max(time.Now().UnixMicro(), w.state.Run+1)
 	if w.hasNoLog() {
 		return
 	}
 
 	place := w.db.Place()
-	w.run.ID = max(time.Now().UnixMicro(), w.state.Run+1)
 	w.resumption = tablestream.Resumption{After: w.state.Run, Position: tablestream.Position{w.fileOf(place), 2 * place.Offset}}
 	w.nameLog()
 }
 
-func (w *streamWriter) nameLog() { w.run.Log = rules.Digest(w.state.Log)[:12] }
+func (w *streamWriter) nameLog() {
+	if !w.hasNoLog() {
+		w.run.Log = rules.Digest(w.state.Log)[:12]
+	}
+}
 
 // addRun adds to a header what a sink needs to go on after a restore.
 func (w *streamWriter) addRun(s *tableStream, h *tablestream.Header) {
-	if w.run.ID == 0 {
+	h.Run = w.run
+	h.Run.Rules = s.rules
+	if !w.run.HasLog() {
 		return
 	}
 
-	h.Run, w.state.Run = w.run, w.run.ID
-	h.Run.Rules = s.rules
+	w.state.Run = w.run.ID
 	h.IsCaughtUp = w.state.isCaughtUp && (h.Kind == tablestream.Describe || h.Kind == tablestream.Drop)
 	if !s.isResumed {
 		h.Resumes, s.isResumed = &w.resumption, true

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// Trace is what a table needs to find its place in a topic that was restored from a backup. A release that erases these members
-// only causes a resync after a restore.
+// Trace is what a table needs to find its place in a topic that was restored from a backup. An earlier release erases these members
+// when it writes the state. A restore then resyncs the table, and does not notice that the backup has other rules.
 type Trace struct {
 	Run   int64  `json:"run,omitempty"`   // the ID of the tablestream.Run of the last record
 	Rules string `json:"rules,omitempty"` // of that run
@@ -18,8 +18,15 @@ type Trace struct {
 	// RestoredRun is the first run after the last restore.
 	RestoredRun int64 `json:"restored_run,omitempty"`
 
-	// LastChange is the checksum of the last change or truncation. It fits no record if something else has set the Position.
+	// LastChange is the checksum of the last change or truncation that the table has taken, including its position. A load, an
+	// Invalid or a Drop moves the table's Position and leaves the checksum, so no record matches until the next change.
 	LastChange uint32 `json:"last_change,omitempty"`
+
+	// AlteredAt is at or after the position of the table's last schema change. A schema change does not move the table's Position.
+	AlteredAt tablestream.Position `json:"altered_at,omitzero"`
+
+	// Fills is the checksum of the fills in the last definition that the table has followed.
+	Fills uint32 `json:"fills,omitempty"`
 
 	Rejoin Rejoin `json:"rejoin,omitzero"`
 }
@@ -29,6 +36,33 @@ type Trace struct {
 type Rejoin struct {
 	History string `json:"history"`
 	HasMet  bool   `json:"met,omitempty"` // the topic has repeated the table's last change, or begins after that
+
+	// HasShape says that the topic has repeated the table's columns, or begins after its last change and its last schema change.
+	HasShape bool `json:"shape,omitempty"`
+}
+
+// IsRejoining reports whether the table is searching for its place in a restored topic.
+func (s *State) IsRejoining() bool { return s.Rejoin != Rejoin{} }
+
+// RejoinAt returns what is proven when the table gets its first record of a restored topic.
+func (s *State) RejoinAt(origin connectapi.Origin, r *tablestream.Record) Rejoin {
+	if !s.isWhereRunBegins(origin, r) {
+		return Rejoin{History: origin.History}
+	}
+
+	// A schema change at the run's own position may have come before or after the backup.
+	mayBeAltered := slices.Compare(s.AlteredAt[:2], r.Resumes.Position[:2]) >= 0
+	return Rejoin{History: origin.History, HasMet: true, HasShape: !mayBeAltered}
+}
+
+// NoteRepeat adds to the Rejoin what a record of the restored topic proves.
+func (s *State) NoteRepeat(r *tablestream.Record) {
+	if s.isLastChangeIn(r) || s.IsDropped && r.Kind == tablestream.Drop {
+		s.Rejoin.HasMet = true
+	}
+	if s.Live == nil || s.Live.IsFor(r.Definition) && s.Fills == checksumOfFills(r.Definition) {
+		s.Rejoin.HasShape = true
+	}
 }
 
 // TopicHistory returns the history in which the Offset counts.
@@ -37,45 +71,75 @@ func (s *State) TopicHistory() string { return cmp.Or(s.Rejoin.History, s.Histor
 // EndRejoin notes that the table has found its place in the restored topic, or has given that up.
 func (s *State) EndRejoin() { s.History, s.Rejoin = s.TopicHistory(), Rejoin{} }
 
-// NoteLastChange sets LastChange, if a record has what the table's Position names.
-func (s *State) NoteLastChange(r *tablestream.Record) {
-	if sum, isFound := checksumAt(r, s.Position); isFound {
-		s.LastChange = sum
+// NoteRun keeps the run of a record that the table has taken.
+func (s *State) NoteRun(r *tablestream.Record) {
+	if r.Run.ID == 0 {
+		return
 	}
+	if s.Run == 0 { // an earlier release may have altered the table
+		s.NoteAlteration(r)
+	}
+	s.Run, s.Rules = r.Run.ID, r.Run.Rules
 }
 
-// IsLastChangeIn reports whether a record repeats the table's last change: the same row, at the same place of the same log.
-func (s *State) IsLastChangeIn(r *tablestream.Record) bool {
-	sum, isFound := checksumAt(r, s.Position)
-	return isFound && sum == s.LastChange
+// NoteAlteration is called before the table follows a record with other columns.
+func (s *State) NoteAlteration(r *tablestream.Record) {
+	s.AlteredAt, _ = r.LastPosition() // the table fails when it applies a damaged record
 }
 
-func checksumAt(r *tablestream.Record, p tablestream.Position) (_ uint32, isFound bool) {
-	sumOf := func(c *tablestream.Change) uint32 {
-		sum := crc32.ChecksumIEEE(tablestream.AppendChange([]byte(r.Run.Log), &tablestream.Change{Op: c.Op, Position: p}))
-		return crc32.Update(sum, crc32.IEEETable, c.Row)
-	}
+// NoteFills is called when the table has followed a definition.
+func (s *State) NoteFills(d *tablestream.Definition) { s.Fills = checksumOfFills(d) }
 
+func checksumOfFills(d *tablestream.Definition) (sum uint32) {
+	for i := range d.Columns {
+		if c := &d.Columns[i]; c.Fill != "" {
+			sum = crc32.Update(sum, crc32.IEEETable, append(connectapi.AppendString(nil, c.ID), c.Fill...))
+		}
+	}
+	return sum
+}
+
+// NoteLastChange is called when the table has taken a record of changes, of which c is the last.
+func (s *State) NoteLastChange(r *tablestream.Record, c *tablestream.Change) {
+	s.LastChange = checksumOf(r.Run, c)
+}
+
+// NoteTruncation is like NoteLastChange for a record of the kind Truncate.
+func (s *State) NoteTruncation(r *tablestream.Record) { s.LastChange = checksumOfTruncation(r) }
+
+// isLastChangeIn reports whether a record repeats the table's last change: the same row, at the same place of the same log.
+func (s *State) isLastChangeIn(r *tablestream.Record) bool {
 	switch r.Kind {
 	case tablestream.Truncate:
-		return sumOf(&tablestream.Change{}), r.Position == p
+		return r.Position == s.Position && checksumOfTruncation(r) == s.LastChange
 	case tablestream.Changes:
 		for c, err := range r.All() {
-			if err == nil && c.Position == p {
-				return sumOf(c), true
+			if err == nil && c.Position == s.Position && checksumOf(r.Run, c) == s.LastChange {
+				return true
 			}
 		}
 	}
-	return 0, false
+	return false
 }
 
-// IsWhereRunBegins reports whether a record is the first one after a restore, and the table has exactly the changes before it.
+func checksumOf(run tablestream.Run, c *tablestream.Change) uint32 {
+	sum := crc32.ChecksumIEEE(tablestream.AppendChange([]byte(run.Log), &tablestream.Change{Op: c.Op, Position: c.Position}))
+	return crc32.Update(sum, crc32.IEEETable, c.Row)
+}
+
+func checksumOfTruncation(r *tablestream.Record) uint32 {
+	return checksumOf(r.Run, &tablestream.Change{Position: r.Position})
+}
+
+// isWhereRunBegins reports whether a record is the first one after a restore, and the table has had no change since the backup. It
+// says nothing about schema changes.
 //
-// The table has all records of the backup if it has come at least as far in the topic, unless an earlier restore has led it away
-// from those. No record was sent between the backup and this one if the run follows one that the table knows.
-func (s *State) IsWhereRunBegins(origin connectapi.Origin, r *tablestream.Record) bool {
+// Three things must hold. The table has all records of the backup: it has come at least as far in the topic, and no earlier restore
+// has led it away from those records. The record's run directly follows a run that the table knows, so no other run has sent
+// records since the backup. And the table's position is not after the position at which the run begins.
+func (s *State) isWhereRunBegins(origin connectapi.Origin, r *tablestream.Record) bool {
 	from := r.Resumes
-	if from == nil || from.After == 0 || s.Rejoin != (Rejoin{}) {
+	if from == nil || from.After == 0 || s.IsRejoining() {
 		return false
 	}
 

@@ -150,6 +150,44 @@ func TestOnlyExclusionsKeepTheBaseEpoch(t *testing.T) {
 	}
 }
 
+func TestTheDigestOfRulesChangesWithEachEditThatCouldUndoAMask(t *testing.T) {
+	tableNamed := func(name string) *Table { return &Table{Name: tablestream.Name{Table: name}} }
+	renamed := tableNamed("t")
+	renamed.FormerNames = []tablestream.Name{{Table: "old"}}
+	ofTable := func(s *Set) string { return s.DigestFor([]*Table{renamed}) }
+	ofShards := func(s *Set) string {
+		return s.DigestFor([]*Table{tableNamed("s1"), tableNamed("s2"), tableNamed("s22")})
+	}
+	ofDocuments := (*Set).DigestForDocuments
+	masked := func(match string) string { return `{"match": "` + match + `", "mask": {"a": "null"}},` }
+
+	for name, c := range map[string]struct {
+		digestOf      func(*Set) string
+		before, after string
+		isKept        bool
+	}{
+		"the table's mask":             {ofTable, "", masked("t"), false},
+		"the mask of its former name":  {ofTable, "", masked("old"), false},
+		"the mask of another table":    {ofTable, "", masked("other"), true},
+		"a wider match":                {ofTable, masked("t"), masked("t*"), true},
+		"a mask for a further shard":   {ofShards, masked("s2"), masked("s2*"), false},
+		"a mask for a further table":   {ofDocuments, masked("t"), masked("t*"), false},
+		"a rule that takes its tables": {ofDocuments, `{"match": "t"},` + masked("t*"), masked("t*"), false},
+		"a later rule without effect":  {ofDocuments, masked("t"), masked("t") + `{"match": "u"},`, true},
+	} {
+		digestOf := func(rules string) string {
+			set, err := Parse("["+rules+`{"match": "*"}]`, "secret")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return c.digestOf(set)
+		}
+		if before, after := digestOf(c.before), digestOf(c.after); before == "" || (before == after) != c.isKept {
+			t.Errorf("%s changes the digest from %q to %q", name, before, after)
+		}
+	}
+}
+
 func TestOnlyWhatChangesValuesChangesTheEpoch(t *testing.T) {
 	const listed = `"columns": ["id", "a"]`
 	epochOf := func(keys string, source *Table) string { return applyRule(t, keys, source).Definition.Epoch }

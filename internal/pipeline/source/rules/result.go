@@ -40,18 +40,65 @@ func Digest(values ...any) string {
 	return hex.EncodeToString(sum[:10])
 }
 
-// DigestFor returns a digest of what the rules for some tables filter, hide and compute, or "" if they do none of that. It does
-// not depend on the tables' columns. Without tables it covers all rules, as for joined documents.
+// noEffect is the digest of rules that filter, hide and compute nothing. An empty digest would say that the rules are not known.
+const noEffect = "none"
+
+// DigestFor returns a digest of what the rules for some tables filter, hide and compute, including the rules for their former
+// names. It is never empty, and does not depend on the tables' columns.
 func (s *Set) DigestFor(tables []*Table) string {
-	var parts []any
+	isUsed, isMerged := map[*rule]bool{}, len(tables) > 1
+	for _, t := range tables {
+		for _, r := range s.rulesOf(t) {
+			isUsed[r] = true
+		}
+		isMerged = isMerged || s.Merges(t.Name)
+	}
+
+	var used []*rule
 	for _, r := range s.rules {
-		isUsed := len(tables) == 0 || slices.ContainsFunc(tables, func(t *Table) bool { return s.ruleFor(t.Name) == r })
-		if isUsed && (r.HidesColumns() || r.Where != "" || len(r.Add)+len(r.Extract) > 0) {
+		if isUsed[r] {
+			used = append(used, r)
+		}
+	}
+	if isMerged {
+		return digestWithMatches(used)
+	}
+	return digestOfEffects(used)
+}
+
+// DigestForDocuments is like [Set.DigestFor] for joined documents, which may embed any table.
+func (s *Set) DigestForDocuments() string { return digestWithMatches(s.rules) }
+
+func (r *rule) hasEffect() bool {
+	return r.HidesColumns() || r.Where != "" || len(r.Add)+len(r.Extract) > 0
+}
+
+func digestOfEffects(rules []*rule) string {
+	var parts []any
+	for _, r := range rules {
+		if r.hasEffect() {
 			parts = append(parts, r.Where, r.Exclude, r.Mask, r.Columns, r.Add, r.Extract)
 		}
 	}
 	if parts == nil {
-		return ""
+		return noEffect
+	}
+	return Digest(parts...)
+}
+
+// digestWithMatches also covers which tables each rule is for. A rule without effect counts if it comes before a rule with one,
+// since it can take tables away from that rule.
+func digestWithMatches(rules []*rule) string {
+	for len(rules) > 0 && !rules[len(rules)-1].hasEffect() {
+		rules = rules[:len(rules)-1]
+	}
+	if len(rules) == 0 {
+		return noEffect
+	}
+
+	parts := []any{digestOfEffects(rules)}
+	for _, r := range rules {
+		parts = append(parts, r.Match, r.hasEffect())
 	}
 	return Digest(parts...)
 }

@@ -37,6 +37,14 @@ func newRestorable(db *database, further ...*target) *restorable {
 	return r
 }
 
+// addWholeTransactions adds a mirror that keeps transactions whole, and loads it.
+func (r *restorable) addWholeTransactions() {
+	whole := newDatabase(r.t, postgres)
+	r.targets = append(r.targets, targetIn(whole))
+	r.editFile("tables:", fmt.Sprintf("  whole: {url: '%s', consistency: transactional}\ntables:", whole.url))
+	r.once()
+}
+
 func (r *restorable) update(values ...int) {
 	for _, v := range values {
 		r.db.exec(fmt.Sprint("UPDATE t SET v = ", v, " WHERE id = 1"))
@@ -80,11 +88,9 @@ func TestARestoredPipelineOfMariaDBGoesOnWithoutAResync(t *testing.T) {
 
 // restoreOnlineBackup restores a backup after changes and DDL. A resync would copy the rows that the binlog lacks.
 func restoreOnlineBackup(t *testing.T, source, target string) {
-	db, whole := newDatabase(t, source), newDatabase(t, postgres)
+	db := newDatabase(t, source)
 	r := newRestorable(db, newTarget(t, target))
-	r.targets = append(r.targets, targetIn(whole))
-	r.editFile("tables:", fmt.Sprintf("  whole: {url: '%s', consistency: transactional}\ntables:", whole.url))
-	r.once()
+	r.addWholeTransactions()
 
 	backups := t.TempDir()
 	r.variables = append(r.variables, "PENSTOCK_BROKER_BACKUP_DIRS="+backups)
@@ -185,6 +191,7 @@ func TestARestoreAfterTwoFailoversSkipsNoChange(t *testing.T) {
 				present = next
 				r.catchUp()
 			}
+			r.addWholeTransactions()
 			r.copyFolder("state", "backup")
 			for _, next := range c.followed {
 				changeAndRead(next)
@@ -201,11 +208,14 @@ func TestARestoreAfterTwoFailoversSkipsNoChange(t *testing.T) {
 	}
 }
 
-// The whole machine goes back to a snapshot, so the server writes other changes at the positions that the targets know.
+// The whole machine goes back to a snapshot, so the server writes other changes at the positions that the targets know. It also
+// has a column again that the targets have dropped.
 func TestARestoreTogetherWithTheSourceSkipsNoChange(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	server := startOwnMariaDB(t, 1)
 	r := newRestorable(newDatabaseAt(t, mariaDB, server.Port, newName()))
+	r.db.exec("UPDATE quiet SET pin = 'kept'")
+	r.addWholeTransactions()
 	copyServer := func(from, to string) {
 		server.Stop()
 		must(t, os.RemoveAll(filepath.Join(server.Dir, to)))
@@ -216,6 +226,7 @@ func TestARestoreTogetherWithTheSourceSkipsNoChange(t *testing.T) {
 	r.copyFolder("state", "backup")
 	copyServer("data", "snapshot")
 	r.update(2)
+	r.db.exec("ALTER TABLE quiet DROP pin")
 	r.once()
 
 	r.copyFolder("backup", "state")
@@ -258,4 +269,30 @@ func TestTheRulesOfABackupUndoNoMask(t *testing.T) {
 	r.run("pipeline", "resume", "shop", "t")
 	r.catchUp()
 	expectRows(t, r.mirror.DB, "SELECT v, pin FROM "+r.db.namespace+".t", "3,secret")
+}
+
+func TestTheRulesOfABackupUndoNoMaskOfAPolledTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	const oldRule, newRule = "{match: t}", "{match: t, mask: {pin: 'null'}}"
+	copied := newDatabase(t, postgres)
+	db := newDatabase(t, mariaDB)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, v INT, pin TEXT); INSERT INTO t VALUES (1, 1, 'secret')")
+	p := newPipelineOf(t, db.url, mySQL, targetIn(copied))
+	p.useFile(db, "name: shop\nsource: {url: 'SOURCE', changes: poll}\ntargets: {copy: {url: 'TARGET0'}}\ntables: ["+oldRule+"]")
+	p.once()
+	p.copyFolder("state", "backup")
+	p.editFile(oldRule, newRule)
+	p.once()
+
+	p.copyFolder("backup", "state")
+	p.editFile(newRule, oldRule)
+	db.exec("UPDATE t SET v = 2")
+	if code, printed := p.tryOnce(); code == 0 || !strings.Contains(printed, "has got other rules since the backup") {
+		t.Errorf("sync --once has exited with %d, and does not name the rules", code)
+	}
+	expectRows(t, copied.DB, "SELECT v, pin FROM "+db.namespace+".t", "1,NULL")
+
+	p.editFile(oldRule, newRule)
+	p.once()
+	expectRows(t, copied.DB, "SELECT v, pin FROM "+db.namespace+".t", "2,NULL")
 }
