@@ -159,6 +159,9 @@ func searchKey(conn *server.Conn, t *server.Table, r cdc.TableRead, n int) (cdc.
 	if err == nil {
 		err = chunker.Hold(conn, []string{r.RangeColumn})
 	}
+	if err == nil {
+		err = conn.PreferKeyOrder()
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -240,6 +243,11 @@ func (r tableRead) holding(read func() error) error {
 	return r.conn.InSnapshot(func(server.Visibility) error {
 		if err := r.chunker.Hold(r.conn, r.capture.Names()); err != nil {
 			return err
+		}
+		if rangeCondition(r.request) != "" { // without statistics, as after pg_upgrade, each range might read all pages
+			if err := r.conn.PreferKeyOrder(); err != nil {
+				return err
+			}
 		}
 		return read()
 	})

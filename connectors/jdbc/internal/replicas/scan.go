@@ -108,7 +108,8 @@ func (r *Target) compareColumns(description *sqldb.Table, t *replica.Table, colu
 func (r *Target) Scan(
 	ctx context.Context, t *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
-	return r.scan(ctx, t, columns, func(stored []replica.Column) string { return r.whereClause(stored, f) }, emit)
+	where := func(stored []replica.Column) string { return r.whereClause(stored, f) }
+	return r.scan(ctx, t, columns, rowChoice{where: where}, emit)
 }
 
 // RangeRows implements [replica.RangeScanner]. The table's primary key must begin with the column, and that must hold only whole
@@ -133,9 +134,18 @@ func (r *Target) RangeRows(ctx context.Context, t *replica.Table, column int) (i
 	return 1, nil
 }
 
-// scan is Scan for the rows of a clause WHERE, which is made for the columns as the table has them.
+// rowChoice says which rows a scan reads.
+type rowChoice struct {
+	where func([]replica.Column) string // returns a clause WHERE for the columns as the table has them
+
+	// isKeyRange keeps PostgreSQL from reading the whole table for each range, as it may if the table has no statistics, or if its
+	// rows are not stored in the order of the key.
+	isKeyRange bool
+}
+
+// scan is Scan for some rows.
 func (r *Target) scan(
-	ctx context.Context, t *replica.Table, columns []replica.Column, where func([]replica.Column) string, emit func(*tablescan.Row) error,
+	ctx context.Context, t *replica.Table, columns []replica.Column, rows rowChoice, emit func(*tablescan.Row) error,
 ) error {
 	d := r.DB.Dialect
 	var selected []string
@@ -172,7 +182,10 @@ func (r *Target) scan(
 		exact, selected = r.newExactScan(described, columns, selected, decoders)
 	}
 
-	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + r.Quoted(t) + where(columns)
+	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + r.Quoted(t) + rows.where(columns)
+	if d == sqldb.PostgreSQL && rows.isKeyRange {
+		query = "SET LOCAL enable_seqscan = off; " + query
+	}
 
 	var row tablescan.Row
 	each := func(stored [][]byte) error {

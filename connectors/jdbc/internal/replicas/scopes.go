@@ -110,5 +110,6 @@ func (r *Target) ScanScope(
 	ctx context.Context, t *replica.Table, columns []replica.Column, scope *replica.Scope, emit func(*tablescan.Row) error,
 ) error {
 	where := " WHERE " + r.inScope(t, scope, "") + " OR " + r.DB.Dialect.Quote(t.Columns[scope.Columns()[0]].Name) + " IS NULL"
-	return r.scan(ctx, t, columns, func([]replica.Column) string { return where }, emit)
+	isKeyRange := len(t.Key) > 0 && scope.Column == t.Key[0]
+	return r.scan(ctx, t, columns, rowChoice{func([]replica.Column) string { return where }, isKeyRange}, emit)
 }

@@ -100,6 +100,11 @@ func (c *Conn) PreferPageOrder() error {
 	return c.Exec("SET LOCAL enable_indexscan = off; SET LOCAL max_parallel_workers_per_gather = 0")
 }
 
+// PreferKeyOrder has the rest of a transaction follow an index wherever it can.
+func (c *Conn) PreferKeyOrder() error {
+	return c.Exec("SET LOCAL enable_seqscan = off; SET LOCAL enable_sort = off")
+}
+
 // AvoidSorts has the rest of a transaction follow an index wherever that spares it a sort.
 func (c *Conn) AvoidSorts() error { return c.Exec("SET LOCAL enable_sort = off") }
 

@@ -100,6 +100,30 @@ tables: [{match: filtered, where: "row.v == 1"}, {match: masked, mask: {id: hash
 	}
 }
 
+func TestRangesUseTheIndexOfAPostgreSQLTableWithoutStatistics(t *testing.T) {
+	tier.In(t, tier.Full)
+	const rows = 1600
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.fill("orders", rows)
+	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
+	p.useFile(db, rangesFile+"targets: {copy: {url: 'TARGET0'}}")
+	p.once()
+	countScans := func() (scans [2]int) {
+		for i, side := range []*database{db, copied} {
+			side.pageTouches("orders") // it waits until all sessions have reported their work
+			must(t, side.QueryRow("SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'orders'").Scan(&scans[i]))
+		}
+		return scans
+	}
+	before := countScans()
+
+	expectRanges(t, p.verify(rangesRate), "orders", "copy", rows, true)
+
+	if after := countScans(); after != before {
+		t.Errorf("the source and the target had scanned their tables %v times, and now %v times", before, after)
+	}
+}
+
 // storedComparedRows returns how many rows the source's stored offset counts as compared.
 func (s *server) storedComparedRows() (rows int) {
 	offsets, _ := s.Client().Offsets(s.t.Context(), pipelinefile.ConnectorName("shop", pipelinefile.SourceName)) // none after an error
