@@ -117,6 +117,11 @@ func (e *Encoder) KeyNeedsOriginals() bool {
 
 // takeOriginals notes the originals of a row that the target has, and counts the values that it lacks.
 func (e *Encoder) takeOriginals(originals tablestream.Originals) {
+	if len(originals) == 0 && !e.hadOriginals {
+		return
+	}
+
+	e.hadOriginals = len(originals) > 0
 	clear(e.originals)
 	for o := range originals.All() {
 		if e.formsOf(o.Column).Has(o.Form) {

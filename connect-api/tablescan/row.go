@@ -151,6 +151,8 @@ type Encoder struct {
 	originals []tablestream.Original // of the present row, by column. Without a form: the target does not have it
 	values    []connectapi.Value     // the same, as they are fitted
 
+	hadOriginals bool // the last row
+
 	fitted []byte
 	row    Row
 }
@@ -259,6 +261,8 @@ func (e *Encoder) readFitted() (*Row, error) {
 			e.row.Add(append(e.row.data, in.Bytes()...))
 		case t.Kind.IsInteger() && !t.IsUnsigned:
 			e.row.Add(strconv.AppendInt(e.row.data, in.Int(), 10))
+		case t.Kind == table.Float64 && t.Schema.Type() == connectapi.TypeFloat64:
+			e.row.Add(AppendFloat(e.row.data, t, in.Float64()))
 		default:
 			e.row.Add(AppendValue(e.row.data, t, presentValue(&in, t.Schema)))
 		}

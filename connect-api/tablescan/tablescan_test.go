@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -192,6 +193,25 @@ func TestJSONStringsAreReadAsByTheStandardLibrary(t *testing.T) {
 
 		if got := AppendJSON(nil, table.TypeOf(connectapi.StringSchema), []byte(text)); string(got) != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestTheTextOfADoubleIsThatOfItsValue(t *testing.T) {
+	double := table.TypeOf(connectapi.NewSchema(connectapi.TypeFloat64).MustBuild())
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 100_000 {
+		text := make([]byte, 1+random.IntN(19))
+		for i := range text {
+			text[i] = "0001234567899999.-"[random.IntN(18)]
+		}
+
+		want := text
+		if f, err := strconv.ParseFloat(string(text), 64); err == nil {
+			want = AppendFloat(nil, double, f)
+		}
+		if got := AppendText(nil, double, text); string(got) != string(want) {
+			t.Fatalf("%s becomes %s, want %s", text, got, want)
 		}
 	}
 }

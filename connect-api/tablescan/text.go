@@ -62,6 +62,9 @@ func AppendText(dst []byte, t *table.Type, text []byte) []byte {
 			return strconv.AppendBool(dst, isTrue)
 		}
 	case table.Float32, table.Float64:
+		if t.Kind == table.Float64 && isShortestDouble(text) {
+			break
+		}
 		if f, err := strconv.ParseFloat(string(text), 64); err == nil {
 			return AppendFloat(dst, t, nearestFloat(t, text, f))
 		}
@@ -90,6 +93,25 @@ func AppendText(dst []byte, t *table.Type, text []byte) []byte {
 		return AppendJSON(dst, t, text)
 	}
 	return append(dst, text...)
+}
+
+// isShortestDouble recognizes most texts that are canonical already. No two numbers with up to 15 digits have the same double.
+func isShortestDouble(text []byte) bool {
+	const exactDigits = 15
+	digits, _ := bytes.CutPrefix(text, []byte("-"))
+	if len(digits) == 0 || len(digits) > exactDigits || digits[0] < '1' {
+		return false
+	}
+
+	hasPoint := false
+	for _, c := range digits {
+		if c == '.' && !hasPoint {
+			hasPoint = true
+		} else if c < '0' || c > '9' {
+			return false
+		}
+	}
+	return !hasPoint || digits[len(digits)-1] > '0'
 }
 
 // nearestFloat avoids rounding a text twice.

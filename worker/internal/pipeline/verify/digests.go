@@ -15,9 +15,9 @@ import (
 // sums of partitions, which fit into the CPU's cache. The digests of the partitions that differ are read again from their blocks,
 // so no table is scanned twice.
 const (
-	partitions          = 256
-	bucketsPerPartition = 512
-	blockBytes          = 8 << 10
+	partitions = 256
+	maxBuckets = 1 << 16 // of a partition, which otherwise has one for each row
+	blockBytes = 8 << 10
 
 	maxKeysInMemory = 200_000
 )
@@ -68,14 +68,8 @@ func (d *digests) close() {
 	}
 }
 
-// placeOf returns the partition of a key, and its bucket within that.
-func (d *digests) placeOf(key []byte) (partition, bucket int) {
-	hash := maphash.Bytes(d.seed, key)
-	return int(hash % partitions), int(hash / partitions % bucketsPerPartition)
-}
-
 func (d *digests) add(key []byte, hash uint64) error {
-	partition, _ := d.placeOf(key)
+	partition := int(maphash.Bytes(d.seed, key) % partitions)
 	d.sums[partition].add(hash)
 	d.rows++
 
@@ -115,7 +109,8 @@ func (d *digests) spill(partition int) (err error) {
 // visit calls each with the digests of a partition.
 func (d *digests) visit(partition int, each func(key []byte, hash uint64)) error {
 	visitBlock := func(block []byte) {
-		for in := connectapi.NewReader(block[min(lengthBytes, len(block)):]); in.Len() > 0; in.Advance(8) {
+		in := connectapi.NewReader(block[min(lengthBytes, len(block)):])
+		for ; in.Len() > 0; in.Advance(8) {
 			key := in.Bytes()
 			each(key, binary.LittleEndian.Uint64(in.Rest()))
 		}
@@ -157,42 +152,39 @@ func findSuspects(source, target *digests, each func(suspect) error) error {
 
 // comparePartition compares the keys of the buckets that differ, in groups that fit into memory.
 func comparePartition(source, target *digests, partition int, each func(suspect) error) error {
-	var sums [bucketsPerPartition][2]bucket
+	sums := make([][2]bucket, min(max(source.sums[partition].rows, target.sums[partition].rows), maxBuckets))
+	bucketOf := func(key []byte) uint32 { return uint32(maphash.Bytes(source.seed, key)>>32) % uint32(len(sums)) }
 	for i, side := range []*digests{source, target} {
-		err := side.visit(partition, func(key []byte, hash uint64) {
-			_, b := side.placeOf(key)
-			sums[b][i].add(hash)
-		})
-		if err != nil {
+		if err := side.visit(partition, func(key []byte, hash uint64) { sums[bucketOf(key)][i].add(hash) }); err != nil {
 			return err
 		}
 	}
 
-	var differing bucketSet
-	var rows int64
+	differs, rows := make([]bool, len(sums)), int64(0)
 	for b, both := range sums {
 		if both[0] != both[1] {
-			differing[b], rows = true, rows+both[0].rows+both[1].rows
+			differs[b], rows = true, rows+both[0].rows+both[1].rows
 		}
 		if isLast := b == len(sums)-1; rows == 0 || rows < maxKeysInMemory && !isLast {
 			continue
 		}
 
-		if err := compareBuckets(source, target, partition, &differing, each); err != nil {
+		isWanted := func(key []byte) bool { return differs[bucketOf(key)] }
+		if err := compareDigests(source, target, partition, isWanted, each); err != nil {
 			return err
 		}
-		differing, rows = bucketSet{}, 0
+		clear(differs)
+		rows = 0
 	}
 	return nil
 }
 
-type bucketSet [bucketsPerPartition]bool
-
-func compareBuckets(source, target *digests, partition int, buckets *bucketSet, each func(suspect) error) error {
+// compareDigests finds the suspects among some keys of a partition.
+func compareDigests(source, target *digests, partition int, isWanted func(key []byte) bool, each func(suspect) error) error {
 	byKey := map[tablescan.Tuple][2]bucket{}
 	for i, side := range []*digests{source, target} {
 		err := side.visit(partition, func(key []byte, hash uint64) {
-			if _, b := side.placeOf(key); buckets[b] {
+			if isWanted(key) {
 				sums := byKey[tablescan.Tuple(key)]
 				sums[i].add(hash)
 				byKey[tablescan.Tuple(key)] = sums
