@@ -203,7 +203,16 @@ func (b *compareBench) time(title string, work func() error) (time.Duration, err
 		return ours, servers - ours
 	}
 
+	// What the step before has left, such as a compaction or a vacuum, must not count for this one.
+	const window, idleCPU, patience = 3 * time.Second, time.Second, 2 * time.Minute
 	oursBefore, serversBefore := cpu()
+	for deadline, isIdle := time.Now().Add(patience), false; !isIdle && time.Now().Before(deadline); {
+		earlier := oursBefore + serversBefore
+		time.Sleep(window)
+		oursBefore, serversBefore = cpu()
+		isIdle = oursBefore+serversBefore-earlier < idleCPU
+	}
+
 	began := time.Now()
 	if err := work(); err != nil {
 		return 0, err
