@@ -74,10 +74,12 @@ func TestVerifyFindsDifferencesInAllRangesFromPostgreSQL(t *testing.T) {
 		INSERT INTO parts SELECT greatest(n, 450)::bigint << 40, n, 0` + rows + `
 		CREATE TABLE filtered (id int PRIMARY KEY, v int); INSERT INTO filtered SELECT n, n % 2` + rows + `
 		CREATE TABLE masked (id int PRIMARY KEY, v int); INSERT INTO masked SELECT n, 0` + rows + `
+		CREATE TABLE rekeyed (id int, v int NOT NULL); INSERT INTO rekeyed SELECT n, -n` + rows + `
+		ALTER TABLE rekeyed REPLICA IDENTITY FULL;
 		CREATE TABLE texts (id text PRIMARY KEY, v int); INSERT INTO texts SELECT n, 0` + rows)
 	p := newPipeline(db, postgres)
 	p.useFile(db, rangesFile+`targets: {copy: {url: 'TARGET0', mode: soft_delete}}
-tables: [{match: filtered, where: "row.v == 1"}, {match: masked, mask: {id: hash}}, {match: "*"}]`)
+tables: [{match: filtered, where: "row.v == 1"}, {match: masked, mask: {id: hash}}, {match: rekeyed, key: [v]}, {match: "*"}]`)
 	p.once()
 
 	p.targets[0].exec(`UPDATE small SET id = -5 WHERE id = 32767; UPDATE parts SET v = 1 WHERE day IN (449, 600);
@@ -93,10 +95,29 @@ tables: [{match: filtered, where: "row.v == 1"}, {match: masked, mask: {id: hash
 		{"parts", fmt.Sprintf("differs changed:%d:449/v changed:%d:600/v", 450<<40, 600<<40), 600, true},
 		{"filtered", "differs missing:301", 300, true},
 		{"masked", "equal", 600, false},
+		{"rekeyed", "equal", 600, false},
 		{"texts", "differs changed:599/v", 600, false},
 	} {
 		expectSummary(t, report, c.table, "copy", c.summary)
 		expectRanges(t, report, c.table, "copy", c.rows, c.hasRanges)
+	}
+}
+
+func TestDocumentsAreComparedInTheRangesOfTheirRoot(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.fill("orders", 600)
+	db.exec(`CREATE TABLE items (id INT PRIMARY KEY, order_id INT, v INT, FOREIGN KEY (order_id) REFERENCES orders (id));
+		INSERT INTO items SELECT id, id, 0 FROM orders`)
+	p := newPipeline(db, sqlite)
+	p.useFile(db, rangesFile+"targets: {copy: {url: 'TARGET0'}}\ndocuments: {joined: {root: orders, embed: {items: {table: items}}}}")
+	p.once()
+
+	db.unlogged("UPDATE items SET v = 1 WHERE id = 450")
+	report := p.verify(rangesRate)
+
+	if r := report.Tables[0]; len(report.Tables) != 1 || r.Changed != 1 || r.SourceRows != 600 || r.TargetRows != 600 || r.Ranges < 3 {
+		t.Errorf("the report is %+v", report)
 	}
 }
 
