@@ -17,8 +17,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-var binFolder = flag.String("bin", "", "a folder with penstock and its plugins, which the sections sync-bucket, sync-compare and sync-flink "+
-	"measure in the place of a new build")
+var binFolder = flag.String("bin", "", "a folder with penstock and its plugins, which the sections sync-bucket, "+
+	"sync-compare and sync-flink measure in the place of a new build")
 
 // bucketPipeline is a pipeline of penstock sync from MySQL into a bucket.
 type bucketPipeline struct {
