@@ -203,3 +203,26 @@ func TestAComparisonDoesNotReadItsFinishedRangesAgainAfterAKill(t *testing.T) {
 		t.Errorf("after %d rows were done, %d rows have the first damage, and %d the second", doneRows, first, second)
 	}
 }
+
+func TestVerifyAndAComparisonMakeDoWithOneSpareConnection(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	user := db.name + "@'%'"
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, v INT); INSERT INTO t SELECT seq, 0 FROM seq_1_to_1000",
+		"CREATE USER "+user+"; GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+user)
+	t.Cleanup(func() { db.exec("DROP USER " + user) })
+	p := newPipeline(db, sqlite)
+	p.useFile(db, "name: shop\nsource: {url: 'SOURCE'}\nloads: {readers: 8, rows_per_second: 1600}\ntargets: {copy: {url: 'TARGET0'}}")
+	p.editFile("root@", db.name+"@")
+	p.once()
+
+	// The stream takes two connections.
+	db.exec("ALTER USER " + user + " WITH MAX_USER_CONNECTIONS 3")
+	db.unlogged("UPDATE t SET v = 1 WHERE id = 500")
+	expectSummary(t, p.verify(rangesRate), "t", "copy", "differs changed:500/v")
+
+	if code, _ := p.run("pipeline", "resync", "shop", "--compare"); code != 0 {
+		t.Errorf("pipeline resync has exited with %d", code)
+	}
+	expectEqual(db, p.targets...)
+}

@@ -87,6 +87,8 @@ type comparisonJob struct {
 	isLarge  bool
 	hasEnded bool
 
+	lacksConnections bool // in some attempt, perhaps because a server allows fewer than it has had readers
+
 	failures int
 	done     string // see comparisons.Progress; at the last attempt
 	pauses   wait.Backoff
@@ -205,6 +207,9 @@ func (c *comparer) optionsFor(job *comparisonJob, one comparisons.Comparison) ve
 		job.done, job.failures = one.Done, 0
 	}
 
+	if job.lacksConnections {
+		limits.Readers = 1
+	}
 	return verify.ResyncOptions{Readers: limits.Readers, RowsPerSecond: limits.RowsPerSecond, IsOnlyForSmall: !job.isLarge}
 }
 
@@ -238,6 +243,7 @@ func (c *comparer) finish(job *comparisonJob, one comparisons.Comparison, err er
 
 	job.cancel()
 	job.cancel, job.hasEnded = nil, err == nil
+	job.lacksConnections = job.lacksConnections || connectapi.KindOf(err) == connectapi.NotConnected
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
 		return

@@ -304,6 +304,8 @@ func (r *resyncing) judgeRange(ctx context.Context, scanned *scannedRange, diffe
 
 // repairRange repairs the rows of a range that differ, and notes that it is done.
 func (r *resyncing) repairRange(ctx context.Context, scanned *scannedRange, differing unsettled) error {
+	isFirstRepair := len(r.sample) == 0 && r.scan.rangeRows() > 0
+
 	// The extra rows go first, since a target may take one of their keys for that of a missing row, as when only the case differs.
 	for _, isExtra := range []bool{true, false} {
 		if isExtra && differing.extra == 0 || !isExtra && differing.others == 0 {
@@ -312,6 +314,12 @@ func (r *resyncing) repairRange(ctx context.Context, scanned *scannedRange, diff
 		err := forBatches(scanned, func(s suspect) bool { return (s.sourceRows == 0) == isExtra },
 			func(suspects []suspect) error { return r.repair(ctx, suspects, !isExtra) })
 		if err != nil {
+			return err
+		}
+	}
+
+	if isFirstRepair { // a later attempt skips the range, and may have nothing to recheck
+		if err := r.recheckSample(ctx); err != nil {
 			return err
 		}
 	}

@@ -28,6 +28,8 @@ type compared struct {
 	watches      int
 	fullReads    int
 	notesToAKill int // the source is killed at that note, unless it is 0
+
+	ignoresRepairs bool // the target
 }
 
 var errKilled = errors.New("the source's task was killed")
@@ -119,7 +121,7 @@ func (c *compared) repair(r comparisons.Keys, isSettled func(tablescan.Tuple) bo
 	for i, key := range r.Keys {
 		id := string(key.Texts()[0])
 		switch value, exists := c.source[id]; {
-		case isSettled(key):
+		case isSettled(key), c.ignoresRepairs:
 		case exists && c.hasBrokenLookups && !r.AvoidsLookups:
 			left.Indexes = append(left.Indexes, i)
 		case exists:
@@ -150,6 +152,18 @@ func TestAComparisonReadsEachRowOnceAndShowsItsProgress(t *testing.T) {
 		if p.Ranges != int64(i+1) || p.ExpectedRanges <= p.Ranges || len(p.Done) > 200 {
 			t.Errorf("note %d is %+v", i, p)
 		}
+	}
+}
+
+func TestARangeIsNotDoneIfItsRepairsHaveHadNoEffect(t *testing.T) {
+	c := newCompared(4000)
+	c.damage(func(id int) bool { return id%10 == 0 })
+	c.ignoresRepairs = true
+
+	c.expectResult(t, testOptions, comparisons.GivenUp)
+
+	if c.stored.Done != "" {
+		t.Errorf("a later attempt would skip %s", c.stored.Done)
 	}
 }
 
