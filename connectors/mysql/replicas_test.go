@@ -130,8 +130,10 @@ func TestStatementsCauseALoadOnlyIfTheyMayHaveChangedValues(t *testing.T) {
 			{latin1, latin1Row, lax + "ALTER TABLE %s MODIFY v tinytext CHARSET utf8mb4", 2, false},
 			{latin1, latin1Row, lax + "ALTER TABLE %s CONVERT TO CHARACTER SET ascii", 2, false},
 			{"(id varchar(9) PRIMARY KEY, v text) CHARSET utf8mb3", "('é', '€')", lax + "ALTER TABLE %s CONVERT TO CHARSET utf8mb4", 1, false},
-			{"(id int PRIMARY KEY, v varchar(1), g int AS (LENGTH(v)) STORED) CHARSET latin1", "(1, 'é', DEFAULT)",
-				lax + "ALTER TABLE %s CONVERT TO CHARSET utf8mb4", 2, false},
+			{
+				"(id int PRIMARY KEY, v varchar(1), g int AS (LENGTH(v)) STORED) CHARSET latin1", "(1, 'é', DEFAULT)",
+				lax + "ALTER TABLE %s CONVERT TO CHARSET utf8mb4", 2, false,
+			},
 			{numbers + partitions, "(1, 1)", "ALTER TABLE %s DROP PARTITION IF EXISTS absent", 1, true},
 			{numbers + partitions, "(1, 1)", "ALTER TABLE %s DROP PARTITION IF EXISTS absent, p", 2, true},
 		}
