@@ -184,11 +184,14 @@ func runScopeEvents(db *database, p *pipeline, cases []scopeCase) {
 func setUpScopeCases(db *database, p *pipeline, cases []scopeCase) {
 	file := "name: scopes\nsource: {url: 'SOURCE'}\ntargets:\n"
 	for i, g := range p.targets {
-		mode := ""
-		if g.kind == "soft_delete" || g.kind == "history" {
-			mode = ", mode: " + g.kind
+		options := ""
+		switch g.kind {
+		case "soft_delete", "history":
+			options = ", mode: " + g.kind
+		case iceberg: // a compaction moves rows, which storedRows can't tell from a resync
+			options = ", config: {iceberg.upkeep.interval-ms: '-1'}"
 		}
-		file += fmt.Sprintf("  t%d: {url: 'TARGET%[1]d'%s}\n", i, mode)
+		file += fmt.Sprintf("  t%d: {url: 'TARGET%[1]d'%s}\n", i, options)
 	}
 
 	file += "tables:\n"
