@@ -182,7 +182,7 @@ func (s *comparedShop) moveTo(other *database) {
 	s.t.Helper()
 	s.editFile(s.db.url, other.url)
 	s.db = other
-	if code, printed := s.tryOnce(); code == 0 || !strings.Contains(printed, "--accept-replaced-source") {
+	if code, printed := s.tryOnce(); code == 0 || !strings.Contains(printed, "looks restored or replaced") {
 		s.t.Fatalf("sync --once has exited with %d for a replaced source", code)
 	}
 	if code, _ := s.run("pipeline", "resume", "shop", "--accept-replaced-source"); code != 0 {
@@ -222,6 +222,8 @@ func TestAfterPgUpgradeNoRowIsWritten(t *testing.T) {
 	server := testenv.StartPostgresWith(t, testenv.PostgresOptions{Version: 15})
 	s := newComparedShop(newDatabaseAt(t, postgres, server.Port, "shop"), []string{postgres, iceberg, elasticsearch})
 
+	// Some builds of PostgreSQL give each column an option of their own, which version 18 refuses.
+	s.db.exec("UPDATE pg_attribute SET attoptions = NULL WHERE attoptions IS NOT NULL")
 	upgraded := server.Upgrade(t, 18)
 	s.moveTo(openDatabaseAt(t, postgres, upgraded.Port, "shop"))
 
