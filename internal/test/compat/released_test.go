@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,22 +18,11 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// checkOut returns a folder with the tree of a release.
-func checkOut(t *testing.T, commit string) string {
-	if exec.Command("git", "-C", testenv.Root(), "cat-file", "-e", commit).Run() != nil {
-		t.Skipf("this clone lacks the commit %s", commit)
-	}
-	folder, archive := t.TempDir(), filepath.Join(t.TempDir(), "tree.tar")
-	run(t, testenv.Root(), "git", "archive", "-o", archive, commit)
-	run(t, folder, "tar", "xf", archive)
-	return folder
-}
-
 func TestReleasedPluginsRunAndCompile(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	t.Setenv("CGO_ENABLED", "0")
 	for _, commit := range []string{"3875fe76", "003cfae1", "8471712d", "2d25ad07", "21f591d1"} {
-		t.Run(commit, func(t *testing.T) { runReleasedConnectors(t, checkOut(t, commit)) })
+		t.Run(commit, func(t *testing.T) { runReleasedConnectors(t, testenv.CheckOut(t, commit)) })
 	}
 }
 
@@ -72,7 +60,7 @@ func TestReleasedPluginsWorkInAPipeline(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	t.Setenv("CGO_ENABLED", "0")
 	for _, commit := range []string{"3c981030", "003cfae1", "8471712d", "2d25ad07", "21f591d1"} {
-		t.Run(commit, func(t *testing.T) { pairWithPresentPlugins(t, checkOut(t, commit)) })
+		t.Run(commit, func(t *testing.T) { pairWithPresentPlugins(t, testenv.CheckOut(t, commit)) })
 	}
 }
 

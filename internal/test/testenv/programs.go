@@ -74,7 +74,7 @@ func provide(path, folder string) error {
 
 	run := os.Getenv(tier.RunVariable)
 	if last, _ := io.ReadAll(lock); run == "" || string(last) != run {
-		if err := goBuild(shared, folder); err != nil {
+		if err := goBuild(shared, filepath.Join(Root(), folder)); err != nil {
 			return err
 		}
 		if err := os.WriteFile(lock.Name(), []byte(run), 0o644); err != nil {
@@ -89,10 +89,10 @@ func provide(path, folder string) error {
 	return nil
 }
 
-// goBuild builds the program in a folder of the project, which may belong to a module of its own.
+// goBuild builds the program in a folder, which may belong to a module of its own.
 func goBuild(out, folder string) error {
 	cmd := exec.Command("go", "build", "-trimpath", "-tags=nomsgpack", "-buildvcs=false", "-ldflags=-w", "-o", out, ".")
-	cmd.Dir = filepath.Join(Root(), folder)
+	cmd.Dir = folder
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building %s: %w\n%s", folder, err, output)

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,35 +18,74 @@ import (
 
 var earlierRelease = flag.String("earlier", "", "the folder bin of an earlier release, whose programs the model of losses mixes in")
 
+// lastReleaseWithoutComparisons is mixed in unless the flag -earlier names other programs.
+const lastReleaseWithoutComparisons = "21f591d1"
+
 func TestRandomLossesAndKills(t *testing.T) {
 	tier.In(t, tier.Full)
 	seed := testenv.Seed(t)
-	t.Run(mariaDB, func(t *testing.T) { runLossModel(t, seed, mariaDB, iceberg, parquet) })
-	t.Run(postgres, func(t *testing.T) { runLossModel(t, seed+1, postgres, postgres, sqlite) })
+	t.Run(mariaDB, func(t *testing.T) { newLossModel(t, seed, mariaDB, iceberg, parquet).run() })
+	t.Run(postgres, func(t *testing.T) { newLossModel(t, seed+1, postgres, postgres, sqlite).run() })
 }
 
 func TestRandomLossesAndKillsWithManyTargets(t *testing.T) {
 	tier.In(t, tier.Chaos)
+	runLossModels(t, *earlierRelease)
+}
+
+func TestRandomLossesAndKillsWithAnEarlierRelease(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	bin := *earlierRelease
+	if bin == "" {
+		bin = testenv.BuildRelease(t, lastReleaseWithoutComparisons, mySQL, postgres, "jdbc", "lake", iceberg, elasticsearch)
+	}
+	runLossModels(t, bin)
+}
+
+// runLossModels runs the model with many seeds, and with the programs in the folder earlier unless that is "". The seeds without
+// Elasticsearch run in parallel, since much of their time is spent waiting.
+func runLossModels(t *testing.T, earlier string) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		kind := []string{mariaDB, postgres}[seed%2]
-		t.Run(fmt.Sprint(seed, "-", kind), func(t *testing.T) { runLossModel(t, seed, kind, iceberg, postgres, sqlite, parquet) })
+		kind, targets := []string{mariaDB, postgres}[seed%2], []string{iceberg, postgres, sqlite, parquet}
+		t.Run(fmt.Sprint(seed, "-", kind), func(t *testing.T) {
+			if seed%7 == 6 {
+				targets = []string{elasticsearch, postgres}
+			} else {
+				t.Parallel()
+			}
+
+			m := newLossModel(t, seed, kind, targets...)
+			if earlier != "" {
+				m.mixReleases(earlier)
+			}
+			m.run()
+		})
 	}
 }
 
-// runLossModel loses the source's log or the data directory a few times. Rows and definitions change before, and while the tables
-// are resynced, and processes are killed.
-func runLossModel(t *testing.T, seed uint64, kind string, targets ...string) {
-	const losses, steps = 3, 10
+// lossModel makes a pipeline miss changes in several ways. Rows and definitions change before each loss and while the tables are
+// resynced, and processes are killed.
+type lossModel struct {
+	model
+	*pipeline
+	isMixed bool // one program is of an earlier release
+}
+
+// steadyTable only changes in one row, so nothing but an earlier release is a reason to load it again.
+const steadyTable = bankPrefix + "steady"
+
+func newLossModel(t *testing.T, seed uint64, kind string, targets ...string) *lossModel {
 	db := newDatabaseAlone(t, kind)
-	m := &model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db, rows: 100}
-	p := newPipeline(db, targets...)
-	p.args = append(p.args, "--adopt", "--log-level", "info")
-	if *earlierRelease != "" {
-		m.mixReleases(p)
-	}
+	m := &lossModel{model: model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db, rows: 100}, pipeline: newPipeline(db, targets...)}
+	m.args = append(m.args, "--adopt", "--log-level", "info")
+	return m
+}
+
+func (m *lossModel) run() {
+	const losses, steps = 3, 8
 	defer func() {
-		if t.Failed() {
-			t.Logf("the statements were:\n%s", strings.Join(m.story, "\n"))
+		if m.t.Failed() {
+			m.t.Logf("the statements were:\n%s", strings.Join(m.story, "\n"))
 		}
 	}()
 
@@ -53,54 +93,148 @@ func runLossModel(t *testing.T, seed uint64, kind string, targets ...string) {
 		m.createTable(i)
 	}
 	m.createFamily()
-	p.once()
+	m.db.exec("CREATE TABLE "+steadyTable+" (id INT PRIMARY KEY, v INT)", "INSERT INTO "+steadyTable+" SELECT seq, 0 FROM "+m.db.series(100))
+	m.once()
 
-	for range losses {
-		p.kill()
-		for range m.IntN(steps) {
-			m.step()
-			m.changeFamily()
-		}
-		if m.IntN(3) == 0 {
-			m.story = append(m.story, "-- the data directory is lost")
-			p.loseDataDirectory()
-			keepFormerColumns(p.targets)
-		} else {
-			m.story = append(m.story, "-- the log is lost")
-		}
-		db.loseLog()
-
-		p.start()
-		p.letWork(patience)
-		for range steps {
-			m.step()
-			m.changeFamily()
-			time.Sleep(time.Duration(m.IntN(400)) * time.Millisecond) // so that the steps meet all stages of the resyncs
-			m.mayKill(p, 2*steps)
-		}
+	events := []func(){m.loseLog, m.loseDirectory, m.restoreBackup, m.replaceSource}
+	for _, i := range m.Perm(len(events))[:losses] {
+		m.kill()
+		events[i]()
+		m.changeWhileRunning(steps)
 	}
 
-	p.once()
-	expectEqual(db, p.targets...)
-	compared := strings.Count(p.output.String(), "a table is compared")
-	if t.Logf("%d tables were compared", compared); compared > 0 && *earlierRelease != "" {
-		t.Error("a pipeline with a program of an earlier release has to load its tables")
+	m.catchUp()
+	expectEqual(m.db, m.targets...)
+	m.expectComparisons()
+}
+
+// change makes some random statements, and changes a row of the steady table.
+func (m *lossModel) change() {
+	for range m.IntN(10) {
+		m.step()
+		m.changeFamily()
+	}
+	m.db.exec("UPDATE " + steadyTable + " SET v = v + 1 WHERE id = 50")
+}
+
+// changeWhileRunning starts the pipeline unless it runs, and then makes statements and kills processes.
+func (m *lossModel) changeWhileRunning(steps int) {
+	if m.running == nil {
+		m.start()
+		m.letWork(patience)
+	}
+	for range steps {
+		m.step()
+		m.changeFamily()
+		time.Sleep(time.Duration(m.IntN(300)) * time.Millisecond) // so that the steps meet all stages of the resyncs
+		m.mayKill(m.pipeline, 2*steps)
 	}
 }
 
-// mixReleases replaces the worker or one of the plugins by that of an earlier release.
-func (m *model) mixReleases(p *pipeline) {
-	plugins, err := os.ReadDir(filepath.Join(p.folder, "plugins"))
-	must(p.t, err)
+func (m *lossModel) loseLog() {
+	m.change()
+	m.story = append(m.story, "-- the log is lost")
+	m.db.loseLog()
+}
 
-	choice := m.IntN(len(plugins) + 1)
-	if choice == len(plugins) {
-		p.program = filepath.Join(*earlierRelease, "penstock")
+func (m *lossModel) loseDirectory() {
+	m.change()
+	m.story = append(m.story, "-- the data directory is lost")
+	m.loseDataDirectory()
+	keepFormerColumns(m.targets)
+	if m.db.kind == postgres { // a server has few slots
+		m.db.dropSlots()
+	}
+}
+
+// restoreBackup lets the targets get ahead of a backup, and restores it. The binlog is intact, but a slot may have moved on.
+func (m *lossModel) restoreBackup() {
+	m.story = append(m.story, "-- the data directory is backed up")
+	m.copyFolder("state", "backup")
+	m.change()
+	m.catchUp()
+
+	m.change()
+	m.story = append(m.story, "-- the backup is restored")
+	m.copyFolder("backup", "state")
+}
+
+// replaceSource resets the binlog, or moves to another PostgreSQL server, on which tables and columns have other numbers. It leaves
+// the pipeline running, after it has accepted the source.
+func (m *lossModel) replaceSource() {
+	if m.db.kind == postgres { // all servers of tests have the same system identifier, so only a shorter WAL shows the replacement
+		m.db.exec(`DO $$ BEGIN WHILE pg_current_wal_lsn() < '0/4000000' LOOP
+			PERFORM pg_logical_emit_message(false, 'filler', ''), pg_switch_wal(); END LOOP; END $$`)
+	}
+	m.change()
+	m.catchUp()
+
+	m.change()
+	m.story = append(m.story, "-- the source is replaced")
+	if m.db.kind == postgres {
+		next := newDatabaseAt(m.t, postgres, testenv.StartPostgresWith(m.t, testenv.PostgresOptions{}).Port, m.db.name)
+		m.db.dumpInto(next)
+		m.db.dropSlots()
+		m.db, m.args[0] = next, next.url
+	} else {
+		m.db.exec("RESET MASTER")
+	}
+
+	m.start()
+	testenv.Eventually(m.t, patience, "the replaced source is accepted", func() bool {
+		return m.isListening() && m.command(m.t.Context(), "pipeline", "resume", m.db.name, "--accept-replaced-source").Run() == nil
+	})
+}
+
+// catchUp brings the targets up to date. If a kill has made the source forget that it was accepted, it accepts it again.
+func (m *lossModel) catchUp() {
+	m.t.Helper()
+	code, printed := m.tryOnce()
+	if code != 0 && strings.Contains(printed, "looks restored or replaced") && slices.Contains(m.story, "-- the source is replaced") {
+		code, _ = m.pipeline.run("pipeline", "resume", m.db.name, "--accept-replaced-source")
+	}
+	if code != 0 {
+		m.t.Fatalf("catching up has ended with the exit code %d", code)
+	}
+}
+
+// expectComparisons fails the test unless each mirror has had a comparison of the steady table, or with an earlier release none.
+func (m *lossModel) expectComparisons() {
+	printed := m.output.String()
+	if m.isMixed {
+		if strings.Contains(printed, "a table is compared") {
+			m.t.Error("a pipeline with a program of an earlier release has to load its tables")
+		}
 		return
 	}
+
+	compared := map[string]bool{}
+	for _, match := range regexp.MustCompile(`a table is compared.*`+steadyTable+`.* target=(\S+)`).FindAllStringSubmatch(printed, -1) {
+		compared[match[1]] = true
+	}
+	mirrors := slices.DeleteFunc(slices.Clone(m.targets), func(g *target) bool { return g.kind == parquet })
+	if len(compared) != len(mirrors) {
+		m.t.Errorf("%s was compared in %d of %d mirrors: %v", steadyTable, len(compared), len(mirrors), compared)
+	}
+}
+
+// mixReleases replaces the worker or one of the plugins by that in the folder of an earlier release.
+func (m *lossModel) mixReleases(bin string) {
+	plugins, err := os.ReadDir(filepath.Join(m.folder, "plugins"))
+	must(m.t, err)
+
+	m.isMixed = true
+	choice := m.IntN(len(plugins) + 1)
+	if choice == len(plugins) {
+		m.story = append(m.story, "-- the worker is of an earlier release")
+		m.program = filepath.Join(bin, "penstock")
+		return
+	}
+
 	name := filepath.Join("plugins", plugins[choice].Name())
-	must(p.t, os.Remove(filepath.Join(p.folder, name)))
-	must(p.t, os.Symlink(filepath.Join(*earlierRelease, name), filepath.Join(p.folder, name)))
+	m.story = append(m.story, "-- "+name+" is of an earlier release")
+	must(m.t, os.Remove(filepath.Join(m.folder, name)))
+	must(m.t, os.Symlink(filepath.Join(bin, name), filepath.Join(m.folder, name)))
 }
 
 // keepFormerColumns lets the tables in PostgreSQL have empty columns that the source lacks. When a table is adopted and loaded,

@@ -41,16 +41,22 @@ func takeOverInPostgres(db, copied *database) {
 	expectEqual(db, p.targets...)
 }
 
+// dumpInto copies the tables of a PostgreSQL database with pg_dump.
+func (db *database) dumpInto(other *database) {
+	db.t.Helper()
+	server := testenv.SharedPostgres(db.t)
+	output, err := exec.Command("bash", "-o", "pipefail", "-c", `"$0" --no-publications "$1" | "$2" --quiet --set ON_ERROR_STOP=1 "$3"`,
+		server.Program("pg_dump"), db.url, server.Program("psql"), other.url).CombinedOutput()
+	if err != nil {
+		db.t.Fatalf("%v: %s", err, output)
+	}
+}
+
 func TestACopyByPgDumpIsComparedAndKept(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
 	db.fillOrders()
-	server := testenv.SharedPostgres(t)
-	output, err := exec.Command("bash", "-o", "pipefail", "-c", `"$0" "$1" | "$2" --quiet --set ON_ERROR_STOP=1 "$3"`,
-		server.Program("pg_dump"), db.url, server.Program("psql"), copied.url).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, output)
-	}
+	db.dumpInto(copied)
 
 	takeOverInPostgres(db, copied)
 }
