@@ -48,6 +48,8 @@ func joinComparability(a, b Request) (Comparability, []string) {
 type comparison struct {
 	Generation int64 `json:"generation"`
 	comparisons.Progress
+
+	failure string // of the last attempt, unless it has made progress since; it is not stored
 }
 
 // comparisonSet has the comparisons of a scheduler.
@@ -55,8 +57,8 @@ type comparisonSet struct {
 	offered      []*load // queued loads, some of whose targets may get a comparison
 	byGeneration map[int64]*load
 
-	firstAt  time.Time // when the task has got its first one
-	isListed bool      // a worker has asked for them
+	firstAt  time.Time // when the first comparison of this task has begun
+	isListed bool      // a worker has asked for the list of comparisons
 }
 
 func (c *comparisonSet) sorted() []*load {
@@ -65,7 +67,7 @@ func (c *comparisonSet) sorted() []*load {
 	})
 }
 
-// resumable returns the progress of those that have done some ranges. The others begin again after a restart.
+// resumable returns the progress of the comparisons that have finished some ranges. The others begin again after a restart.
 func (c *comparisonSet) resumable() (all []progress) {
 	for _, l := range c.sorted() {
 		if l.Comparison.Done != "" {
@@ -170,7 +172,11 @@ func (s *Scheduler) loadInstead(l *load, why string) {
 
 func (l *load) describeComparison() Progress {
 	c := l.Comparison
-	return Progress{Targets: l.Targets, Comparison: c.Generation, Rows: c.Rows, Ranges: c.Ranges, ExpectedRanges: c.ExpectedRanges}
+	p := Progress{Targets: l.Targets, Comparison: c.Generation, Rows: c.Rows, Ranges: c.Ranges, ExpectedRanges: c.ExpectedRanges}
+	if c.failure != "" {
+		p.Cause = "its comparison is retried after an error: " + c.failure
+	}
+	return p
 }
 
 // HasComparisons reports whether any table is compared.
@@ -180,9 +186,9 @@ func (s *Scheduler) HasComparisons() bool {
 	return len(s.compared.byGeneration) > 0
 }
 
-// IsCompared reports whether a table is compared in some target, or may be about to be. After a restart, a sink is still in a
+// MayBeCompared reports whether a table is compared in some target, or may be about to be. After a restart, a sink is still in a
 // comparison that is only queued here.
-func (s *Scheduler) IsCompared(topic string) bool {
+func (s *Scheduler) MayBeCompared(topic string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -242,6 +248,17 @@ func (s *Scheduler) NoteCompared(generation int64, p comparisons.Progress) {
 	if l := s.compared.byGeneration[generation]; l != nil {
 		s.journal.isOutdated = s.journal.isOutdated || p.Done != l.Comparison.Done
 		l.Comparison.Progress, l.expectedRows = p, max(l.expectedRows, p.Rows)
+		l.Comparison.failure = ""
+	}
+}
+
+// NoteComparisonFailure makes the status of a comparison show an error.
+func (s *Scheduler) NoteComparisonFailure(f comparisons.Failure) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if l := s.compared.byGeneration[f.Generation]; l != nil {
+		l.Comparison.failure = f.Message
 	}
 }
 

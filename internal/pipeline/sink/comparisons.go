@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
@@ -108,13 +109,13 @@ func (t *storedTable) checkComparability(ctx context.Context, d *tablestream.Def
 func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) string {
 	switch {
 	case t.cfg.Mode == contract.History:
-		return "it is a history"
+		return comparisons.WhyHistory
 	case len(d.Key) == 0:
 		return "it has no key"
 	case t.transactions != nil, t.state.IsWayBack:
-		return "the target keeps transactions whole"
+		return comparisons.WhyTransactions
 	case t.designer.WantsFullSchema():
-		return "the target has the full schema"
+		return comparisons.WhyFullSchema
 	case t.target.Scanner == nil:
 		return "the target can't be verified"
 	case t.catalog.shared != nil, t.cfg.Copy != "", d.IsOnlyCopy:

@@ -26,6 +26,7 @@ func (s *scanSession) handleComparisons() {
 	comparisons.Settled.Handle(s.Router, s.findSettled)
 	comparisons.Repair.Handle(s.Router, s.repairCompared)
 	comparisons.Note.Handle(s.Router, s.noteCompared)
+	comparisons.NoteFailure.Handle(s.Router, s.noteComparisonFailure)
 	comparisons.End.Handle(s.Router, s.endComparison)
 }
 
@@ -146,7 +147,7 @@ func (s *scanSession) repairOnce(ctx context.Context, r comparisons.Keys, keys [
 	e, settled := s.engine, s.settled
 	outcomes := map[tablescan.Tuple]bool{} // it belongs to the task's goroutine until the last request has returned without an error
 
-	request := &tablescan.Request{Keys: keys, AvoidsLookups: r.AvoidsLookups}
+	request := &tablescan.Request{Keys: keys, AvoidsLookups: r.AvoidsLookups, Query: tablescan.Query{RowsPerSecond: r.RowsPerSecond}}
 	err := s.readForRepair(ctx, request, func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error {
 		err := s.checkCompared(r.Generation)
 		unchanged = slices.DeleteFunc(unchanged, settled.has)
@@ -179,6 +180,15 @@ func (s *scanSession) noteCompared(ctx context.Context, c comparisons.Comparison
 	return onStream(ctx, s, atOnce, func(context.Context, Log, *tableStream) (none calls.None, _ error) {
 		s.engine.scheduler.NoteCompared(c.Generation, c.Progress)
 		return none, s.checkCompared(c.Generation)
+	})
+}
+
+func (s *scanSession) noteComparisonFailure(ctx context.Context, f comparisons.Failure) (calls.None, error) {
+	e := s.engine
+	return onTask(ctx, e, atOnce, func(context.Context, Log) (none calls.None, _ error) {
+		e.scheduler.NoteComparisonFailure(f)
+		e.Statuses.markOutdated()
+		return none, nil
 	})
 }
 

@@ -189,7 +189,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 
 	rows, size := repairedRows{}, 0
 	read := tableread.Request{NeedsStreamed: true, NeedsOriginals: w.encoder.KeyNeedsOriginals(), Filter: filter}
-	err = s.read(ctx, read, 0, func(encoded tablestream.Change, texts *tablescan.Row) error {
+	err = s.read(ctx, read, r.RowsPerSecond, func(encoded tablestream.Change, texts *tablescan.Row) error {
 		if size += len(encoded.Row) + len(encoded.Originals); size > maxRepairBytes && len(rows) > 0 {
 			return errRepairTooLarge
 		}

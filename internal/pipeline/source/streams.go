@@ -463,7 +463,7 @@ func (set *Streams) NeedsWholeRows(name tablestream.Name, number uint32) bool {
 		return false
 	}
 
-	mayMeetMissingRow := t.stream != nil && t.stream.wasScheduled && set.scheduler.IsCompared(t.stream.route.Topic)
+	mayMeetMissingRow := t.stream != nil && t.stream.wasScheduled && set.scheduler.MayBeCompared(t.stream.route.Topic)
 	return t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.wholeRows || mayMeetMissingRow
 }
 

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -25,11 +26,11 @@ func WhyOnlyLoads(file api.Pipeline, target string, configs map[string]map[strin
 	case pipelinefile.GetsEvents(t):
 		return "the target gets change events"
 	case t.Mode == "history":
-		return "it is a history"
+		return comparisons.WhyHistory
 	case t.Consistency == tablestream.Transactional, file.IsWayBack:
-		return "the target keeps transactions whole"
+		return comparisons.WhyTransactions
 	case hasFullSchema(t):
-		return "the target has the full schema"
+		return comparisons.WhyFullSchema
 	case kind.HasServers:
 		return "the pipeline has several sources"
 	case kind.Reading != pipelinefile.FromLog:

@@ -144,15 +144,24 @@ func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isH
 	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Hints[target].AddTo(r.Cause)}
 	described.PartitionBy, described.SortBy, described.LayoutProblems = r.PartitionBy, r.SortBy, r.LayoutProblems
 	described.ColumnKinds, described.IsInSource, described.RefusesNull = r.ColumnKinds, r.IsInSource, r.RefusesNull
-	switch isCompared := r.IsCompared && f.OnlyLoads[target] == ""; {
+
+	isCompared, whyLoaded := r.IsCompared, r.WhyLoaded
+	isForbidden := isCompared && f.OnlyLoads[target] != ""
+	if isForbidden {
+		isCompared, whyLoaded = false, f.OnlyLoads[target]
+	}
+
+	switch {
 	case isHeldBack && r.Action != tablescan.ActionPause || r.Action == "":
 		described.Action, described.Cause = api.PlanPause, ""
 	case isCompared && r.Action == tablescan.ActionAdopt:
 		described.IsCompared, described.Cause = true, "the existing table is compared, and only the rows that differ are written"
 	case isCompared:
 		described.IsCompared, described.Cause = true, described.Cause+". It is compared, and only the rows that differ are written"
-	case r.Action == tablescan.ActionAdopt && r.WhyLoaded != "":
-		described.Cause += ", since " + r.WhyLoaded
+	case r.Action == tablescan.ActionAdopt && whyLoaded != "":
+		described.Cause += ", since " + whyLoaded
+	case isForbidden:
+		described.Cause += ". It is loaded, since " + whyLoaded
 	}
 	for _, c := range r.Columns {
 		described.Columns = append(described.Columns, api.ReplicaColumn(c))

@@ -1,6 +1,6 @@
 // Package comparisons declares the requests with which a worker resyncs tables by comparing them. They go to the task of a source.
 //
-// All but [List] and [End] need a session that has opened the table, as package tablescan does. They fail with
+// All but [List], [NoteFailure] and [End] need a session that has opened the table, as package tablescan does. They fail with
 // tablescan.ErrChanged if the comparison has ended.
 package comparisons
 
@@ -11,6 +11,13 @@ import (
 
 // CodeComparing is the code of the condition with which a source asks its worker for comparisons.
 const CodeComparing = "tables-compared"
+
+// These are the reasons for a load that both the worker and a sink can find. Each completes "it is loaded, since".
+const (
+	WhyHistory      = "it is a history"
+	WhyTransactions = "the target keeps transactions whole"
+	WhyFullSchema   = "the target has the full schema"
+)
 
 var (
 	// List returns the comparisons that have begun.
@@ -32,6 +39,9 @@ var (
 
 	// Note stores how far a comparison has got, after the repairs so far.
 	Note = calls.Method[Comparison, calls.None]{Name: "note-compared"}
+
+	// NoteFailure shows in the status why an attempt has failed, until the comparison makes progress.
+	NoteFailure = calls.Method[Failure, calls.None]{Name: "note-comparison-failure"}
 
 	// End ends a comparison.
 	End = calls.Method[Outcome, calls.None]{Name: "end-comparison"}
@@ -76,7 +86,14 @@ type Keys struct {
 	// Existing says that a scan has found rows with these keys. If a lookup finds none, the key gets no delete.
 	Existing bool `json:"existing,omitempty"`
 
-	AvoidsLookups bool `json:"avoids_lookups,omitempty"` // see tablescan.Client
+	AvoidsLookups bool `json:"avoids_lookups,omitempty"`  // see tablescan.Client
+	RowsPerSecond int  `json:"rows_per_second,omitempty"` // that a repair reads in the source; 0: there is no limit
+}
+
+// Failure is the argument of [NoteFailure].
+type Failure struct {
+	Generation int64  `json:"generation"`
+	Message    string `json:"message"`
 }
 
 // Indexes are those of some [Keys].

@@ -21,15 +21,8 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-const (
-	// Small tables consist of round trips and barriers, so several are compared at once. One large table is compared beside them.
-	// If the pipeline limits its loads, no table counts as small.
-	concurrentComparisons = 16
-	maxSmallRows          = 20_000
-
-	// After so many failed attempts without progress, a table is loaded instead. An outage does not count.
-	maxComparisonFailures = 8
-)
+// maxComparisonFailures is how many attempts may fail without progress before a table is loaded instead. An outage does not count.
+const maxComparisonFailures = 8
 
 // hasComparisons reports whether the source of a pipeline runs on this worker, and asks for comparisons.
 func (v *verifier) hasComparisons(p topics.Pipeline) bool {
@@ -40,8 +33,9 @@ func (v *verifier) hasComparisons(p topics.Pipeline) bool {
 
 // comparerRun is the work of a comparer. It begins again when the limits of loads are edited.
 type comparerRun struct {
-	limits api.LoadLimits
-	cancel context.CancelFunc
+	limits  api.LoadLimits
+	limiter *verify.Limiter // that the comparers of all targets share
+	cancel  context.CancelFunc
 }
 
 // followComparisons starts a comparer for each target that has none, so that a target which is down holds up no other. The source
@@ -51,6 +45,7 @@ func (v *verifier) followComparisons(ctx context.Context, p topics.Pipeline) {
 		return
 	}
 
+	limiter := v.limiterOf(p)
 	for _, target := range pipelinefile.TargetNames(p.File) {
 		id := p.ID + "/" + target
 		if run, isRunning := v.runs.comparing.Load(id); isRunning {
@@ -61,20 +56,32 @@ func (v *verifier) followComparisons(ctx context.Context, p topics.Pipeline) {
 		}
 
 		ctx, cancel := context.WithCancel(ctx)
-		v.runs.comparing.Store(id, comparerRun{p.File.Loads, cancel})
+		v.runs.comparing.Store(id, comparerRun{p.File.Loads, limiter, cancel})
 		v.runs.running.Go(func() {
 			defer v.runs.comparing.Delete(id)
 			defer cancel()
-			(&comparer{verifier: v, pipeline: p, target: target, jobs: map[int64]*comparisonJob{}}).run(ctx)
+			(&comparer{verifier: v, pipeline: p, target: target, limiter: limiter}).run(ctx)
 		})
 	}
 }
 
-// comparer carries out the comparisons of one target.
+// limiterOf returns the limiter that the running comparers of a pipeline have for its present limits, or else a new one.
+func (v *verifier) limiterOf(p topics.Pipeline) *verify.Limiter {
+	for _, target := range pipelinefile.TargetNames(p.File) {
+		if run, isRunning := v.runs.comparing.Load(p.ID + "/" + target); isRunning && run.(comparerRun).limits == p.File.Loads {
+			return run.(comparerRun).limiter
+		}
+	}
+	return verify.NewLimiter(p.File.Loads.Readers, p.File.Loads.RowsPerSecond)
+}
+
+// comparer carries out the comparisons of one target. Those of small tables consist of round trips and barriers, so several run at
+// once. One large table is compared beside them. If the pipeline limits its loads, no table counts as small.
 type comparer struct {
 	*verifier
 	pipeline topics.Pipeline
 	target   string
+	limiter  *verify.Limiter
 	local    *localPipeline
 
 	mu   sync.Mutex
@@ -87,10 +94,8 @@ type comparisonJob struct {
 	isLarge  bool
 	hasEnded bool
 
-	lacksConnections bool // in some attempt, perhaps because a server allows fewer than it has had readers
-
 	failures int
-	done     string // see comparisons.Progress; at the last attempt
+	done     string // the finished ranges when the last attempt began, see comparisons.Progress
 	pauses   wait.Backoff
 	retryAt  time.Time
 }
@@ -101,7 +106,7 @@ func (c *comparer) run(ctx context.Context) {
 	defer c.local.close()
 
 	var small, large errgroup.Group
-	small.SetLimit(concurrentComparisons)
+	small.SetLimit(verify.ConcurrentTables)
 	large.SetLimit(1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() { cancel(); _, _ = small.Wait(), large.Wait() }() // no job returns an error
@@ -165,19 +170,26 @@ func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, 
 
 		// A large table that its sink does not compare must not wait for its turn before it gets its load.
 		options, group := c.optionsFor(job, one), small
-		attempt := func(ctx context.Context) (comparisons.Outcome, error) {
-			return verify.Resync(ctx, c.local, one, options)
+		attempt := func(ctx context.Context) (comparisons.Outcome, bool, error) {
+			outcome, err := verify.Resync(ctx, c.local, one, options)
+			if errors.Is(err, verify.ErrLarge) {
+				return outcome, true, nil
+			}
+			return outcome, false, err
 		}
 		if job.isLarge && verify.IsAccepted(flow, one) {
 			group = large
 		} else if job.isLarge {
-			attempt = func(ctx context.Context) (comparisons.Outcome, error) { return verify.AwaitAnswer(ctx, c.local, one) }
+			attempt = func(ctx context.Context) (comparisons.Outcome, bool, error) {
+				return verify.AwaitAnswer(ctx, c.local, one)
+			}
 		}
 
 		jobCtx, cancel := context.WithCancel(ctx)
 		isLastAttempt := job.failures+1 >= maxComparisonFailures
 		hasStarted := group.TryGo(func() error {
-			c.finish(job, one, c.compare(jobCtx, one, attempt, isLastAttempt))
+			goesOn, err := c.compare(jobCtx, one, attempt, isLastAttempt)
+			c.finish(job, one, goesOn, err)
 			select {
 			case ended <- struct{}{}:
 			default:
@@ -202,55 +214,59 @@ func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, 
 func (c *comparer) optionsFor(job *comparisonJob, one comparisons.Comparison) verify.ResyncOptions {
 	limits := c.pipeline.File.Loads
 	isLimited := limits.RowsPerSecond > 0 || limits.Readers > 0
-	job.isLarge = job.isLarge || isLimited || one.ExpectedRows > maxSmallRows || one.Done != ""
+	job.isLarge = job.isLarge || isLimited || one.ExpectedRows > verify.MaxSmallRows || one.Done != ""
 	if job.done != one.Done {
 		job.done, job.failures = one.Done, 0
 	}
 
-	if job.lacksConnections {
-		limits.Readers = 1
-	}
-	return verify.ResyncOptions{Readers: limits.Readers, RowsPerSecond: limits.RowsPerSecond, IsOnlyForSmall: !job.isLarge}
+	return verify.ResyncOptions{Limiter: c.limiter, IsOnlyForSmall: !job.isLarge}
 }
 
-// attemptFunc is one attempt at a comparison.
-type attemptFunc = func(context.Context) (comparisons.Outcome, error)
+// attemptFunc is one attempt at a comparison. If it reports true, the comparison goes on when it has its turn as a large table.
+type attemptFunc = func(context.Context) (_ comparisons.Outcome, goesOn bool, _ error)
 
-// compare makes an attempt, and tells the source if the comparison has ended.
-func (c *comparer) compare(ctx context.Context, one comparisons.Comparison, attempt attemptFunc, isLastAttempt bool) error {
-	outcome, err := attempt(ctx)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err != nil {
-		if errors.Is(err, verify.ErrLarge) || verify.IsPassing(err) || !isLastAttempt {
-			return err
-		}
+// compare makes an attempt, and tells the source if the attempt has failed or the comparison has ended.
+func (c *comparer) compare(ctx context.Context, one comparisons.Comparison, attempt attemptFunc, isLastAttempt bool) (goesOn bool, _ error) {
+	outcome, goesOn, err := attempt(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return false, ctx.Err()
+	case goesOn:
+		return true, nil
+	case err != nil && (verify.IsTransient(err) || !isLastAttempt):
+		c.showFailure(ctx, one, err)
+		return false, err
+	case err != nil:
 		outcome.Result, outcome.Why = comparisons.GivenUp, fmt.Sprintf("its comparison has failed %d times", maxComparisonFailures)
 		c.log.Warn("a table is loaded, since its comparison fails", "pipeline", c.pipeline.File.Name, "topic", one.Topic, "error", err)
 	}
 
-	return c.withSource(ctx, func(session connectapi.Scanner) error {
+	return false, c.withSource(ctx, func(session connectapi.Scanner) error {
 		_, err := comparisons.End.Call(ctx, session, outcome)
 		return err
 	})
 }
 
+// showFailure has the source put an error into the status of a comparison. If the source is down, the status shows that instead.
+func (c *comparer) showFailure(ctx context.Context, one comparisons.Comparison, failure error) {
+	_ = c.withSource(ctx, func(session connectapi.Scanner) error {
+		request := comparisons.Failure{Generation: one.Generation, Message: fmt.Sprintf("%.500s", failure)}
+		_, err := comparisons.NoteFailure.Call(ctx, session, request)
+		return err
+	})
+}
+
 // finish notes the result of an attempt.
-func (c *comparer) finish(job *comparisonJob, one comparisons.Comparison, err error) {
+func (c *comparer) finish(job *comparisonJob, one comparisons.Comparison, goesOn bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	job.cancel()
-	job.cancel, job.hasEnded = nil, err == nil
-	job.lacksConnections = job.lacksConnections || connectapi.KindOf(err) == connectapi.NotConnected
+	job.cancel, job.hasEnded, job.isLarge = nil, err == nil && !goesOn, job.isLarge || goesOn
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
 		return
-	case errors.Is(err, verify.ErrLarge):
-		job.isLarge = true
-		return
-	case !verify.IsPassing(err):
+	case !verify.IsTransient(err):
 		job.failures++
 	}
 

@@ -102,6 +102,15 @@ func (c *cutter) resume(done tablestream.Values) {
 	}
 }
 
+// giveBack lets keys be cut again that a reader could not read.
+func (c *cutter) giveBack(ranges ...tablescan.Range) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, keys := range ranges {
+		c.lanes = append(c.lanes, lane{keys: keys})
+	}
+}
+
 func (c *cutter) hasEnded() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,14 +21,18 @@ import (
 // table whose digests differ is compared again in the usual way.
 
 const (
-	concurrentTables = 16
-	maxSmallRows     = 20_000
+	// ConcurrentTables is how many small tables are verified or compared at once.
+	ConcurrentTables = 16
+
+	// MaxSmallRows is the size up to which a table counts as small.
+	MaxSmallRows = 20_000
 
 	// tablesPerSession bounds what a plugin caches about the tables that a session has read.
 	tablesPerSession = 64
 )
 
-var errLarge = errors.New("the table is too large to be verified beside others")
+// ErrLarge is the error of a scan that is only for small tables, if its table has more than [MaxSmallRows].
+var ErrLarge = errors.New("the table is too large to be verified beside others")
 
 // RunAll is like [Run] for some tables of one target. It calls report with the index and the result of each table, possibly
 // from several goroutines at once. When ctx ends, the remaining tables get no result.
@@ -66,7 +70,7 @@ func runSmall(ctx context.Context, p Pipeline, keys []pipeline.Key, report func(
 	next := func() int { return int(begun.Add(1)) - 1 }
 
 	var running sync.WaitGroup
-	for range min(concurrentTables, len(keys)) {
+	for range min(ConcurrentTables, len(keys)) {
 		running.Go(func() {
 			reusing := &reusingPipeline{Pipeline: p}
 			defer reusing.closeTarget()
@@ -100,12 +104,12 @@ func (f *findings) compareAtOnce(ctx context.Context) (isEqual bool, _ error) {
 	return true, nil
 }
 
-// failIfLarge returns a function that passes digests on to add, and returns errLarge after too many.
+// failIfLarge returns a function that passes digests on to add, and returns ErrLarge after too many.
 func failIfLarge(add func([]byte, uint64) error) func([]byte, uint64) error {
 	rows := 0
 	return func(key []byte, hash uint64) error {
-		if rows++; rows > maxSmallRows {
-			return errLarge
+		if rows++; rows > MaxSmallRows {
+			return ErrLarge
 		}
 		return add(key, hash)
 	}

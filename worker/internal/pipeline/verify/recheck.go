@@ -63,12 +63,7 @@ type doubtFunc func(source, target map[tablescan.Tuple]found) (bool, error)
 // it. A database may compare a key in a way that misses it, and a repair would then delete a row that is right. sinceScan has
 // watched since before the scans.
 func (t *Table) recheckSuspects(ctx context.Context, suspects []suspect, sinceScan tablescan.Client, each func(difference)) error {
-	keys := make([]tablescan.Tuple, len(suspects))
-	for i, s := range suspects {
-		keys[i] = s.key
-	}
-
-	return t.recheck(ctx, keys, func(source, target map[tablescan.Tuple]found) (bool, error) {
+	return t.recheck(ctx, keysOf(suspects), func(source, target map[tablescan.Tuple]found) (bool, error) {
 		var gone []tablescan.Tuple
 		for _, s := range suspects {
 			if s.sourceRows > 0 && source[s.key].rows == 0 || s.targetRows > 0 && target[s.key].rows == 0 {
@@ -90,14 +85,14 @@ func (t *Table) compareKeys(ctx context.Context, keys []tablescan.Tuple, doubt d
 	if err := t.Source.Watch(ctx); err != nil {
 		return nil, inSource(err)
 	}
-	source, err := t.readKeys(ctx, t.Source, keys)
+	source, err := t.readSourceKeys(ctx, keys)
 	if err != nil {
 		return nil, inSource(err)
 	}
 	if err := t.AwaitBarrier(ctx); err != nil {
 		return nil, err
 	}
-	target, err := t.readKeys(ctx, t.Target, keys)
+	target, err := t.readKeys(ctx, t.Target, keys, 0)
 	if err != nil {
 		return nil, inTarget(err)
 	}
@@ -117,8 +112,24 @@ func (t *Table) compareKeys(ctx context.Context, keys []tablescan.Tuple, doubt d
 	return differences, inSource(err)
 }
 
-func (t *Table) readKeys(ctx context.Context, side tablescan.Client, keys []tablescan.Tuple) (map[tablescan.Tuple]found, error) {
-	query := tablescan.Query{Where: &tablescan.Match{Values: keys}, Abbreviates: true}
+// readSourceKeys is like readKeys for the source. If that has to read all its rows, it obeys the limits of the table's scan.
+func (t *Table) readSourceKeys(ctx context.Context, keys []tablescan.Tuple) (rows map[tablescan.Tuple]found, _ error) {
+	if !t.Source.AvoidsLookups || t.limiter == nil {
+		return t.readKeys(ctx, t.Source, keys, 0)
+	}
+
+	err := t.limiter.read(ctx, 1, func(rowsPerSecond int) (err error) {
+		rows, err = t.readKeys(ctx, t.Source, keys, rowsPerSecond)
+		return err
+	})
+	return rows, err
+}
+
+// readKeys returns what one side has for some keys.
+func (t *Table) readKeys(
+	ctx context.Context, side tablescan.Client, keys []tablescan.Tuple, rowsPerSecond int,
+) (map[tablescan.Tuple]found, error) {
+	query := tablescan.Query{Where: &tablescan.Match{Values: keys}, Abbreviates: true, RowsPerSecond: rowsPerSecond}
 	for _, c := range t.Definition.Columns {
 		query.Columns = append(query.Columns, c.Name)
 	}

@@ -22,9 +22,6 @@ type findings struct {
 	report         api.TableVerification
 	isOnlyForSmall bool
 
-	hasOneReader      bool // whatever the pipeline allows
-	hadSeveralReaders bool // in its last scan
-
 	differing  []tablescan.Tuple // the keys that a repair has to send
 	deletes    int64             // about how many rows a repair would delete
 	namedBytes int

@@ -26,24 +26,20 @@ import (
 // The first ranges are a sample of the table. Those among them in which many rows differ are postponed, since their repairs would
 // be wasted if the table turns out to need a load.
 //
-// One batch of the repaired keys is then rechecked. That notices a target which can't be repaired by keys, as when it takes
-// two of them for one.
+// A sample of the repaired keys is rechecked after the first repairs, and at the end of each round. That notices a target which
+// can't be repaired by keys, as when it takes two keys for the same one.
 
 const (
-	// usualRoundTime is how long ranges are begun with one watch. The source notes only so many keys in a watch.
+	// usualRoundTime is how long a round begins new ranges. Each round has a new watch, since a watch has room for only so many keys.
 	usualRoundTime = time.Minute
 
 	// maxFullReads is how many repairs may read all rows of the source, since a lookup has missed some.
 	maxFullReads = 4
 )
 
-// ErrLarge is the error of [Resync] for a table that is not small.
-var ErrLarge = errLarge
-
 // ResyncOptions limit what a comparison asks of the databases.
 type ResyncOptions struct {
-	Readers        int  // 0: the default of loads
-	RowsPerSecond  int  // 0: there is no limit
+	Limiter        *Limiter
 	IsOnlyForSmall bool // it runs beside others, and fails with ErrLarge for a table that has many rows
 
 	roundTime time.Duration // 0: usualRoundTime
@@ -62,15 +58,15 @@ func giveUp(why string) error { return endError{comparisons.GivenUp, why} }
 // Resync carries out a comparison that the source has begun, and returns how that has to end. After an error, the caller should
 // try again later.
 func Resync(ctx context.Context, p Pipeline, c comparisons.Comparison, options ResyncOptions) (comparisons.Outcome, error) {
-	t := &Table{pipeline: p, key: pipeline.Key{Target: c.Target, Topic: c.Topic}, comparison: c.Generation}
+	t := &Table{pipeline: p, key: pipeline.Key{Target: c.Target, Topic: c.Topic}, comparison: c.Generation, limiter: options.Limiter}
 	defer t.Close()
 
 	r := &resyncing{Table: t, options: options, state: c}
 	return outcomeOf(c, r.run(ctx))
 }
 
-// AwaitAnswer is like [Resync], but returns [ErrLarge] as soon as the sink has accepted the comparison.
-func AwaitAnswer(ctx context.Context, p Pipeline, c comparisons.Comparison) (comparisons.Outcome, error) {
+// AwaitAnswer waits until the sink has accepted or declined a comparison. Unless it is accepted, the outcome says how it has to end.
+func AwaitAnswer(ctx context.Context, p Pipeline, c comparisons.Comparison) (_ comparisons.Outcome, isAccepted bool, _ error) {
 	t := &Table{pipeline: p, key: pipeline.Key{Target: c.Target, Topic: c.Topic}, comparison: c.Generation}
 	defer t.Close()
 
@@ -79,9 +75,10 @@ func AwaitAnswer(ctx context.Context, p Pipeline, c comparisons.Comparison) (com
 		err = t.awaitCheck(ctx)
 	}
 	if err == nil {
-		err = ErrLarge
+		return comparisons.Outcome{}, true, nil
 	}
-	return outcomeOf(c, err)
+	outcome, err := outcomeOf(c, err)
+	return outcome, false, err
 }
 
 // IsAccepted reports whether the sink of a comparison takes part in it.
@@ -104,8 +101,8 @@ func outcomeOf(c comparisons.Comparison, err error) (comparisons.Outcome, error)
 	return comparisons.Outcome{Generation: c.Generation, Result: comparisons.Equal}, err
 }
 
-// IsPassing reports whether an error of [Resync] is likely to end by itself, or by what a user has to do anyway.
-func IsPassing(err error) bool {
+// IsTransient reports whether an error of [Resync] comes from an outage or a pause, and so says nothing about the comparison.
+func IsTransient(err error) bool {
 	kind := connectapi.KindOf(err)
 	return kind == connectapi.NotConnected || kind == connectapi.Transient || errors.Is(err, errHalted)
 }
@@ -121,25 +118,26 @@ type resyncing struct {
 	estimate estimate
 	reporter *Table // a session for the progress within a range; nil until it is needed
 
-	sample    []tablescan.Tuple // of the repaired keys
-	fullReads int
+	sample       []tablescan.Tuple // of the keys that were repaired since the last recheck
+	hasRechecked bool
+	fullReads    int
 }
 
-func (r *resyncing) run(ctx context.Context) error {
+func (r *resyncing) run(ctx context.Context) (err error) {
 	if err := r.openSource(ctx); err != nil {
 		return err
 	}
 	if err := r.awaitAnswer(ctx); err != nil {
 		return err
 	}
-	if err := r.openTarget(ctx); err != nil {
-		return err
-	}
 
-	if err := r.compare(ctx); err != nil {
+	if r.Target.Scanner, err = r.pipeline.OpenTarget(ctx, r.key.Target); err != nil {
 		return err
 	}
-	return r.recheckSample(ctx)
+	if err := r.openInTarget(ctx); err != nil {
+		return err
+	}
+	return r.compare(ctx)
 }
 
 // awaitAnswer returns when the sink has accepted the comparison.
@@ -149,26 +147,6 @@ func (r *resyncing) awaitAnswer(ctx context.Context) error {
 		return nil
 	}
 	return r.awaitCheck(ctx)
-}
-
-// openTarget opens the table in the target, and makes the source replace values as that does.
-func (r *resyncing) openTarget(ctx context.Context) (err error) {
-	if r.Target.Scanner, err = r.pipeline.OpenTarget(ctx, r.key.Target); err != nil {
-		return err
-	}
-
-	opened, err := r.Target.Open(ctx, r.key.Topic, r.Definition)
-	if errors.Is(err, tablescan.ErrChanged) { // the sink may lag behind a schema change
-		if err := r.awaitCheck(ctx); err != nil {
-			return err
-		}
-		opened, err = r.Target.Open(ctx, r.key.Topic, r.Definition)
-	}
-	if err != nil {
-		return inTarget(err)
-	}
-	r.limits, r.targetKnowsRanges = opened.Limits, opened.KnowsRanges
-	return inSource(r.Source.Limit(ctx, r.limits))
 }
 
 // awaitCheck is AwaitBarrier for a table that is open for its resync. It returns an endError if the sink does not compare it.
@@ -185,15 +163,15 @@ func (t *Table) awaitCheck(ctx context.Context) error {
 // firstCheckPatience is how long the first barrier of awaitCheck may take.
 const firstCheckPatience = 30 * time.Second
 
-// isAway reports whether a target takes no records of a table now.
-func isAway(target pipeline.Side, topic string) bool {
+// isUnavailable reports whether a target takes no records of a table now.
+func isUnavailable(target pipeline.Side, topic string) bool {
 	sink := target.Tables[topic]
 	return !target.IsRunning || target.IsUnreachable || sink.State == connectapi.TablePaused || sink.FailedAttempts > 0
 }
 
 // awaitOneCheck returns errBehind if the target has not committed a new barrier in time.
 func (t *Table) awaitOneCheck(ctx context.Context, patience time.Duration) error {
-	if flow, _ := t.pipeline.Observe(); isAway(targetOf(flow, t.key.Target), t.key.Topic) { // each barrier makes other targets commit
+	if flow, _ := t.pipeline.Observe(); isUnavailable(targetOf(flow, t.key.Target), t.key.Topic) { // each barrier makes other targets commit
 		return errHalted
 	}
 	barrier, err := comparisons.Check.Call(ctx, t.Source.Scanner, comparisons.Barrier{Generation: t.comparison, Number: t.nextBarrier()})
@@ -214,7 +192,7 @@ func (t *Table) awaitOneCheck(ctx context.Context, patience time.Duration) error
 			return false, endError{comparisons.Declined, sink.Cause}
 		case sink.Barrier >= barrier.Number:
 			return false, endError{comparisons.Ignored, "the target has declined a comparison"}
-		case isAway(target, t.key.Topic):
+		case isUnavailable(target, t.key.Topic):
 			return false, errHalted
 		case time.Now().After(deadline):
 			return false, errBehind
@@ -227,8 +205,6 @@ func (t *Table) awaitOneCheck(ctx context.Context, patience time.Duration) error
 func (r *resyncing) compare(ctx context.Context) (err error) {
 	r.done = decodeDone(r.state.Done)
 	r.scan, err = r.planScan(ctx, scanOptions{
-		readers:        r.options.Readers,
-		rowsPerSecond:  r.options.RowsPerSecond,
 		done:           r.done,
 		isOnlyForSmall: r.options.IsOnlyForSmall,
 		onRows:         func(rows int64) error { return r.reportRows(ctx, rows) },
@@ -281,6 +257,9 @@ func (r *resyncing) runRounds(ctx context.Context, each func(context.Context, *s
 			}
 			return each(ctx, scanned, differing)
 		})
+		if err == nil {
+			err = r.recheckSample(ctx)
+		}
 		if err != nil || !r.scan.hasRangesLeft() {
 			return err
 		}
@@ -304,21 +283,20 @@ func (r *resyncing) judgeRange(ctx context.Context, scanned *scannedRange, diffe
 
 // repairRange repairs the rows of a range that differ, and notes that it is done.
 func (r *resyncing) repairRange(ctx context.Context, scanned *scannedRange, differing unsettled) error {
-	isFirstRepair := len(r.sample) == 0 && r.scan.rangeRows() > 0
-
 	// The extra rows go first, since a target may take one of their keys for that of a missing row, as when only the case differs.
-	for _, isExtra := range []bool{true, false} {
-		if isExtra && differing.extra == 0 || !isExtra && differing.others == 0 {
-			continue
+	if differing.extra > 0 {
+		if err := forBatches(scanned, suspect.isExtra, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
+			return err
 		}
-		err := forBatches(scanned, func(s suspect) bool { return (s.sourceRows == 0) == isExtra },
-			func(suspects []suspect) error { return r.repair(ctx, suspects, !isExtra) })
-		if err != nil {
+	}
+	if differing.others > 0 {
+		if err := forBatches(scanned, suspect.isInSource, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
 			return err
 		}
 	}
 
-	if isFirstRepair { // a later attempt skips the range, and may have nothing to recheck
+	// A later attempt skips the ranges that are done. So no range counts as done before some repairs are known to work.
+	if !r.hasRechecked {
 		if err := r.recheckSample(ctx); err != nil {
 			return err
 		}
@@ -377,9 +355,14 @@ func forBatches(scanned *scannedRange, isWanted func(suspect) bool, each func([]
 	return each(batch)
 }
 
+// isExtra reports whether only the scan of the target has found the key.
+func (s suspect) isExtra() bool { return s.sourceRows == 0 }
+
+func (s suspect) isInSource() bool { return !s.isExtra() }
+
 // unsettled counts the suspects of a range that no change has settled.
 type unsettled struct {
-	extra  int64 // that the source's scan has not found
+	extra  int64 // rows that only the target has
 	others int64
 }
 
@@ -393,7 +376,7 @@ func (r *resyncing) countUnsettled(ctx context.Context, scanned *scannedRange) (
 
 		suspects, err := r.withoutSettled(ctx, suspects)
 		for _, s := range suspects {
-			if s.sourceRows == 0 {
+			if s.isExtra() {
 				count.extra++
 			} else {
 				count.others++
@@ -427,43 +410,57 @@ func keysOf(suspects []suspect) []tablescan.Tuple {
 	return keys
 }
 
-// repair has some rows sent again. If the source's scan has found them, it does not believe a lookup that misses one, since a
-// database may compare a key in a way that does. It reads all rows for such keys.
-func (r *resyncing) repair(ctx context.Context, suspects []suspect, wereFound bool) error {
-	suspects, err := r.withoutSettled(ctx, suspects) // on a busy table, they would fill the sample
+// repair has the rows of some suspects sent again. Either all of them are extra, or none is.
+//
+// A database may compare a key in a way that makes a lookup miss its row. So if the source's scan has found a row and the lookup
+// does not, the row is not deleted. The source reads all its rows for such keys instead.
+func (r *resyncing) repair(ctx context.Context, suspects []suspect) error {
+	suspects, err := r.withoutSettled(ctx, suspects) // on a busy table, settled keys would fill the sample
 	if err != nil || len(suspects) == 0 {
 		return err
 	}
 
-	request := comparisons.Keys{Generation: r.comparison, Keys: keysOf(suspects), Existing: wereFound}
-	r.sample = append(r.sample, request.Keys[:min(len(request.Keys), r.batchSize()-len(r.sample))]...)
-	for _, avoidsLookups := range []bool{false, true} {
-		if avoidsLookups {
-			if r.fullReads++; r.fullReads > maxFullReads {
-				break
-			}
-		}
+	keys, wereFound := keysOf(suspects), suspects[0].isInSource()
+	r.sample = append(r.sample, keys[:min(len(keys), r.batchSize()-len(r.sample))]...)
+	if keys, err = r.sendRepair(ctx, comparisons.Keys{Keys: keys, Existing: wereFound}); err != nil || len(keys) == 0 {
+		return err
+	}
 
-		request.AvoidsLookups, request.Existing = avoidsLookups, wereFound && !avoidsLookups
-		left, err := comparisons.Repair.Call(ctx, r.Source.Scanner, request)
-		if err != nil || len(left.Indexes) == 0 {
-			return inSource(err)
+	r.Source.AvoidsLookups, r.Target.AvoidsLookups = wereFound, wereFound
+	if r.fullReads++; r.fullReads <= maxFullReads {
+		if keys, err = r.sendRepair(ctx, comparisons.Keys{Keys: keys, AvoidsLookups: true}); err != nil || len(keys) == 0 {
+			return err
 		}
-
-		var keys []tablescan.Tuple
-		for _, i := range left.Indexes {
-			if i < 0 || i >= len(request.Keys) {
-				return fmt.Errorf("the plugin has named key %d of %d", i, len(request.Keys))
-			}
-			keys = append(keys, request.Keys[i])
-		}
-		request.Keys, r.Source.AvoidsLookups, r.Target.AvoidsLookups = keys, wereFound, wereFound
 	}
 	return giveUp("some of its rows can't be repaired by their keys")
 }
 
-// recheckSample gives the comparison up if a repair has had no effect. A key that keeps changing is settled by now.
+// sendRepair makes a request within the limits of the scan, and returns the keys that the source could not repair.
+func (r *resyncing) sendRepair(ctx context.Context, request comparisons.Keys) (left []tablescan.Tuple, _ error) {
+	var response comparisons.Indexes
+	err := r.scan.limited(ctx, func(rowsPerSecond int) (err error) {
+		request.Generation, request.RowsPerSecond = r.comparison, rowsPerSecond
+		response, err = comparisons.Repair.Call(ctx, r.Source.Scanner, request)
+		return err
+	})
+	if err != nil {
+		return nil, inSource(err)
+	}
+
+	for _, i := range response.Indexes {
+		if i < 0 || i >= len(request.Keys) {
+			return nil, fmt.Errorf("the plugin has named key %d of %d", i, len(request.Keys))
+		}
+		left = append(left, request.Keys[i])
+	}
+	return left, nil
+}
+
+// recheckSample gives the comparison up if a repair has had no effect, and empties the sample. A key that keeps changing is
+// settled by now.
 func (r *resyncing) recheckSample(ctx context.Context) error {
+	defer func() { r.sample, r.hasRechecked = nil, r.hasRechecked || len(r.sample) > 0 }()
+
 	differs := false
 	if err := r.recheck(ctx, r.sample, nil, func(d difference) { differs = differs || !d.isUndecided }); err != nil {
 		return err

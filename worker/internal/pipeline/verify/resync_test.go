@@ -29,14 +29,15 @@ type compared struct {
 	fullReads    int
 	notesToAKill int // the source is killed at that note, unless it is 0
 
-	ignoresRepairs bool // the target
+	repairRates []int
+	ignoredFrom int // the target ignores the repairs after so many, unless it is negative
 }
 
 var errKilled = errors.New("the source's task was killed")
 
 func newCompared(rows int) *compared {
 	stored := comparisons.Comparison{Topic: testKey.Topic, Target: testKey.Target, Generation: 7, ExpectedRows: int64(rows)}
-	return &compared{fake: newNumberedFake(rows, denseKey), stored: stored}
+	return &compared{fake: newNumberedFake(rows, denseKey), stored: stored, ignoredFrom: -1}
 }
 
 // damage changes the target's rows for whose ids a function reports true, and returns their number.
@@ -49,7 +50,7 @@ func (c *compared) damage(isDamaged func(id int) bool) (count int) {
 	return count
 }
 
-var testOptions = ResyncOptions{Readers: testReaders, RowsPerSecond: testRate}
+func testOptions() ResyncOptions { return ResyncOptions{Limiter: NewLimiter(testReaders, testRate)} }
 
 func (c *compared) expectResult(t *testing.T, options ResyncOptions, want comparisons.Result) {
 	t.Helper()
@@ -115,13 +116,14 @@ func handleLocked[Args, Result any](c *compared, r calls.Router, m calls.Method[
 }
 
 func (c *compared) repair(r comparisons.Keys, isSettled func(tablescan.Tuple) bool) (left comparisons.Indexes) {
+	c.repairRates = append(c.repairRates, r.RowsPerSecond)
 	if r.AvoidsLookups {
 		c.fullReads++
 	}
 	for i, key := range r.Keys {
 		id := string(key.Texts()[0])
 		switch value, exists := c.source[id]; {
-		case isSettled(key), c.ignoresRepairs:
+		case isSettled(key), c.repaired == c.ignoredFrom:
 		case exists && c.hasBrokenLookups && !r.AvoidsLookups:
 			left.Indexes = append(left.Indexes, i)
 		case exists:
@@ -140,7 +142,7 @@ func TestAComparisonReadsEachRowOnceAndShowsItsProgress(t *testing.T) {
 	differing := c.damage(func(id int) bool { return id%10 == 0 }) + 2
 	c.target["-5"], c.target["9999"] = "a", "a"
 
-	c.expectResult(t, testOptions, comparisons.Equal)
+	c.expectResult(t, testOptions(), comparisons.Equal)
 
 	if c.sourceReads != rows || c.targetReads != rows+2 || c.repaired != differing {
 		t.Errorf("%d and %d rows were read, and %d repaired", c.sourceReads, c.targetReads, c.repaired)
@@ -158,12 +160,38 @@ func TestAComparisonReadsEachRowOnceAndShowsItsProgress(t *testing.T) {
 func TestARangeIsNotDoneIfItsRepairsHaveHadNoEffect(t *testing.T) {
 	c := newCompared(4000)
 	c.damage(func(id int) bool { return id%10 == 0 })
-	c.ignoresRepairs = true
+	c.ignoredFrom = 0
 
-	c.expectResult(t, testOptions, comparisons.GivenUp)
+	c.expectResult(t, testOptions(), comparisons.GivenUp)
 
 	if c.stored.Done != "" {
 		t.Errorf("a later attempt would skip %s", c.stored.Done)
+	}
+}
+
+func TestRepairsWithoutEffectAreNoticedAfterTheFirstRange(t *testing.T) {
+	for name, roundTime := range map[string]time.Duration{"one round": 0, "many rounds": time.Nanosecond} {
+		t.Run(name, func(t *testing.T) {
+			c := newCompared(4000)
+			c.ignoredFrom = c.damage(func(id int) bool { return id%10 == 0 }) - 1
+			options := testOptions()
+			options.roundTime = roundTime
+
+			c.expectResult(t, options, comparisons.GivenUp)
+		})
+	}
+}
+
+//tier:slowrace It compares many rows.
+func TestAComparisonRepairsMoreRowsThanVerifyWould(t *testing.T) {
+	c := newCompared(6 * maxDifferences)
+	c.definition = definition // the fake is slow with ranges
+	differing := c.damage(func(id int) bool { return id%100 < 17 })
+
+	c.expectResult(t, ResyncOptions{Limiter: NewLimiter(0, 0)}, comparisons.Equal)
+
+	if differing <= maxDifferences || c.repaired != differing || c.loads > 0 {
+		t.Errorf("%d of %d rows were repaired, with %d loads", c.repaired, differing, c.loads)
 	}
 }
 
@@ -173,13 +201,13 @@ func TestAComparisonResumesWithTheRangesThatAreNotDone(t *testing.T) {
 		c := newCompared(rows)
 		differing := c.damage(func(id int) bool { return id%50 == 0 })
 		c.notesToAKill = notes
-		if _, err := Resync(t.Context(), c, c.stored, testOptions); !errors.Is(err, errKilled) {
+		if _, err := Resync(t.Context(), c, c.stored, testOptions()); !errors.Is(err, errKilled) {
 			t.Fatalf("the first attempt has ended with %v", err)
 		}
 		doneRows := int(c.stored.Rows)
 		c.sourceReads, c.targetReads = 0, 0
 
-		c.expectResult(t, testOptions, comparisons.Equal)
+		c.expectResult(t, testOptions(), comparisons.Equal)
 
 		if doneRows == 0 || c.sourceReads != rows-doneRows || c.targetReads != rows-doneRows {
 			t.Errorf("after %d rows were done, %d and %d were read", doneRows, c.sourceReads, c.targetReads)
@@ -203,7 +231,7 @@ func TestAComparisonBeginsAgainIfItCannotResume(t *testing.T) {
 			c.target["3"], c.stored.Rows = "b", rows/2
 			prepare(c)
 
-			c.expectResult(t, testOptions, comparisons.Equal)
+			c.expectResult(t, testOptions(), comparisons.Equal)
 
 			if c.sourceReads != rows || c.stored.Rows != rows {
 				t.Errorf("%d rows were read, and %d counted", c.sourceReads, c.stored.Rows)
@@ -238,7 +266,7 @@ func TestManyDifferencesLeadToALoadEarlyAndWithoutRepairs(t *testing.T) {
 			p := newCompared(c.rows)
 			p.damage(c.isDamaged)
 
-			p.expectResult(t, testOptions, comparisons.GivenUp)
+			p.expectResult(t, testOptions(), comparisons.GivenUp)
 
 			if p.sourceReads > c.maxReads || p.repaired > fewDifferences {
 				t.Errorf("%d rows were read, and %d repaired", p.sourceReads, p.repaired)
@@ -251,7 +279,7 @@ func TestADamagedLastHalfShowsEarly(t *testing.T) {
 	c := newCompared(10_000)
 	c.damage(func(id int) bool { return id > 5000 })
 
-	c.expectResult(t, testOptions, comparisons.GivenUp)
+	c.expectResult(t, testOptions(), comparisons.GivenUp)
 
 	if c.sourceReads > 2500 {
 		t.Errorf("%d rows were read", c.sourceReads)
@@ -274,7 +302,7 @@ func TestDifferencesInOnePlaceAreRepaired(t *testing.T) {
 			c := newCompared(rows)
 			differing := prepare(c)
 
-			c.expectResult(t, testOptions, comparisons.Equal)
+			c.expectResult(t, testOptions(), comparisons.Equal)
 
 			if c.repaired != differing || c.sourceReads > rows+3*testPieceRows || c.stored.Rows != rows {
 				t.Errorf("%d rows were read, %d counted and %d repaired", c.sourceReads, c.stored.Rows, c.repaired)
@@ -292,7 +320,7 @@ func TestEachRoundOfAComparisonHasItsOwnWatch(t *testing.T) {
 			c.source[id], c.changes = strconv.Itoa(len(c.changes)), append(c.changes, id)
 		}
 	}
-	options := testOptions
+	options := testOptions()
 	options.roundTime = time.Nanosecond
 
 	outcome, err := Resync(t.Context(), c, c.stored, options)
@@ -309,7 +337,7 @@ func TestATableInOneRangeShowsItsRowsMeanwhile(t *testing.T) {
 	c := newCompared(1000)
 	c.definition = definition
 
-	c.expectResult(t, testOptions, comparisons.Equal)
+	c.expectResult(t, testOptions(), comparisons.Equal)
 
 	want := []comparisons.Progress{{Rows: testRate}, {Rows: 2 * testRate}, {Rows: 3 * testRate}, {Rows: 1000}}
 	if !slices.Equal(c.notes, want) {
@@ -322,9 +350,12 @@ func TestASourceIsNotReadWholeForEachRange(t *testing.T) {
 	c.damage(func(id int) bool { return id%100 == 0 })
 	c.hasBrokenLookups = true
 
-	c.expectResult(t, testOptions, comparisons.GivenUp)
+	c.expectResult(t, testOptions(), comparisons.GivenUp)
 
 	if c.fullReads != maxFullReads {
 		t.Errorf("the source was read whole %d times", c.fullReads)
+	}
+	if rates := slices.Compact(c.repairRates); !slices.Equal(rates, []int{testRate / testReaders}) || c.unlimitedFullReads > 0 {
+		t.Errorf("the repairs had the rates %v, and %d rechecks had none", rates, c.unlimitedFullReads)
 	}
 }

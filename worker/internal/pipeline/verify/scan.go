@@ -1,39 +1,26 @@
 package verify
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
-	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// maxReaders bounds the memory of the ranges that are compared at once.
-const maxReaders = 32
-
 // scanOptions say how a table is read.
 type scanOptions struct {
-	readers        int                // 0: as many as a load has on one worker
-	rowsPerSecond  int                // of all readers of the source together; 0: there is no limit
 	done           tablestream.Values // the keys that may be left out
-	isOnlyForSmall bool               // the scan fails for a table with more than maxSmallRows
+	isOnlyForSmall bool               // the scan fails for a table with more than MaxSmallRows
 
-	// onRows may be nil. While a table is read as one range, it gets the number of the source's rows so far after each piece's
-	// worth of them. It must not use the table's sessions.
+	// onRows reports the progress of a table that is read as one range, and may be nil. It is called from time to time with the
+	// number of rows that were read in the source. It must not use the table's sessions.
 	onRows func(rows int64) error
-}
-
-// readerCount returns a number that leaves each reader at least one row a second.
-func (o scanOptions) readerCount() int {
-	usual := min(max(runtime.NumCPU(), 2), 4)
-	return min(cmp.Or(o.readers, usual), cmp.Or(o.rowsPerSecond, maxReaders), maxReaders)
 }
 
 // scannedRange has the digests of both sides in a range.
@@ -43,7 +30,18 @@ type scannedRange struct {
 	exceptions     []tablescan.Exception
 }
 
-// rows returns those of the side that has more.
+func newScannedRange(keys tablescan.Range) *scannedRange {
+	r := &scannedRange{keys: keys}
+	r.source, r.target = newDigests()
+	return r
+}
+
+func (r *scannedRange) close() {
+	r.source.close()
+	r.target.close()
+}
+
+// rows returns the number of rows of the side that has more.
 func (r *scannedRange) rows() int64 { return max(r.source.rows, r.target.rows) }
 
 // rangeScan reads the digests of a table. It takes the first of three ways that the table and both plugins allow:
@@ -55,21 +53,21 @@ type rangeScan struct {
 	scanOptions
 	table *Table
 
-	readers []*Table // with sessions of their own, unless there is only the table itself
-	cutter  *cutter  // nil in the third way
+	readers     []*Table     // they have sessions of their own; without any, the table reads
+	readerCount atomic.Int32 // of those that read now
+	cutter      *cutter      // nil in the third way
 
 	piecesPerRange int64 // 0 unless it takes the first way
 }
 
-// planScan decides how a table is read, and opens the sessions for that. The caller closes the scan.
+// planScan decides how a table is read. The caller closes the scan.
 func (t *Table) planScan(ctx context.Context, o scanOptions) (*rangeScan, error) {
-	s := &rangeScan{scanOptions: o, table: t, readers: []*Table{t}}
+	s := &rangeScan{scanOptions: o, table: t}
 	if o.isOnlyForSmall || !t.sourceKnowsRanges || !tablescan.CanHaveRanges(t.Definition) {
 		return s, nil
 	}
 
-	readers := o.readerCount()
-	pieceRows := tablescan.ChunkRows(o.rowsPerSecond / readers)
+	pieceRows := tablescan.ChunkRows(t.limiter.rowsPerSecond / t.limiter.readers)
 	c, lowest, err := newCutter(ctx, t, pieceRows)
 	if c == nil {
 		return s, err
@@ -94,7 +92,6 @@ func (t *Table) planScan(ctx context.Context, o scanOptions) (*rangeScan, error)
 	default:
 		c.resume(o.done)
 	}
-	s.openReaders(ctx, readers)
 	return s, nil
 }
 
@@ -107,69 +104,6 @@ func (s *rangeScan) rangeRows() int64 {
 	return s.piecesPerRange * int64(s.cutter.pieceRows)
 }
 
-// openReaders leaves the table's own sessions free for the ranges that are done. If a server limits its connections, the scan goes
-// on with those that it has got. Any other error shows when they are used.
-func (s *rangeScan) openReaders(ctx context.Context, count int) {
-	var opened []*Table
-	if s.piecesPerRange == 0 { // nothing is done before all is read
-		opened = s.readers
-	}
-
-	for count > 1 && len(opened) < count {
-		reader, err := s.table.openSibling(ctx)
-		if err != nil {
-			break
-		}
-		if s.piecesPerRange > 0 && reader.addTarget(ctx) != nil {
-			reader.Close()
-			break
-		}
-		opened = append(opened, reader)
-	}
-	if len(opened) > 0 {
-		s.readers = opened
-	}
-}
-
-// openSibling returns another session with the source, which makes the same texts. The caller closes it.
-func (t *Table) openSibling(ctx context.Context) (*Table, error) {
-	other := &Table{pipeline: t.pipeline, key: t.key}
-	err := other.openSource(ctx)
-	if err == nil && !isSameDefinition(t.Definition, other.Definition) {
-		err = tablescan.ErrChanged
-	}
-	if err == nil {
-		err = inSource(other.Source.Limit(ctx, t.limits))
-	}
-	if err != nil {
-		other.Close()
-		return nil, err
-	}
-	return other, nil
-}
-
-func isSameDefinition(a, b *tablestream.Definition) bool {
-	first, firstErr := json.Marshal(a)
-	second, secondErr := json.Marshal(b)
-	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
-}
-
-// addTarget adds a session with the target to a sibling.
-func (t *Table) addTarget(ctx context.Context) (err error) {
-	if t.Target.Scanner, err = t.pipeline.OpenTarget(ctx, t.key.Target); err == nil {
-		_, err = t.Target.OpenTarget(ctx, t.key.Topic, t.Definition)
-	}
-	return err
-}
-
-func (s *rangeScan) close() {
-	for _, reader := range s.readers {
-		if reader != s.table {
-			reader.Close()
-		}
-	}
-}
-
 // run calls each for one range at a time, whose digests are valid during the call. each may use the table's sessions.
 func (s *rangeScan) run(ctx context.Context, each func(*scannedRange) error) error {
 	return s.runWhile(ctx, func() bool { return true }, each)
@@ -180,14 +114,9 @@ func (s *rangeScan) hasRangesLeft() bool { return s.piecesPerRange > 0 && !s.cut
 
 // runWhile is like run, but each reader stops after a range unless goesOn reports true.
 func (s *rangeScan) runWhile(ctx context.Context, goesOn func() bool, each func(*scannedRange) error) error {
+	s.openReaders(ctx)
 	if s.piecesPerRange == 0 {
-		pieces := once([]tablescan.Range{tablescan.AllRows()})
-		if s.cutter != nil {
-			pieces = func(ctx context.Context, source tablescan.Client) ([]tablescan.Range, error) {
-				return s.cutter.next(ctx, source, 1)
-			}
-		}
-		return s.scanRange(ctx, rangeWork{tablescan.AllRows(), pieces, s.readers}, each)
+		return s.scanWhole(ctx, each)
 	}
 
 	var turn sync.Mutex
@@ -201,91 +130,140 @@ func (s *rangeScan) runWhile(ctx context.Context, goesOn func() bool, each func(
 		return failure
 	}
 
-	reading, ctx := errgroup.WithContext(ctx)
-	for _, reader := range s.readers {
-		reading.Go(func() error {
-			for {
-				pieces, err := s.cutter.next(ctx, reader.Source, s.piecesPerRange)
-				if len(pieces) == 0 {
-					return err
-				}
-
-				keys := tablescan.Range{pieces[0][0], pieces[len(pieces)-1][1]}
-				if err := s.scanRange(ctx, rangeWork{keys, once(pieces), []*Table{reader}}, inTurn); err != nil || !goesOn() {
-					return err
-				}
+	return s.withReaders(ctx, func(ctx context.Context, reader *Table) error {
+		for {
+			if hasRead, err := s.scanNextRange(ctx, reader, inTurn); !hasRead || err != nil || !goesOn() {
+				return err
 			}
-		})
-	}
-	return reading.Wait()
-}
-
-// rangeWork is a range with its readers. All of them read the source, and the first also reads the target.
-type rangeWork struct {
-	keys    tablescan.Range
-	pieces  piecesFunc
-	readers []*Table
-}
-
-// piecesFunc returns the pieces that a reader scans next, or none at the end of its range.
-type piecesFunc func(context.Context, tablescan.Client) ([]tablescan.Range, error)
-
-// once returns the function that gives some pieces to a single reader.
-func once(pieces []tablescan.Range) piecesFunc {
-	return func(context.Context, tablescan.Client) (next []tablescan.Range, _ error) {
-		next, pieces = pieces, nil
-		return next, nil
-	}
-}
-
-// scanRange reads both sides of a range at the same time, and passes their digests on.
-func (s *rangeScan) scanRange(ctx context.Context, w rangeWork, each func(*scannedRange) error) error {
-	r := &scannedRange{keys: w.keys}
-	r.source, r.target = newDigests()
-	defer r.source.close()
-	defer r.target.close()
-
-	var mu sync.Mutex // for the source's digests and exceptions
-	addToSource, addToTarget := r.source.add, r.target.add
-	scans, ctx := errgroup.WithContext(ctx)
-	if s.isOnlyForSmall {
-		addToSource, addToTarget = failIfLarge(r.source.add), failIfLarge(r.target.add)
-		scans.SetLimit(1) // a lake may need much memory before the first row of a large table
-	} else if s.onRows != nil && s.piecesPerRange == 0 {
-		addToSource = s.countingRows(r.source)
-	}
-
-	for _, reader := range w.readers {
-		scans.Go(func() error {
-			exceptions, err := s.scanSource(ctx, reader.Source, w.pieces, func(key []byte, hash uint64) error {
-				mu.Lock()
-				defer mu.Unlock()
-				return addToSource(key, hash)
-			})
-
-			mu.Lock()
-			defer mu.Unlock()
-			r.exceptions = addExceptions(r.exceptions, exceptions)
-			return err
-		})
-	}
-	scans.Go(func() error {
-		if err := ctx.Err(); err != nil {
-			return err
 		}
-		_, err := w.readers[0].Target.DigestsIn(ctx, w.keys, 0, addToTarget)
-		return inTarget(err)
 	})
+}
 
-	if err := scans.Wait(); err != nil {
+// scanNextRange reads both sides of a range, and passes their digests on. It reports false if no range is left.
+func (s *rangeScan) scanNextRange(ctx context.Context, reader *Table, each func(*scannedRange) error) (hasRead bool, _ error) {
+	pieces, err := s.cutter.next(ctx, reader.Source, s.piecesPerRange)
+	if len(pieces) == 0 {
+		return false, s.giveBackIfRefused(err)
+	}
+
+	r := newScannedRange(tablescan.Range{pieces[0][0], pieces[len(pieces)-1][1]})
+	defer r.close()
+	err = s.scanSides(ctx, r, reader, func(ctx context.Context) error {
+		for _, piece := range pieces {
+			exceptions, err := s.scanPiece(ctx, reader, piece, r.source.add)
+			if err != nil {
+				return err
+			}
+			r.exceptions = addExceptions(r.exceptions, exceptions)
+		}
+		return nil
+	})
+	if err != nil {
+		return false, s.giveBackIfRefused(err, r.keys)
+	}
+	return true, each(r)
+}
+
+// scanWhole reads a table that is one range, and passes its digests on.
+func (s *rangeScan) scanWhole(ctx context.Context, each func(*scannedRange) error) error {
+	r := newScannedRange(tablescan.AllRows())
+	defer r.close()
+
+	add := r.source.add
+	if s.isOnlyForSmall {
+		add = failIfLarge(add)
+	} else if s.onRows != nil {
+		add = s.countingRows(r.source)
+	}
+
+	err := s.scanSides(ctx, r, s.table, func(ctx context.Context) (err error) {
+		if s.cutter == nil {
+			r.exceptions, err = s.scanPiece(ctx, s.table, r.keys, add)
+		} else {
+			r.exceptions, err = s.scanAllPieces(ctx, add)
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	return each(r)
 }
 
+// scanAllPieces reads the source with all readers. It calls add for one row at a time.
+func (s *rangeScan) scanAllPieces(ctx context.Context, add func([]byte, uint64) error) (all []tablescan.Exception, _ error) {
+	var mu sync.Mutex // for add and all
+	err := s.withReaders(ctx, func(ctx context.Context, reader *Table) error {
+		for {
+			pieces, err := s.cutter.next(ctx, reader.Source, 1)
+			if len(pieces) == 0 {
+				return s.giveBackIfRefused(err)
+			}
+
+			hasAdded := false
+			exceptions, err := s.scanPiece(ctx, reader, pieces[0], func(key []byte, hash uint64) error {
+				mu.Lock()
+				defer mu.Unlock()
+				hasAdded = true
+				return add(key, hash)
+			})
+			if err != nil && hasAdded { // another reader would add those rows again
+				return err
+			} else if err != nil {
+				return s.giveBackIfRefused(err, pieces[0])
+			}
+
+			mu.Lock()
+			all = addExceptions(all, exceptions)
+			mu.Unlock()
+		}
+	})
+	return all, err
+}
+
+// giveBackIfRefused returns a refusedError if a reader has had no connection, and then leaves its keys to the other readers.
+func (s *rangeScan) giveBackIfRefused(err error, keys ...tablescan.Range) error {
+	if err == nil || connectapi.KindOf(err) != connectapi.NotConnected {
+		return err
+	}
+	s.cutter.giveBack(keys...)
+	return refusedError{err}
+}
+
+// scanSides calls scanSource, and meanwhile adds the digests of a reader's target to a range.
+func (s *rangeScan) scanSides(ctx context.Context, r *scannedRange, reader *Table, scanSource func(context.Context) error) error {
+	addToTarget := r.target.add
+	scans, ctx := errgroup.WithContext(ctx)
+	if s.isOnlyForSmall {
+		addToTarget = failIfLarge(addToTarget)
+		scans.SetLimit(1) // a lake may need much memory before the first row of a large table
+	}
+
+	scans.Go(func() error { return scanSource(ctx) })
+	scans.Go(func() error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		_, err := reader.Target.DigestsIn(ctx, r.keys, 0, addToTarget)
+		return inTarget(err)
+	})
+	return scans.Wait()
+}
+
+// scanPiece reads some keys in a reader's source.
+func (s *rangeScan) scanPiece(
+	ctx context.Context, reader *Table, piece tablescan.Range, add func([]byte, uint64) error,
+) (exceptions []tablescan.Exception, _ error) {
+	err := s.limited(ctx, func(rowsPerSecond int) (err error) {
+		exceptions, err = reader.Source.DigestsIn(ctx, piece, rowsPerSecond, add)
+		return err
+	})
+	return exceptions, inSource(err)
+}
+
 // countingRows returns a function that adds digests, and calls onRows when that is due.
 func (s *rangeScan) countingRows(d *digests) func([]byte, uint64) error {
-	step := int64(tablescan.ChunkRows(s.rowsPerSecond))
+	step := int64(tablescan.ChunkRows(s.table.limiter.rowsPerSecond))
 	due := step
 	return func(key []byte, hash uint64) error {
 		if err := d.add(key, hash); err != nil || d.rows < due {
@@ -296,27 +274,7 @@ func (s *rangeScan) countingRows(d *digests) func([]byte, uint64) error {
 	}
 }
 
-// scanSource reads pieces until there are none left, at one reader's share of the rate.
-func (s *rangeScan) scanSource(
-	ctx context.Context, source tablescan.Client, next piecesFunc, add func([]byte, uint64) error,
-) (all []tablescan.Exception, _ error) {
-	for {
-		pieces, err := next(ctx, source)
-		if len(pieces) == 0 {
-			return all, err
-		}
-
-		for _, piece := range pieces {
-			exceptions, err := source.DigestsIn(ctx, piece, s.rowsPerSecond/len(s.readers), add)
-			if err != nil {
-				return nil, inSource(err)
-			}
-			all = addExceptions(all, exceptions)
-		}
-	}
-}
-
-// addExceptions adds those of further rows.
+// addExceptions returns the exceptions of some rows together with those of further rows.
 func addExceptions(all, more []tablescan.Exception) []tablescan.Exception {
 	earlier := len(all)
 	for _, e := range more {

@@ -1,16 +1,23 @@
 package verify
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -206,6 +213,123 @@ func TestAScanGoesOnWithTheConnectionsThatItGets(t *testing.T) {
 			t.Errorf("%d of %d sessions were opened, %d are open, and the report is %+v", p.opened.Load(), slots, len(p.slots), report)
 		}
 	}
+}
+
+// slowSource stands between the sessions and their source. Each read of digests takes a connection for a second.
+type slowSource struct {
+	connections int // 0: there is no limit
+	isDown      atomic.Bool
+
+	mu                     sync.Mutex
+	reads, rate            int // now
+	mostReads, highestRate int
+	refused                int
+}
+
+// slowPipeline is a pipeline whose sessions go through a slowSource.
+type slowPipeline struct {
+	Pipeline
+	*slowSource
+}
+
+func (p slowPipeline) OpenSource(ctx context.Context) (connectapi.Scanner, error) {
+	session, err := p.Pipeline.OpenSource(ctx)
+	return slowSession{session, p.slowSource}, err
+}
+
+type slowSession struct {
+	connectapi.Scanner
+	*slowSource
+}
+
+func (s slowSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
+	var r tablescan.Request
+	if json.Unmarshal(request, &r) == nil && r.Op == tablescan.OpDigests {
+		if !s.connect(r.RowsPerSecond) {
+			return nil, connectapi.NotConnectedError(errors.New("too many connections"))
+		}
+		time.Sleep(time.Second)
+		s.disconnect(r.RowsPerSecond)
+	}
+	return s.Scanner.Scan(ctx, request, send)
+}
+
+func (s *slowSource) connect(rate int) (isAllowed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isDown.Load() || s.connections > 0 && s.reads == s.connections {
+		s.refused++
+		return false
+	}
+
+	s.reads, s.rate = s.reads+1, s.rate+rate
+	s.mostReads, s.highestRate = max(s.mostReads, s.reads), max(s.highestRate, s.rate)
+	return true
+}
+
+func (s *slowSource) disconnect(rate int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reads, s.rate = s.reads-1, s.rate-rate
+}
+
+func TestARefusedReaderLeavesItsKeysToTheOthers(t *testing.T) {
+	for _, targetRangeRows := range []int64{0, 1} {
+		for connections := 1; connections <= testReaders; connections++ {
+			synctest.Test(t, func(t *testing.T) {
+				f, source := newNumberedFake(1000, denseKey), &slowSource{connections: connections}
+				f.target["500"], f.targetRangeRows = "b", targetRangeRows
+
+				report := Run(t.Context(), slowPipeline{f, source}, testKey, api.VerifyRequest{RowsPerSecond: testRate})
+
+				if report.Changed != 1 || report.SourceRows != 1000 || report.TargetRows != 1000 || f.sourceReads != 1000 {
+					t.Errorf("with %d connections, %d rows were read, and the report is %+v", connections, f.sourceReads, report)
+				}
+				if source.mostReads != connections || source.refused != testReaders-connections {
+					t.Errorf("with %d connections, %d were used and %d refused", connections, source.mostReads, source.refused)
+				}
+			})
+		}
+	}
+}
+
+func TestAComparisonHasAllItsReadersAgainAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, source := newCompared(1000), &slowSource{}
+		source.isDown.Store(true)
+		if _, err := Resync(t.Context(), slowPipeline{c, source}, c.stored, testOptions()); !IsTransient(err) {
+			t.Fatalf("during the outage, the error is %v", err)
+		}
+		source.isDown.Store(false)
+
+		outcome, err := Resync(t.Context(), slowPipeline{c, source}, c.stored, testOptions())
+
+		if err != nil || outcome.Result != comparisons.Equal || source.mostReads != testReaders {
+			t.Errorf("with %d readers, the outcome is %+v, and the error %v", source.mostReads, outcome, err)
+		}
+	})
+}
+
+func TestComparisonsObeyTheirLimitsTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, options := &slowSource{}, testOptions()
+		tables := []*compared{newCompared(1000), newCompared(1000), newCompared(1000)}
+		tables[1].targetRangeRows, tables[2].definition = 0, definition // each is read in another way
+
+		var running sync.WaitGroup
+		for _, c := range tables {
+			running.Go(func() {
+				if _, err := Resync(t.Context(), slowPipeline{c, source}, c.stored, options); err != nil || c.sourceReads != 1000 {
+					t.Errorf("%d rows were read, with the error %v", c.sourceReads, err)
+				}
+			})
+		}
+		running.Wait()
+
+		if source.mostReads != testReaders || source.highestRate != testRate {
+			t.Errorf("the source had up to %d readers, and %d rows a second", source.mostReads, source.highestRate)
+		}
+	})
 }
 
 func TestExceptionsOfRangesAreAdded(t *testing.T) {

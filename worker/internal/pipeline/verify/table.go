@@ -40,6 +40,7 @@ type Table struct {
 	pipeline Pipeline
 	key      pipeline.Key
 	limits   []table.Limits
+	limiter  *Limiter // it is set before the table is scanned
 
 	sourceKnowsRanges, targetKnowsRanges bool
 
@@ -65,7 +66,11 @@ func (t *Table) open(ctx context.Context) (err error) {
 	if err := t.openSource(ctx); err != nil {
 		return err
 	}
+	return t.openInTarget(ctx)
+}
 
+// openInTarget opens the table in the session with the target, and makes the source replace values as the target does.
+func (t *Table) openInTarget(ctx context.Context) error {
 	opened, err := t.Target.Open(ctx, t.key.Topic, t.Definition)
 	flow, _ := t.pipeline.Observe()
 	isReported := targetOf(flow, t.key.Target).Tables[t.key.Topic].State == connectapi.TableStreaming

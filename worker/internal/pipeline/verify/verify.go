@@ -52,16 +52,15 @@ type verification struct {
 	reasonForAll string
 
 	isForCascade   bool // it does not wait for cascades
-	isOnlyForSmall bool // it fails for a table with more than maxSmallRows
+	isOnlyForSmall bool // it fails for a table with more than MaxSmallRows
 	followsBarrier bool // another table has passed a barrier since the user has asked
 }
 
 // attempt verifies the table, and repairs its rows. It starts again if the table is altered in place meanwhile.
 func (v verification) attempt(ctx context.Context) (report api.TableVerification, needsResync bool) {
 	const attempts = 3
-	hasOneReader := false
 	for attempt := 1; ; attempt++ {
-		f := &findings{isOnlyForSmall: v.isOnlyForSmall, hasOneReader: hasOneReader}
+		f := &findings{isOnlyForSmall: v.isOnlyForSmall}
 		err := v.whileStreaming(ctx, func(ctx context.Context) (err error) {
 			if f.Table, err = Open(ctx, v.pipeline, v.key.Topic, v.key.Target); err != nil {
 				return err
@@ -86,8 +85,6 @@ func (v verification) attempt(ctx context.Context) (report api.TableVerification
 		case err == nil:
 			return f.report, needsResync
 		case errors.Is(err, tablescan.ErrChanged) && attempt < attempts && checkState(flow, v.key) == nil:
-		case f.hadSeveralReaders && connectapi.KindOf(err) == connectapi.NotConnected: // a server may limit its connections
-			hasOneReader = true
 		default:
 			isFixedByResync := errors.Is(err, tablescan.ErrMissing) || errors.Is(err, tablescan.ErrAltered)
 			return withError(f.report, err), isFixedByResync && v.request.Repairs
@@ -198,16 +195,12 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 
 // scan calls each with the digests of all ranges, and notes their rows and exceptions in the report.
 func (f *findings) scan(ctx context.Context, rowsPerSecond int, each func(*scannedRange) error) error {
-	options := scanOptions{readers: f.pipeline.Readers(), rowsPerSecond: rowsPerSecond, isOnlyForSmall: f.isOnlyForSmall}
-	if f.hasOneReader {
-		options.readers = 1
-	}
-	scan, err := f.planScan(ctx, options)
+	f.limiter = NewLimiter(f.pipeline.Readers(), rowsPerSecond)
+	scan, err := f.planScan(ctx, scanOptions{isOnlyForSmall: f.isOnlyForSmall})
 	if err != nil {
 		return err
 	}
 	defer scan.close()
-	f.hadSeveralReaders = len(scan.readers) > 1
 
 	var exceptions []tablescan.Exception
 	f.report.SourceRows, f.report.TargetRows, f.report.Ranges, f.report.Exceptions = 0, 0, 0, nil

@@ -38,6 +38,8 @@ type fake struct {
 	atBarrier        func() // may be nil
 	afterTargetRead  func() // may be nil
 	hasBrokenLookups bool   // of the source
+
+	unlimitedFullReads int // of the source, for some of its keys
 }
 
 func newFake(rows int) *fake {
@@ -146,6 +148,9 @@ func (s *session) read(r *tablescan.Request, out *tablescan.Output) error {
 		rows = s.source
 	} else if s.afterTargetRead != nil {
 		defer s.afterTargetRead()
+	}
+	if s.isSource && r.Op == tablescan.OpRows && r.AvoidsLookups && r.RowsPerSecond == 0 {
+		s.unlimitedFullReads++
 	}
 	filter, err := out.Begin(s.definition)
 	if err != nil || filter != nil && s.isSource && s.hasBrokenLookups && !r.AvoidsLookups {
@@ -302,9 +307,9 @@ func TestEachOfManyTablesGetsOneVerdict(t *testing.T) {
 	for name, c := range map[string]struct {
 		tables, rows, slots, maxSessions, repaired int
 	}{
-		"small tables":    {tables: 40, rows: 5, slots: concurrentTables, maxSessions: concurrentTables},
+		"small tables":    {tables: 40, rows: 5, slots: ConcurrentTables, maxSessions: ConcurrentTables},
 		"few connections": {tables: 40, rows: 5, slots: 1, maxSessions: 40},
-		"large tables":    {tables: 2, rows: maxSmallRows + 1, slots: 2, maxSessions: 4},
+		"large tables":    {tables: 2, rows: MaxSmallRows + 1, slots: 2, maxSessions: 4},
 		"a repair":        {tables: 2, rows: 5, slots: 2, maxSessions: 4, repaired: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -337,7 +342,7 @@ func TestEqualSmallTablesDoNotEachWaitForABarrier(t *testing.T) {
 	f := newFake(5)
 	barriers := 0
 	f.atBarrier = func() { barriers++ }
-	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*concurrentTables)
+	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*ConcurrentTables)
 
 	RunAll(t.Context(), f, keys, api.VerifyRequest{}, func(i int, r api.TableVerification) {
 		if r.Verdict != api.VerdictEqual || r.SourceRows != 5 {
@@ -345,7 +350,7 @@ func TestEqualSmallTablesDoNotEachWaitForABarrier(t *testing.T) {
 		}
 	})
 
-	if barriers == 0 || barriers > concurrentTables {
+	if barriers == 0 || barriers > ConcurrentTables {
 		t.Errorf("%d tables have taken %d barriers", len(keys), barriers)
 	}
 }
@@ -376,11 +381,11 @@ func (u *unreachable) OpenTarget(context.Context, string) (connectapi.Scanner, e
 
 func TestAGoroutineWithoutAConnectionLeavesTheTablesToTheOthers(t *testing.T) {
 	p := &unreachable{fake: newFake(5)}
-	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*concurrentTables)
+	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*ConcurrentTables)
 
 	runSmall(t.Context(), p, keys, func(int, api.TableVerification) {})
 
-	if refused := p.refused.Load(); refused != concurrentTables {
-		t.Errorf("%d goroutines have taken %d tables", concurrentTables, refused)
+	if refused := p.refused.Load(); refused != ConcurrentTables {
+		t.Errorf("%d goroutines have taken %d tables", ConcurrentTables, refused)
 	}
 }
