@@ -16,8 +16,9 @@ import (
 // comparingTask is a source's task that only notes its marks.
 type comparingTask struct {
 	*Scheduler
-	now   time.Time
-	marks []string
+	now    time.Time
+	marks  []string
+	loaded []string // the targets that can't stand in for others
 }
 
 func newComparingTask() *comparingTask {
@@ -32,12 +33,15 @@ func (*comparingTask) EstimateRows(string, *tablestream.Scope) (int64, error) {
 	return 10 * smallRows, nil
 }
 func (*comparingTask) HasPassed(Place) (bool, error) { return true, nil }
-func (*comparingTask) NoteLoaded(string, []string)   {}
 func (*comparingTask) Note(string, json.RawMessage)  {}
 func (*comparingTask) Fail(string, *Failure) error   { return nil }
 
 func (*comparingTask) Describe(string, *tablestream.Scope) (*Description, error) {
 	return &Description{Members: []string{"t"}}, nil
+}
+
+func (k *comparingTask) NoteLoaded(_ string, targets []string) {
+	k.loaded = append(k.loaded, targets...)
 }
 
 func (k *comparingTask) Send(topic string, h tablestream.Header, _ *Place) {
@@ -113,6 +117,24 @@ func TestEachOutcomeOfAComparisonHasItsSequel(t *testing.T) {
 		if k.HasComparisons() {
 			t.Errorf("the result %s has not ended the comparison", result)
 		}
+		if result == comparisons.Equal && !slices.Equal(k.loaded, []string{"lake"}) {
+			t.Errorf("after a comparison, the targets %q count as loaded", k.loaded)
+		}
+	}
+}
+
+func TestTheStatusShowsTheErrorOfAComparisonUntilItMakesProgress(t *testing.T) {
+	k := newComparingTask()
+	k.request("orders", Request{Targets: []string{"lake"}, Compares: ComparesAny})
+	k.expectMarks(t, 0, "orders compare lake")
+	generation := k.ListComparisons()[0].Generation
+
+	k.NoteComparisonFailure(comparisons.Failure{Generation: generation, Message: "too many connections"})
+	failing := k.Status("orders", k.now).Loads[0]
+	k.NoteCompared(generation, comparisons.Progress{Rows: 1})
+
+	if later := k.Status("orders", k.now).Loads[0]; !strings.HasSuffix(failing.Cause, ": too many connections") || later.Cause != "" {
+		t.Errorf("the causes are %q and then %q", failing.Cause, later.Cause)
 	}
 }
 

@@ -49,7 +49,7 @@ func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) er
 		return err
 	}
 	if why != "" {
-		if !s.IsCurrent() || s.IsComparing { // else it keeps taking changes, and gets its load without asking
+		if !s.IsCurrent() || s.IsComparing { // a current table keeps taking changes, and is loaded without asking for it
 			s.NeedLoad(r.Reason)
 		}
 		s.WhyLoaded = why
@@ -105,7 +105,8 @@ func (t *storedTable) checkComparability(ctx context.Context, d *tablestream.Def
 	return why, err
 }
 
-// whyNotCompared returns why a table that is sound needs a load for a definition, or "". hidden is that of its record.
+// whyNotCompared returns why a sound table can't be compared, or "" if it can. hidden is the digest of the columns that the
+// source's rules hide or embed.
 func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) string {
 	switch {
 	case t.cfg.Mode == contract.History:
@@ -120,7 +121,7 @@ func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) s
 		return "the target can't be verified"
 	case t.catalog.shared != nil, t.cfg.Copy != "", d.IsOnlyCopy:
 		return "its kind of source has no comparisons"
-	case hidden != "" && hidden != t.state.Hidden: // a lake would keep the former values, and a search mix two kinds of vectors
+	case hidden != "" && hidden != t.state.Hidden: // a lake would keep the former values, and an index would mix two kinds of vectors
 		return "its rules hide or embed other columns than before"
 	}
 

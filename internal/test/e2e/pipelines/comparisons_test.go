@@ -1,6 +1,7 @@
 package pipelines
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -94,8 +97,8 @@ func (s *comparedShop) expectLoad() {
 	}
 }
 
-// changedIDs are the rows that changeElevenRows leaves with new values.
-var changedIDs = []int{1, 2, 3, 500, 999, 2001, 2002, 2003}
+// These are the rows that changeElevenRows leaves with new values, and those that it deletes.
+var changedIDs, deletedIDs = []int{1, 2, 3, 500, 999, 2001, 2002, 2003}, []int{4, 501, 1000}
 
 func (db *database) changeElevenRows() {
 	db.exec("UPDATE orders SET v = 1 WHERE id IN (1, 2, 3, 500)", "UPDATE orders SET note = NULL WHERE id = 999",
@@ -128,8 +131,10 @@ func TestAfterALostLogOnlyTheRowsThatDifferAreWritten(t *testing.T) {
 	for _, kind := range []string{mariaDB, postgres} {
 		t.Run(kind, func(t *testing.T) {
 			db := newDatabaseAlone(t, kind)
-			s := newComparedShop(db, []string{postgres, iceberg, elasticsearch}, "mode: history", "mode: soft_delete")
+			s := newComparedShop(db, []string{postgres, iceberg, elasticsearch}, "mode: history", "mode: soft_delete, synced_at: true")
 			history, softDelete := s.targets[3], s.targets[4]
+			deleting := &comparedShop{pipeline: s.pipeline, db: db, mirrors: []*target{softDelete}}
+			deleting.writtenIDs()
 
 			db.changeElevenRows()
 			db.exec("ALTER TABLE orders ADD size INT")
@@ -139,6 +144,9 @@ func TestAfterALostLogOnlyTheRowsThatDifferAreWritten(t *testing.T) {
 			s.expectOnlyWritten(changedIDs...)
 			if code != 0 || !strings.Contains(printed, "may lack changes") {
 				t.Errorf("sync --once has exited with %d, and should have warned of the gaps", code)
+			}
+			if written := deleting.writtenIDs()[0]; !slices.Equal(written, slices.Sorted(slices.Values(slices.Concat(changedIDs, deletedIDs)))) {
+				t.Errorf("the table with deleted rows has written %d rows: %v", len(written), written[:min(len(written), 20)])
 			}
 			_, events := history.read(s.orders())
 			if slices.ContainsFunc(events, func(r row) bool { return r["_op"] != "r" && r["_op"] != "t" }) {
@@ -157,7 +165,7 @@ func TestAfterALostLogOnlyTheRowsThatDifferAreWritten(t *testing.T) {
 	}
 }
 
-func TestTheTablesOfALostDataDirectoryAreComparedWhenTheyAreAdopted(t *testing.T) {
+func TestOnlyTheRowsThatDifferAreWrittenAfterADataDirectoryIsLostOrRestored(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mySQL)
 	s := newComparedShop(db, []string{postgres, iceberg, elasticsearch})
@@ -172,9 +180,77 @@ func TestTheTablesOfALostDataDirectoryAreComparedWhenTheyAreAdopted(t *testing.T
 	if !strings.Contains(plan, "is compared") {
 		t.Errorf("the plan does not say that the tables are compared:\n%s", plan)
 	}
+	s.copyFolder("state", "backup")
 	db.exec("UPDATE orders SET v = 2 WHERE id IN (2, 7)", "DELETE FROM orders WHERE id = 8")
 	s.adoptOnce()
 	s.expectOnlyWritten(2, 7)
+
+	db.exec("UPDATE orders SET v = 3 WHERE id = 9")
+	s.copyFolder("backup", "state")
+	s.adoptOnce()
+	s.expectOnlyWritten(9)
+}
+
+// The targets have positions of the third era, and a new data directory begins with the first.
+func TestAnAdoptionAfterTwoFailoversSkipsNoChange(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	servers := startPrimaryAndTwoReplicas(t)
+	db := newDatabaseAt(t, mariaDB, servers[0].Port, newName())
+	s := newComparedShop(db, []string{postgres, iceberg, elasticsearch})
+	for next := 1; next <= 2; next++ {
+		db.exec(fmt.Sprint("UPDATE orders SET v = 5 WHERE id = ", 10+next))
+		awaitReplica(t, servers[0], servers[next])
+		s.editFile(fmt.Sprint(":", servers[next-1].Port, "/"), fmt.Sprint(":", servers[next].Port, "/"))
+		s.once()
+		s.expectOnlyWritten(10 + next)
+	}
+
+	db.changeElevenRows()
+	awaitReplica(t, servers[0], servers[2])
+	s.loseDataDirectory()
+	s.adoptOnce()
+	s.expectOnlyWritten(changedIDs...)
+
+	db.exec("UPDATE orders SET v = 6 WHERE id IN (1, 12)", "DELETE FROM orders WHERE id = 11")
+	awaitReplica(t, servers[0], servers[2])
+	s.adoptOnce()
+	s.expectOnlyWritten(1, 12)
+}
+
+//tier:long It fills the budget for waiting changes while a server is down.
+func TestABacklogThatIsGivenUpLeadsToAComparison(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, targetServer := newDatabase(t, postgres), testenv.StartPostgresWith(t, testenv.PostgresOptions{})
+	db.exec("CREATE TABLE orders (id INT PRIMARY KEY, content BYTEA)", "INSERT INTO orders SELECT seq FROM "+db.series(comparedRows))
+	copied := newDatabaseAt(t, postgres, targetServer.Port, newName())
+	copied.SetMaxIdleConns(0)
+	s := startServer(db, "PENSTOCK_PIPELINE_BACKLOG_BUDGET_BYTES=4000000")
+	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url}
+	s.file.Source.MaxRetainedWAL, s.file.Source.Config = "2MB", map[string]string{"slot.check.interval.ms": "500"}
+	s.apply()
+	topic, admin := s.awaitBarrier().Tables[0].Topic, kadm.NewClient(s.kafkaClient())
+	copied.exec("CREATE TABLE versions AS SELECT id, xmin::text AS version FROM orders")
+
+	targetServer.Stop()
+	db.exec("UPDATE orders SET content = 'only in the backlog' WHERE id = 900")
+	for range 200 { // a row has about 1,000 random bytes
+		db.exec("UPDATE orders SET content = (SELECT string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(id, id + 61)) " +
+			"WHERE id <= 100")
+	}
+	s.await("the broker deletes changes", func(api.PipelineStatus) bool {
+		starts, err := admin.ListStartOffsets(t.Context(), topic)
+		committed, _ := admin.FetchOffsets(t.Context(), "connect-shop.copy")
+		return err == nil && starts[topic][0].Offset > committed[topic][0].At
+	})
+	must(t, targetServer.Start())
+	s.awaitValue(copied.DB, "SELECT count(content) FROM orders", 101)
+	s.awaitBarrier()
+
+	expectEqual(db, targetIn(copied))
+	expectRows(t, copied.DB, "SELECT count(*) FROM orders o JOIN versions USING (id) WHERE o.xmin::text <> version", "101")
+	if !strings.Contains(s.Log(), "a table is compared") {
+		t.Error("the table was not compared")
+	}
 }
 
 // moveTo lets the pipeline read another server, as if that had taken the address, and accepts it.
@@ -255,12 +331,17 @@ func TestALoadStaysTheAnswerWhereAComparisonIsNot(t *testing.T) {
 	resync()
 	s.expectLoad()
 
+	db.exec("ALTER TABLE orders ALTER v TYPE BIGINT USING CASE id WHEN 7 THEN 5000000000 ELSE v END")
+	s.once()
+	s.expectOnlyWritten(7)
+
 	loseChange("UPDATE orders SET v = 1 WHERE id <= 300")
 	s.expectLoad()
 
 	for _, object := range []struct{ create, drop string }{
 		{"CREATE UNIQUE INDEX one ON orders (v, id)", "DROP INDEX one"},
 		{"CREATE TABLE lines (o INT REFERENCES orders)", "DROP TABLE lines"},
+		{"CREATE TRIGGER one BEFORE UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()", "DROP TRIGGER one ON orders"},
 	} {
 		s.mirrors[0].exec(object.create)
 		loseChange("UPDATE orders SET v = v + 1 WHERE id = 1")
@@ -284,11 +365,63 @@ func TestALoadStaysTheAnswerWhereAComparisonIsNot(t *testing.T) {
 	s.expectLoad()
 }
 
+//tier:long It covers a rare reason for a load.
+func TestARowThatIsRefusedDuringAComparisonLeadsToALoad(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	s := newComparedShop(db, []string{postgres})
+	db.exec("UPDATE orders SET v = id WHERE id <= 2")
+	s.once()
+	s.writtenIDs()
+
+	// Each of the two repairs collides with the other row, as long as that is outdated.
+	s.mirrors[0].exec("ALTER TABLE orders ADD EXCLUDE (v WITH =) WHERE (v > 0)")
+	db.exec("UPDATE orders SET v = 3 - id WHERE id <= 2")
+	db.loseLog()
+	s.once()
+
+	s.expectLoad()
+}
+
+// The comparisons of the two mirrors take turns, and have to repair the same rows. So this also shows that a repair for one
+// target does not count as a change for the other.
+//
+//tier:long It waits for two timeouts and a slow comparison.
+func TestWaitATagAndACutoverWaitForComparisons(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	s := newComparedShop(db, []string{postgres, iceberg})
+	db.changeElevenRows()
+	db.loseLog()
+	s.editFile("tables:", "loads: {rows_per_second: 1}\ntables:")
+
+	s.start()
+	testenv.Eventually(t, patience, "both mirrors are compared, and lag", func() bool {
+		if !s.isListening() {
+			return false
+		}
+		var status api.PipelineStatus
+		text, _ := s.command(t.Context(), "pipeline", "status", "-o", "json").Output()
+		lags := func(target string) bool {
+			state := stateOf(status, "orders", target)
+			return state.IsCompared && state.LagMillis > 0
+		}
+		return json.Unmarshal(text, &status) == nil && lags("t0") && lags("t1") && status.LagMillis > 0
+	})
+	s.expectOf("wait shop --within 3s", 1, "orders")
+	s.expectOf("tag shop early --within 3s", 1, "orders")
+
+	s.kill()
+	s.editFile("rows_per_second: 1", "rows_per_second: 400")
+	s.cutOver(0, "")
+	s.expectOnlyWritten(changedIDs...)
+}
+
 func TestChangesFlowDuringAComparisonAndNobodyTakesItForComplete(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
 	db.exec("CREATE TABLE orders (id INT PRIMARY KEY, v INT, body TEXT)", "ALTER TABLE orders ALTER body SET STORAGE EXTERNAL",
-		"INSERT INTO orders SELECT seq, 0, CASE WHEN seq <= 2 THEN repeat('x', 9000) END FROM "+db.series(comparedRows))
+		"INSERT INTO orders SELECT seq, 0, CASE WHEN seq IN (60, 61) THEN repeat('x', 9000) END FROM "+db.series(comparedRows))
 	s := startServer(db)
 	s.file.Targets["copy"] = api.PipelineTarget{URL: copied.url}
 	s.file.Targets["past"] = api.PipelineTarget{URL: newTarget(t, sqlite).url, Mode: "history"}
@@ -300,10 +433,10 @@ func TestChangesFlowDuringAComparisonAndNobodyTakesItForComplete(t *testing.T) {
 	}
 	s.await("the table streams", func(status api.PipelineStatus) bool { return status.State == api.TableStreaming })
 
-	// At one row a second, the comparison does not end by itself. The row with a TOAST value is missing in the target.
+	// At one row a second, the comparison does not reach the rows with TOAST values. The target lacks one, and has the other wrong.
 	s.file.Loads.RowsPerSecond = 1
 	s.apply()
-	copied.exec("DELETE FROM orders WHERE id = 1", "UPDATE orders SET body = 'wrong' WHERE id = 2", "UPDATE orders SET v = 7 WHERE id = 900")
+	copied.exec("DELETE FROM orders WHERE id = 60", "UPDATE orders SET body = 'wrong' WHERE id = 61", "UPDATE orders SET v = 7 WHERE id = 900")
 	_, err := s.Client().ResyncPipeline(t.Context(), "shop", api.PipelineRequest{Compares: true})
 	must(t, err)
 	status := s.await("the table is compared", func(status api.PipelineStatus) bool {
@@ -313,7 +446,7 @@ func TestChangesFlowDuringAComparisonAndNobodyTakesItForComplete(t *testing.T) {
 		t.Errorf("the history is loaded, since %q", why)
 	}
 
-	db.exec("UPDATE orders SET v = 1 WHERE id <= 2")
+	db.exec("UPDATE orders SET v = 1 WHERE id IN (60, 61)")
 	barrier, err := s.Client().SendBarrier(t.Context(), "shop")
 	must(t, err)
 	status = s.await("the changes have arrived as whole rows", func(api.PipelineStatus) bool {
@@ -323,6 +456,13 @@ func TestChangesFlowDuringAComparisonAndNobodyTakesItForComplete(t *testing.T) {
 	if !hasState("copy", api.TableResyncing)(status) {
 		t.Errorf("the table counts as %s during its comparison", status.Tables[0].Targets["copy"].State)
 	}
+
+	copied.exec("ALTER DATABASE " + db.name + " ALLOW_CONNECTIONS false")
+	s.await("the status shows why the comparison fails", func(status api.PipelineStatus) bool {
+		cause := stateOf(status, "orders", "copy").Cause
+		return strings.Contains(cause, "its comparison is retried") && strings.Contains(cause, "not currently accepting connections")
+	})
+	copied.exec("ALTER DATABASE " + db.name + " ALLOW_CONNECTIONS true")
 
 	s.file.Loads.RowsPerSecond = 0
 	s.apply()

@@ -158,15 +158,29 @@ func startOwnMariaDB(t *testing.T, id int) *testenv.MariaDB {
 	return server
 }
 
-// The replicas have their changes at other positions, and the restored directory counts their logs from the backup again.
-func TestARestoreAfterTwoFailoversSkipsNoChange(t *testing.T) {
-	tier.In(t, tier.Oracle)
+func startPrimaryAndTwoReplicas(t *testing.T) []*testenv.MariaDB {
 	servers := []*testenv.MariaDB{startOwnMariaDB(t, 1), startOwnMariaDB(t, 2), startOwnMariaDB(t, 3)}
 	for _, replica := range servers[1:] {
 		replica.Exec(t, fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d, MASTER_USER='root', "+
 			"MASTER_USE_GTID=slave_pos; START SLAVE", servers[0].Port))
 	}
 	servers[1].Exec(t, "FLUSH LOCAL BINARY LOGS; FLUSH LOCAL BINARY LOGS") // its positions are above those of the third server
+	return servers
+}
+
+// awaitReplica returns when a server has all changes of the primary.
+func awaitReplica(t *testing.T, primary, replica *testenv.MariaDB) {
+	t.Helper()
+	gtids := strings.TrimSpace(primary.Exec(t, "SELECT @@gtid_binlog_pos"))
+	if replica != primary && strings.TrimSpace(replica.Exec(t, "SELECT MASTER_GTID_WAIT('"+gtids+"', 60)")) != "0" {
+		t.Fatal("the replica has not caught up")
+	}
+}
+
+// The replicas have their changes at other positions, and the restored directory counts their logs from the backup again.
+func TestARestoreAfterTwoFailoversSkipsNoChange(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	servers := startPrimaryAndTwoReplicas(t)
 
 	for name, c := range map[string]struct {
 		followed []int // the servers to which the pipeline fails over after the backup
@@ -183,10 +197,7 @@ func TestARestoreAfterTwoFailoversSkipsNoChange(t *testing.T) {
 			changeAndRead := func(next int) {
 				v++
 				r.db.exec(fmt.Sprintf("INSERT INTO t (id, v) VALUES (%d, %[1]d)", v))
-				gtids := strings.TrimSpace(servers[0].Exec(t, "SELECT @@gtid_binlog_pos"))
-				if next != 0 && strings.TrimSpace(servers[next].Exec(t, "SELECT MASTER_GTID_WAIT('"+gtids+"', 60)")) != "0" {
-					t.Fatal("the replica has not caught up")
-				}
+				awaitReplica(t, servers[0], servers[next])
 				r.editFile(fmt.Sprint(":", servers[present].Port, "/"), fmt.Sprint(":", servers[next].Port, "/"))
 				present = next
 				r.catchUp()

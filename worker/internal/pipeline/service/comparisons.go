@@ -82,7 +82,7 @@ type comparer struct {
 	pipeline topics.Pipeline
 	target   string
 	limiter  *verify.Limiter
-	local    *localPipeline
+	local    verify.Pipeline
 
 	mu   sync.Mutex
 	jobs map[int64]*comparisonJob // by generation
@@ -102,8 +102,9 @@ type comparisonJob struct {
 
 // run returns when the source has no more comparisons.
 func (c *comparer) run(ctx context.Context) {
-	c.local = c.openLocal(c.pipeline)
-	defer c.local.close()
+	local := c.openLocal(c.pipeline)
+	defer local.close()
+	c.local = local
 
 	var small, large errgroup.Group
 	small.SetLimit(verify.ConcurrentTables)

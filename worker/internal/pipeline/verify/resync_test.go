@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
@@ -357,5 +358,35 @@ func TestASourceIsNotReadWholeForEachRange(t *testing.T) {
 	}
 	if rates := slices.Compact(c.repairRates); !slices.Equal(rates, []int{testRate / testReaders}) || c.unlimitedFullReads > 0 {
 		t.Errorf("the repairs had the rates %v, and %d rechecks had none", rates, c.unlimitedFullReads)
+	}
+}
+
+// besideAComparison is a fake whose first target is being compared.
+type besideAComparison struct{ *fake }
+
+func (b besideAComparison) Observe() (pipeline.Flow, <-chan struct{}) {
+	flow, changed := b.fake.Observe()
+	status := flow.Targets[0].Tables[testKey.Topic]
+	status.State, status.Loads = connectapi.TableResyncing, load.EncodeProgress(load.Progress{Comparison: 7})
+	first := pipeline.Side{Name: "compared", IsRunning: true, Tables: map[string]connectapi.TableStatus{testKey.Topic: status}}
+	flow.Targets = slices.Insert(flow.Targets, 0, first)
+	return flow, changed
+}
+
+func TestATableUnderComparisonStandsInForNoOtherTarget(t *testing.T) {
+	p := besideAComparison{newFake(10)}
+
+	var witnesses []string
+	cascadeErr := (&cascadeRepair{pipeline: p}).inSomeTarget(t.Context(), testKey.Topic, nil, func(table *Table) error {
+		witnesses = append(witnesses, table.key.Target)
+		return nil
+	})
+	migrated, migrationErr := RepairMigrated(t.Context(), p, migrations.Table{Topic: testKey.Topic}, 0)
+
+	if cascadeErr != nil || !slices.Equal(witnesses, []string{testKey.Target}) {
+		t.Errorf("a cascade was looked for in %q, with the error %v", witnesses, cascadeErr)
+	}
+	if migrationErr != nil || migrated.Verified != testKey.Target {
+		t.Errorf("a migration was verified in %q, with the error %v", migrated.Verified, migrationErr)
 	}
 }

@@ -332,6 +332,9 @@ export const chinese = {
   'The change is made at once, with your permissions.': '变更将以您的权限立即执行。',
   'The changes that wait for this table are given up, which leaves a gap. To keep them, remove the obstacle in the target instead.':
     '此表等待中的变更将被放弃，这会留下缺口。若要保留这些变更，请改为排除目标中的障碍。',
+  'The table is compared with its source, and only the rows that differ are written.':
+    '正在将该表与源端比对，只写入不一致的行。',
+  'The table is loaded, since {reason}.': '该表将重新加载，原因：{reason}。',
   'The load has not ended, so readers see only some rows or none.':
     '加载尚未结束，读取方只能看到部分行或看不到任何行。',
   'The request waits for an approval.': '申请已提交，等待审批。',

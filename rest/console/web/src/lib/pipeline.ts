@@ -68,6 +68,8 @@ export interface TableInTarget extends Progress {
   starting?: boolean;
   behind?: boolean;
   waiting?: boolean;
+  compared?: boolean;
+  why_loaded?: string;
   needs_approval?: boolean;
   retry?: 'due' | 'none';
   visible_rows?: 'complete' | 'incomplete';

@@ -137,6 +137,10 @@ function detailOf(table: TableInTarget) {
       {table.cause && (
         <p class={`cause sentence ${tone}`}>{table.waiting ? `${t('Waiting')}: ${table.cause}` : table.cause}</p>
       )}
+      {table.compared && (
+        <small>{t('The table is compared with its source, and only the rows that differ are written.')}</small>
+      )}
+      {table.why_loaded && <small>{t('The table is loaded, since {reason}.', { reason: table.why_loaded })}</small>}
       {table.visible_rows && <small>{t(readersOf[table.visible_rows])}</small>}
     </>
   );
