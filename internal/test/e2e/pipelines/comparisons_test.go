@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -408,13 +409,26 @@ func TestWaitATagAndACutoverWaitForComparisons(t *testing.T) {
 		}
 		return json.Unmarshal(text, &status) == nil && lags("t0") && lags("t1") && status.LagMillis > 0
 	})
-	s.expectOf("wait shop --within 3s", 1, "orders")
-	s.expectOf("tag shop early --within 3s", 1, "orders")
+	s.expectOf("tag shop early --within 3s", 6, "no table has got the tag")
 
+	// The command starts a server, in which the source runs before all plugins are described. The comparisons have to go on.
 	s.kill()
+	s.delayPlugin(iceberg)
+	s.expectOf("wait shop --within 5s", 6, "orders in target t0", "orders in target t1")
+
 	s.editFile("rows_per_second: 1", "rows_per_second: 400")
+	s.start()
 	s.cutOver(0, "")
+	expectEqual(db, s.mirrors[0])
+	s.mirrors, s.stamps = s.mirrors[1:], s.stamps[1:] // the cutover has dropped _synced_at in PostgreSQL
 	s.expectOnlyWritten(changedIDs...)
+}
+
+// delayPlugin makes each process of a plugin start two seconds late.
+func (p *pipeline) delayPlugin(name string) {
+	path, moved := p.pathOf("plugins/penstock-connector-"+name), p.pathOf("penstock-connector-"+name)
+	must(p.t, os.Rename(path, moved))
+	must(p.t, os.WriteFile(path, fmt.Appendf(nil, "#!/bin/sh\nsleep 2\nexec %s \"$@\"\n", moved), 0o755))
 }
 
 func TestChangesFlowDuringAComparisonAndNobodyTakesItForComplete(t *testing.T) {

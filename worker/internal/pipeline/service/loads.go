@@ -191,11 +191,14 @@ func (c *copiers) newWorker(version int64) *load.Worker {
 		},
 	}
 	w.Settings.Version = version
-	pipeline.AllowComparisons(&w.Settings, c.pipeline.File, c.pipeline.Connectors, c.herder.Capabilities)
 	return w
 }
 
 func (c *copiers) run(ctx context.Context) {
+	// A plugin that is not described yet counts as one of an earlier release, so a restart would turn comparisons into loads.
+	c.findPlugins(ctx, c.pipeline, time.Now().Add(pluginPatience))
+	pipeline.AllowComparisons(&c.worker.Settings, c.pipeline.File, c.pipeline.Connectors, c.herder.Capabilities)
+
 	c.worker.Run(ctx)
 	for process := range maps.Values(c.processes) {
 		process.Stop()

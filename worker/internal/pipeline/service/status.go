@@ -42,11 +42,18 @@ func (e *editor) PipelineStatus(ctx context.Context, name string) (api.PipelineS
 	return e.describePipeline(p), nil
 }
 
+// pluginPatience is how long a worker waits for the plugins of a pipeline to be described.
+const pluginPatience = 30 * time.Second
+
 // awaitPlugins waits for the plugins of a pipeline if the worker has just started, and is still describing them. Without them,
 // the first statuses would have their messages in other words than the later ones.
 func (e *editor) awaitPlugins(ctx context.Context, p topics.Pipeline) {
-	const startTime = 30 * time.Second
-	ctx, cancel := context.WithDeadline(ctx, e.flows.started.Add(startTime))
+	e.findPlugins(ctx, p, e.flows.started.Add(pluginPatience))
+}
+
+// findPlugins returns when each plugin of a pipeline is described or known to be missing, or at a deadline.
+func (e *environment) findPlugins(ctx context.Context, p topics.Pipeline, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 
 	for _, config := range p.Connectors {
