@@ -234,6 +234,8 @@ func (c *comparer) compare(ctx context.Context, one comparisons.Comparison, atte
 		return false, ctx.Err()
 	case goesOn:
 		return true, nil
+	case errors.Is(err, verify.ErrHalted): // showing it would hide the cause that the target reports
+		return false, err
 	case err != nil && (verify.IsTransient(err) || !isLastAttempt):
 		c.showFailure(ctx, one, err)
 		return false, err

@@ -60,6 +60,7 @@ func TestOnlyFailuresWithoutProgressMakeAComparisonALoad(t *testing.T) {
 		"failures":      {err: broken, shown: maxComparisonFailures - 1, outcomes: 1},
 		"with progress": {err: broken, makesProgress: true, shown: attempts},
 		"an outage":     {err: connectapi.NotConnectedError(broken), shown: attempts},
+		"a pause":       {err: verify.ErrHalted},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			source := &unreadable{err: c.err}
@@ -75,7 +76,7 @@ func TestOnlyFailuresWithoutProgressMakeAComparisonALoad(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 
-			if len(source.shown) != c.shown || source.shown[0] != "in the source: it is broken" {
+			if len(source.shown) != c.shown || c.shown > 0 && source.shown[0] != "in the source: it is broken" {
 				t.Errorf("%s: the status has shown %q", name, source.shown)
 			}
 			if len(source.outcomes) != c.outcomes || c.outcomes > 0 && source.outcomes[0].Result != comparisons.GivenUp {

@@ -104,7 +104,7 @@ func outcomeOf(c comparisons.Comparison, err error) (comparisons.Outcome, error)
 // IsTransient reports whether an error of [Resync] comes from an outage or a pause, and so says nothing about the comparison.
 func IsTransient(err error) bool {
 	kind := connectapi.KindOf(err)
-	return kind == connectapi.NotConnected || kind == connectapi.Transient || errors.Is(err, errHalted)
+	return kind == connectapi.NotConnected || kind == connectapi.Transient || errors.Is(err, ErrHalted)
 }
 
 // resyncing is one attempt at a comparison.
@@ -172,7 +172,7 @@ func isUnavailable(target pipeline.Side, topic string) bool {
 // awaitOneCheck returns errBehind if the target has not committed a new barrier in time.
 func (t *Table) awaitOneCheck(ctx context.Context, patience time.Duration) error {
 	if flow, _ := t.pipeline.Observe(); isUnavailable(targetOf(flow, t.key.Target), t.key.Topic) { // each barrier makes other targets commit
-		return errHalted
+		return ErrHalted
 	}
 	barrier, err := comparisons.Check.Call(ctx, t.Source.Scanner, comparisons.Barrier{Generation: t.comparison, Number: t.nextBarrier()})
 	if err != nil {
@@ -193,7 +193,7 @@ func (t *Table) awaitOneCheck(ctx context.Context, patience time.Duration) error
 		case sink.Barrier >= barrier.Number:
 			return false, endError{comparisons.Ignored, "the target has declined a comparison"}
 		case isUnavailable(target, t.key.Topic):
-			return false, errHalted
+			return false, ErrHalted
 		case time.Now().After(deadline):
 			return false, errBehind
 		}
@@ -426,7 +426,9 @@ func (r *resyncing) repair(ctx context.Context, suspects []suspect) error {
 		return err
 	}
 
-	r.Source.AvoidsLookups, r.Target.AvoidsLookups = wereFound, wereFound
+	if wereFound { // the next recheck would miss them too
+		r.Source.AvoidsLookups, r.Target.AvoidsLookups = true, true
+	}
 	if r.fullReads++; r.fullReads <= maxFullReads {
 		if keys, err = r.sendRepair(ctx, comparisons.Keys{Keys: keys, AvoidsLookups: true}); err != nil || len(keys) == 0 {
 			return err
@@ -459,7 +461,10 @@ func (r *resyncing) sendRepair(ctx context.Context, request comparisons.Keys) (l
 // recheckSample gives the comparison up if a repair has had no effect, and empties the sample. A key that keeps changing is
 // settled by now.
 func (r *resyncing) recheckSample(ctx context.Context) error {
-	defer func() { r.sample, r.hasRechecked = nil, r.hasRechecked || len(r.sample) > 0 }()
+	defer func() {
+		r.sample, r.hasRechecked = nil, r.hasRechecked || len(r.sample) > 0
+		r.Source.AvoidsLookups, r.Target.AvoidsLookups = false, false // or each later round would read all rows
+	}()
 
 	differs := false
 	if err := r.recheck(ctx, r.sample, nil, func(d difference) { differs = differs || !d.isUndecided }); err != nil {

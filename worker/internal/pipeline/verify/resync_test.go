@@ -356,8 +356,23 @@ func TestASourceIsNotReadWholeForEachRange(t *testing.T) {
 	if c.fullReads != maxFullReads {
 		t.Errorf("the source was read whole %d times", c.fullReads)
 	}
-	if rates := slices.Compact(c.repairRates); !slices.Equal(rates, []int{testRate / testReaders}) || c.unlimitedFullReads > 0 {
-		t.Errorf("the repairs had the rates %v, and %d rechecks had none", rates, c.unlimitedFullReads)
+	if rates := slices.Compact(c.repairRates); !slices.Equal(rates, []int{testRate / testReaders}) {
+		t.Errorf("the repairs had the rates %v", rates)
+	}
+}
+
+func TestOneMissedLookupMakesOnlyOneRecheckReadTheWholeSource(t *testing.T) {
+	c := newCompared(4000)
+	c.damage(func(id int) bool { return id%10 == 0 })
+	c.hasBrokenLookups = true
+	c.atBarrier = func() { c.hasBrokenLookups = c.fullReads == 0 }
+	options := testOptions()
+	options.roundTime = time.Nanosecond
+
+	c.expectResult(t, options, comparisons.Equal)
+
+	if !slices.Equal(c.fullReadRates, []int{testRate}) {
+		t.Errorf("the rechecks that have read the whole source had the rates %v", c.fullReadRates)
 	}
 }
 

@@ -133,10 +133,10 @@ func onSide(side string, err error) error {
 // barrierPatience is how long a target that is streaming may take for a barrier.
 const barrierPatience = 10 * time.Minute
 
-var (
-	errBehind = fmt.Errorf("the target has not caught up with the source within %v", barrierPatience)
-	errHalted = errors.New("the table does not stream")
-)
+var errBehind = fmt.Errorf("the target has not caught up with the source within %v", barrierPatience)
+
+// ErrHalted says that a table or one of its connectors is paused, has failed or does not run. The pipeline's status says why.
+var ErrHalted = errors.New("the table does not stream")
 
 // AwaitBarrier returns when the table is streaming in the target, and has all that the source has committed or repaired so far. It
 // waits for loads. It returns an error if the table or a connector is paused or has failed.
@@ -224,17 +224,17 @@ func targetOf(flow pipeline.Flow, name string) pipeline.Side {
 // checkState returns an error unless a table is streaming, as far as that is reported.
 func checkState(flow pipeline.Flow, key pipeline.Key) (err error) {
 	if state, cause := pipeline.Halt(flow.Source.Tables[key.Topic], key.Target); state != "" {
-		return fmt.Errorf("%w: its state is %s: %s", errHalted, state, cause)
+		return fmt.Errorf("%w: its state is %s: %s", ErrHalted, state, cause)
 	}
 
 	for _, side := range []pipeline.Side{flow.Source, targetOf(flow, key.Target)} {
 		switch table := side.Tables[key.Topic]; {
 		case side.Failure != "":
-			return fmt.Errorf("%w: connector %s has failed: %s", errHalted, side.Connector, side.Failure)
+			return fmt.Errorf("%w: connector %s has failed: %s", ErrHalted, side.Connector, side.Failure)
 		case !side.IsRunning:
-			return fmt.Errorf("%w: connector %s is paused or does not run", errHalted, side.Connector)
+			return fmt.Errorf("%w: connector %s is paused or does not run", ErrHalted, side.Connector)
 		case table.State == connectapi.TablePaused, table.State == connectapi.TableFailed:
-			return fmt.Errorf("%w: its state is %s: %s", errHalted, table.State, table.Cause)
+			return fmt.Errorf("%w: its state is %s: %s", ErrHalted, table.State, table.Cause)
 		case table.State == connectapi.TableDropped && side.Name == "":
 			return fmt.Errorf("%w: the source has dropped the table", tablescan.ErrUnsupported)
 		case table.LoadsFor != "" && !tablestream.NamesTarget(table.LoadsFor, key.Target): // it is loaded into other targets

@@ -124,7 +124,7 @@ func withError(report api.TableVerification, err error) api.TableVerification {
 		report.Verdict = api.VerdictResyncing
 	case errors.Is(err, tablescan.ErrUnsupported), errors.Is(err, host.ErrCannotScan):
 		report.Verdict = api.VerdictSkipped
-	case errors.Is(err, errHalted):
+	case errors.Is(err, ErrHalted):
 		report.Verdict = api.VerdictHalted
 	case errors.Is(err, errBehind):
 		report.Verdict = api.VerdictUndecided

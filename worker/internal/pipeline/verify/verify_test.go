@@ -39,7 +39,7 @@ type fake struct {
 	afterTargetRead  func() // may be nil
 	hasBrokenLookups bool   // of the source
 
-	unlimitedFullReads int // of the source, for some of its keys
+	fullReadRates []int // of the requests that have read the whole source for some of its keys
 }
 
 func newFake(rows int) *fake {
@@ -149,8 +149,8 @@ func (s *session) read(r *tablescan.Request, out *tablescan.Output) error {
 	} else if s.afterTargetRead != nil {
 		defer s.afterTargetRead()
 	}
-	if s.isSource && r.Op == tablescan.OpRows && r.AvoidsLookups && r.RowsPerSecond == 0 {
-		s.unlimitedFullReads++
+	if s.isSource && r.Op == tablescan.OpRows && r.AvoidsLookups {
+		s.fullReadRates = append(s.fullReadRates, r.RowsPerSecond)
 	}
 	filter, err := out.Begin(s.definition)
 	if err != nil || filter != nil && s.isSource && s.hasBrokenLookups && !r.AvoidsLookups {
