@@ -74,9 +74,21 @@ type lossModel struct {
 // steadyTable only changes in one row, so nothing but an earlier release is a reason to load it again.
 const steadyTable = bankPrefix + "steady"
 
+// newLossModel limits the loads of some seeds in the long suites. That cuts the tables into several ranges, and makes their
+// comparisons so slow that most of the statements and kills meet one.
 func newLossModel(t *testing.T, seed uint64, kind string, targets ...string) *lossModel {
+	isThrottled := tier.IsLong() && seed%5 == 4
 	db := newDatabaseAlone(t, kind)
 	m := &lossModel{model: model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db, rows: 100}, pipeline: newPipeline(db, targets...)}
+
+	file := "name: " + db.name + "\nsource: {url: 'SOURCE'}\ntables: [{match: '*'}]\ntargets:\n"
+	for i := range targets {
+		file += fmt.Sprintf("  t%d: {url: 'TARGET%[1]d'}\n", i)
+	}
+	if isThrottled {
+		file += "loads: {readers: 4, rows_per_second: 180}\n"
+	}
+	m.useFile(db, file)
 	m.args = append(m.args, "--adopt", "--log-level", "info")
 	return m
 }
@@ -175,7 +187,8 @@ func (m *lossModel) replaceSource() {
 		next := newDatabaseAt(m.t, postgres, testenv.StartPostgresWith(m.t, testenv.PostgresOptions{}).Port, m.db.name)
 		m.db.dumpInto(next)
 		m.db.dropSlots()
-		m.db, m.args[0] = next, next.url
+		m.editFile(m.db.url, next.url)
+		m.db = next
 	} else {
 		m.db.exec("RESET MASTER")
 	}
