@@ -80,6 +80,11 @@ type TableStatus struct {
 	// old the last one was at its commit. In a source, it is the age of the oldest cascade that waits for its repair.
 	Lag time.Duration
 
+	// LeftOutRows counts the rows that a sink lacks because its target has refused them. WantedKeys names some of them that the
+	// source has to send again, as JSON that only the toolkits and the worker read.
+	LeftOutRows int64
+	WantedKeys  string
+
 	// These are for a sink that writes files.
 	Commits TableCommits
 	Files   TableFiles

@@ -2927,6 +2927,8 @@ components:
             delete_files: {type: integer}
             deleted_ratio: {type: number, description: Of the rows in the data files}
             maintained_at_ms: {type: integer, description: When table maintenance last ended}
+        left_out_rows: {type: integer, description: Rows that a search index has refused}
+        awaits_rows: {type: boolean, description: "Some of those rows have changed, and are being read from the source again"}
         barrier: {type: integer}
         needs_approval: {type: boolean}
         retry: {type: string, enum: [due, none], description: Whether a failed or paused table is tried again; absent if that is unknown}
@@ -3048,6 +3050,7 @@ components:
         changed: {type: integer}
         undecided: {type: integer}
         unchecked: {type: integer, description: Further keys that seem to differ after very many that do}
+        left_out_rows: {type: integer, description: Set if the table is right but for so many rows that the target refuses}
         columns: {type: object, additionalProperties: {type: integer}, description: In how many changed rows each differs}
         resynced: {type: boolean}
         values_hidden: {type: boolean, description: The caller may not read the table's topic and gets no rows}

@@ -2887,14 +2887,16 @@ type TableStatus struct {
 	VisibleRows    string                 `protobuf:"bytes,15,opt,name=visible_rows,json=visibleRows,proto3" json:"visible_rows,omitempty"`           // of a sink: complete or incomplete; empty if it does not know
 	Remedy         string                 `protobuf:"bytes,16,opt,name=remedy,proto3" json:"remedy,omitempty"`                                        // of a sink's paused or failed table: resync or skip_waiting; empty if neither would help
 	// These are for a sink that writes files.
-	CommitIntervalMs int64 `protobuf:"varint,17,opt,name=commit_interval_ms,json=commitIntervalMs,proto3" json:"commit_interval_ms,omitempty"` // for which a change may wait; 0: it is not worth a mention
-	Paced            bool  `protobuf:"varint,18,opt,name=paced,proto3" json:"paced,omitempty"`                                                 // the sink holds changes back to save commits
-	DataFiles        int64 `protobuf:"varint,19,opt,name=data_files,json=dataFiles,proto3" json:"data_files,omitempty"`
-	DeleteFiles      int64 `protobuf:"varint,20,opt,name=delete_files,json=deleteFiles,proto3" json:"delete_files,omitempty"`
-	FileRows         int64 `protobuf:"varint,21,opt,name=file_rows,json=fileRows,proto3" json:"file_rows,omitempty"` // in the data files, including the deleted ones
-	DeletedRows      int64 `protobuf:"varint,22,opt,name=deleted_rows,json=deletedRows,proto3" json:"deleted_rows,omitempty"`
-	MaintainedAtMs   int64 `protobuf:"varint,23,opt,name=maintained_at_ms,json=maintainedAtMs,proto3" json:"maintained_at_ms,omitempty"` // since 1970; 0: unknown
-	RewrittenBytes   int64 `protobuf:"varint,24,opt,name=rewritten_bytes,json=rewrittenBytes,proto3" json:"rewritten_bytes,omitempty"`   // of unchanged rows, by the last commit; 0 if they were few
+	CommitIntervalMs int64  `protobuf:"varint,17,opt,name=commit_interval_ms,json=commitIntervalMs,proto3" json:"commit_interval_ms,omitempty"` // for which a change may wait; 0: it is not worth a mention
+	Paced            bool   `protobuf:"varint,18,opt,name=paced,proto3" json:"paced,omitempty"`                                                 // the sink holds changes back to save commits
+	DataFiles        int64  `protobuf:"varint,19,opt,name=data_files,json=dataFiles,proto3" json:"data_files,omitempty"`
+	DeleteFiles      int64  `protobuf:"varint,20,opt,name=delete_files,json=deleteFiles,proto3" json:"delete_files,omitempty"`
+	FileRows         int64  `protobuf:"varint,21,opt,name=file_rows,json=fileRows,proto3" json:"file_rows,omitempty"` // in the data files, including the deleted ones
+	DeletedRows      int64  `protobuf:"varint,22,opt,name=deleted_rows,json=deletedRows,proto3" json:"deleted_rows,omitempty"`
+	MaintainedAtMs   int64  `protobuf:"varint,23,opt,name=maintained_at_ms,json=maintainedAtMs,proto3" json:"maintained_at_ms,omitempty"` // since 1970; 0: unknown
+	RewrittenBytes   int64  `protobuf:"varint,24,opt,name=rewritten_bytes,json=rewrittenBytes,proto3" json:"rewritten_bytes,omitempty"`   // of unchanged rows, by the last commit; 0 if they were few
+	LeftOutRows      int64  `protobuf:"varint,25,opt,name=left_out_rows,json=leftOutRows,proto3" json:"left_out_rows,omitempty"`          // of a sink: that it lacks because its target has refused them
+	WantedKeys       string `protobuf:"bytes,26,opt,name=wanted_keys,json=wantedKeys,proto3" json:"wanted_keys,omitempty"`                // of such rows that the source has to send again, as JSON
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3095,6 +3097,20 @@ func (x *TableStatus) GetRewrittenBytes() int64 {
 		return x.RewrittenBytes
 	}
 	return 0
+}
+
+func (x *TableStatus) GetLeftOutRows() int64 {
+	if x != nil {
+		return x.LeftOutRows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetWantedKeys() string {
+	if x != nil {
+		return x.WantedKeys
+	}
+	return ""
 }
 
 // Condition is something about a task that its operator should know. Code and subject identify it.
@@ -5287,7 +5303,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xd0\x05\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\x95\x06\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5315,7 +5331,10 @@ const file_connect_proto_rawDesc = "" +
 	"\tfile_rows\x18\x15 \x01(\x03R\bfileRows\x12!\n" +
 	"\fdeleted_rows\x18\x16 \x01(\x03R\vdeletedRows\x12(\n" +
 	"\x10maintained_at_ms\x18\x17 \x01(\x03R\x0emaintainedAtMs\x12'\n" +
-	"\x0frewritten_bytes\x18\x18 \x01(\x03R\x0erewrittenBytes\"\xbe\x02\n" +
+	"\x0frewritten_bytes\x18\x18 \x01(\x03R\x0erewrittenBytes\x12\"\n" +
+	"\rleft_out_rows\x18\x19 \x01(\x03R\vleftOutRows\x12\x1f\n" +
+	"\vwanted_keys\x18\x1a \x01(\tR\n" +
+	"wantedKeys\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

@@ -120,6 +120,12 @@ type (
 	// Role says what a column is for that the source does not have.
 	Role = contract.Role
 
+	// RefusalError is the error of a target that has refused some rows.
+	RefusalError = contract.RefusalError
+
+	// RefusedRow is a row that a target has refused for its values.
+	RefusedRow = contract.RefusedRow
+
 	// Scanner is a [Target] whose rows can be read, so that they can be verified.
 	Scanner = contract.Scanner
 
@@ -276,3 +282,6 @@ const (
 	StampsMarkedRows = contract.StampsMarkedRows
 	StampsNulls      = contract.StampsNulls
 )
+
+// MaxLeftOutRows is how many rows a table may leave out. It fails if its target refuses more.
+const MaxLeftOutRows = contract.MaxLeftOutRows

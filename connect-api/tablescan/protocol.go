@@ -95,6 +95,8 @@ type Result struct {
 	Exceptions []Exception             `json:"exceptions,omitempty"` // of OpDigests and OpRows in a source
 	Sequences  []Sequence              `json:"sequences,omitempty"`  // of OpSequences
 
+	LeftOut []Tuple `json:"left_out,omitempty"` // of OpOpen in a sink: the keys of the rows that its target has refused
+
 	// KnowsRanges is set by OpOpen unless the plugin is too old for OpFindKey, OpRangeRows and [Query.Range].
 	KnowsRanges bool   `json:"knows_ranges,omitempty"`
 	RangeRows   int64  `json:"range_rows,omitempty"` // of OpRangeRows

@@ -17,10 +17,16 @@ const (
 	// HidingKey is the setting of a sink with a [Hiding] as JSON. HidingIDKey is the setting of a source with its ID.
 	HidingKey   = "replica.hiding"
 	HidingIDKey = "replica.hiding.id"
+
+	// LeaveOutKey is the setting with which a mirror leaves out the rows that its target refuses.
+	LeaveOutKey = "replica.leave.out.rows"
 )
 
 // CodeChangesMissing is the code of a sink's condition about a gap in a table of the mode history or soft_delete.
 const CodeChangesMissing = "changes-missing"
+
+// CodeRowsRefused is the code of a sink's condition about the rows that a table leaves out.
+const CodeRowsRefused = "rows-refused"
 
 // Skip makes a sink ignore the first records of a topic, as if the broker had deleted them.
 type Skip struct {

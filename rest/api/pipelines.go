@@ -344,6 +344,11 @@ type TableState struct {
 	IsCompared bool   `json:"compared,omitempty"`
 	WhyLoaded  string `json:"why_loaded,omitempty"`
 
+	// LeftOutRows counts the rows that a search index has refused. AwaitsRows says that some of them have changed since, and are
+	// being read from the source again.
+	LeftOutRows int64 `json:"left_out_rows,omitempty"`
+	AwaitsRows  bool  `json:"awaits_rows,omitempty"`
+
 	Barrier       int64 `json:"barrier,omitempty"`
 	NeedsApproval bool  `json:"needs_approval,omitempty"` // of a schema change, or of the rules of a backup
 

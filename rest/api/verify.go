@@ -89,6 +89,9 @@ type TableVerification struct {
 	Undecided int64 `json:"undecided,omitempty"` // keys that never stopped changing
 	Unchecked int64 `json:"unchecked,omitempty"` // further keys that seem to differ, after very many that do
 
+	// LeftOutRows is set if the table is right now, but for so many missing rows that the target refuses.
+	LeftOutRows int64 `json:"left_out_rows,omitempty"`
+
 	Columns map[string]int64 `json:"columns,omitempty"` // in how many of the changed rows each differs
 	Rows    []RowDifference  `json:"rows,omitempty"`    // some of them
 

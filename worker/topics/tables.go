@@ -78,6 +78,8 @@ type storedTable struct {
 	Barrier        int64                  `json:"barrier,omitempty"`
 	Approval       string                 `json:"approval,omitempty"`
 	FailedAttempts int64                  `json:"failed_attempts,omitempty"`
+	LeftOutRows    int64                  `json:"left_out_rows,omitempty"`
+	WantedKeys     string                 `json:"wanted_keys,omitempty"`
 	VisibleRows    connectapi.VisibleRows `json:"visible_rows,omitempty"`
 	Remedy         connectapi.TableRemedy `json:"remedy,omitempty"`
 	Rows           int64                  `json:"rows,omitempty"`
@@ -171,6 +173,8 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
+			LeftOutRows:    t.LeftOutRows,
+			WantedKeys:     t.WantedKeys,
 			LagMillis:      t.Lag.Milliseconds(),
 			IntervalMillis: t.Commits.Interval.Milliseconds(),
 			IsPaced:        t.Commits.IsPaced,
@@ -238,6 +242,8 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
+			LeftOutRows:    t.LeftOutRows,
+			WantedKeys:     t.WantedKeys,
 			Lag:            time.Duration(t.LagMillis) * time.Millisecond,
 			Commits: connectapi.TableCommits{
 				Interval:       time.Duration(t.IntervalMillis) * time.Millisecond,

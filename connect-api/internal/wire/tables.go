@@ -42,6 +42,8 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
+			LeftOutRows:    t.LeftOutRows,
+			WantedKeys:     t.WantedKeys,
 			LagMs:          t.Lag.Milliseconds(),
 
 			CommitIntervalMs: t.Commits.Interval.Milliseconds(),
@@ -83,6 +85,8 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			Rows:           t.Rows,
 			ExpectedRows:   t.ExpectedRows,
 			Taken:          t.Taken,
+			LeftOutRows:    t.LeftOutRows,
+			WantedKeys:     t.WantedKeys,
 			Lag:            time.Duration(t.LagMs) * time.Millisecond,
 			Commits: connectapi.TableCommits{
 				Interval:       time.Duration(t.CommitIntervalMs) * time.Millisecond,
@@ -110,7 +114,10 @@ func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 	if *room -= len(t.Cause); len(t.Loads) > *room || !utf8.ValidString(t.Loads) {
 		t.Loads = ""
 	}
-	*room -= len(t.Loads)
+	if *room -= len(t.Loads); len(t.WantedKeys) > *room || !utf8.ValidString(t.WantedKeys) {
+		t.WantedKeys = ""
+	}
+	*room -= len(t.WantedKeys)
 	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)
 	t.Commits.Interval = max(t.Commits.Interval, 0)
 

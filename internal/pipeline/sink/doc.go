@@ -9,7 +9,7 @@
 //	loader         begins and ends loads, and swaps staging tables in
 //	fullSchema     gives the table its indexes and constraints
 //	schemaChanger  creates, alters, renames and archives the table
-//	tableWriter    buffers rows, and writes them
+//	tableWriter    buffers rows, writes them, and leaves out those that a search index refuses (leftout.go)
 //	storedTable    has the table's state, and stores it with each step of the target
 //
 // All tables of a task share these:

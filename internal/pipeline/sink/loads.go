@@ -126,10 +126,11 @@ func (ld *loader) swap(ctx context.Context) error {
 	before, next, began := ld.table.state, ld.table.state, time.Now()
 	next.EndLoad()
 	next.Live, next.Staged = before.Staged, nil
+	next.LeftOut = tablestate.LeftOut{Live: before.LeftOut.Staged}
 	if err := ld.table.guard(ctx); err != nil {
 		return err
 	}
-	err := ld.table.change(ctx, next, before.Live, ld.target.Swap)
+	err := ld.table.change(ctx, next, before.Live, ld.swapUnlessRowsAreLost(&before))
 	if errclass.Is(err, errclass.Rejected) && before.Mode == contract.Mirror {
 		ld.awaitSwap(before, err, time.Since(began))
 		return nil

@@ -104,6 +104,12 @@ func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) e
 		return ld.writer.abandonRanges("somebody has dropped or replaced the target's table during its load")
 	}
 
+	if receipt.Data != nil && ld.target.RangeCommitter == nil {
+		if err := ld.takeRefusals(receipt.Data); err != nil || !s.TakesRanges() {
+			return err
+		}
+		receipt.Data = nil
+	}
 	if receipt.Data != nil && !ld.writer.buffer.HasReceipts() {
 		if err := ld.writer.flushRows(ctx); err != nil {
 			return err

@@ -42,6 +42,8 @@ type rangeSession struct {
 	began   tablestream.Record // has the time for the rows of a history
 	offer   load.Offer
 	own     columns.Batch // see ownVectors
+
+	refusals refusals
 }
 
 const noRange = -1
@@ -73,7 +75,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 	}
 
 	l, round := &contract.Load{Table: t.encoder.Table, Generation: d.Generation}, t.state.Load.Round
-	l.MayOverlap = t.state.Load.MayOverlap && len(loaded.SourceKey) > 0
+	l.MayOverlap, l.MayLeaveOut = t.state.Load.MayOverlap && len(loaded.SourceKey) > 0, t.mayLeaveOut()
 	l.IsCurrent = func(stored contract.State) bool {
 		now, err := tablestate.Decode(stored.Data)
 		return err == nil && now.Generation == d.Generation && now.TakesRanges() && now.Load.Round == round
@@ -104,6 +106,8 @@ func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*store
 		case !t.exists && state.Load != nil && state.Load.Done.Count() == 0: // some targets store the state before they create the table
 		case state.Generation == d.Generation && t.exists && state.Load == nil && !state.NeedsLoad:
 			return nil, &load.Failure{Kind: load.TargetDone}
+		case state.Generation == d.Generation && t.exists && state.IsAwaitingChanges(): // a lost load would begin again at once
+			return nil, &load.Failure{Kind: load.TargetFailed, Message: state.Cause}
 		case state.Generation > d.Generation || !t.exists || state.Load == nil:
 			return nil, &load.Failure{Kind: load.TargetLost, Message: cmp.Or(state.Cause, "it no longer has the rows that were loaded")}
 		case !state.TakesRanges() || state.Load.Round < d.Round:
@@ -159,7 +163,7 @@ func (s *rangeSession) addRows(ctx context.Context, number int64, rows load.Rows
 
 	s.rows = b.AppendLoaded(s.rows[:0])
 	batch := &contract.Batch{Op: s.op, Columns: t.encoder.Columns, Schema: t.encoder.Schema, Rows: s.rows}
-	return s.ranges.Add(ctx, number, batch)
+	return s.addBatch(ctx, number, batch)
 }
 
 // enter begins a range, unless that has begun.
@@ -204,7 +208,9 @@ func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err e
 	for _, c := range s.status.replaced {
 		s.receipt.Replaced = append(s.receipt.Replaced, *c)
 	}
-	s.receipt.Data, err = s.ranges.Commit(ctx)
+	if s.receipt.Data, err = s.ranges.Commit(ctx); s.receipt.Data == nil {
+		s.receipt.Data = s.refusals.receiptData()
+	}
 	return s.receipt, t.failureOf(err)
 }
 
@@ -217,6 +223,6 @@ func (s *rangeSession) Discard() {
 	s.ranges.Close()
 	s.memory.spareData, s.buffer = s.buffer.Recycle(s.memory.spareData), nil
 	s.table, s.ranges, s.began.Data, s.rows = nil, nil, nil, nil
-	s.own, s.offer = columns.Batch{}, load.Offer{}
+	s.own, s.offer, s.refusals = columns.Batch{}, load.Offer{}, refusals{}
 	clear(s.status.replaced)
 }

@@ -46,6 +46,10 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return err
 	}
 
+	if s.IsAwaitingChanges() {
+		t.table.watchForCorrections(r)
+	}
+
 	wasIdle := t.writer.isIdle
 	t.writer.isIdle = false
 	if err := t.apply(ctx, origin.Offset, r); err != nil {

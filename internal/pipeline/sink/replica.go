@@ -62,6 +62,9 @@ func (t *replica) resume(ctx context.Context, source contract.Name) error {
 	t.table.state.ChooseLayout(t.designer, source)
 	t.table.warnOfLayout()
 	t.table.warnOfGap()
+	if len(visibleLeftOut(&t.table.stored)) > 0 {
+		t.table.warnOfLeftOut(t.table.name)
+	}
 	if err := t.table.useShape(); err != nil {
 		return err
 	}

@@ -396,7 +396,7 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 	}
 
 	if !sc.table.exists {
-		next.Live = shape
+		next.Live, next.LeftOut = shape, tablestate.LeftOut{}
 		if next.Claim.Millis != 0 {
 			next.CreatedMillis = time.Now().UnixMilli()
 		}
@@ -404,7 +404,7 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, create)))
 	}
 
-	next.Staged = shape
+	next.Staged, next.LeftOut.Staged = shape, nil
 	next.Staged.Layout = ""
 	var from *shapes.Shape
 	if next.IsPrepared {

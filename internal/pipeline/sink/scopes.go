@@ -224,6 +224,9 @@ func (ld *loader) swapScope(ctx context.Context, f *contract.Scope) error {
 
 	next.EndLoad()
 	next.Staged = nil
+	if next.MergeLeftOut(); next.LeftOut.Live.AreTooMany() || ld.table.wantsRowsInVain(next.LeftOut.Live) {
+		return fmt.Errorf("%w: it has left out rows that the scope may have replaced", contract.ErrNeedsLoad)
+	}
 	return ld.table.change(ctx, next, next.Live, func(ctx context.Context, s *contract.Step) error {
 		s.Scope = f
 		return ld.target.Swap(ctx, s)

@@ -21,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // NewSession returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. If the target is a
@@ -66,6 +67,7 @@ type scanSession struct {
 
 	topic      string
 	definition *tablestream.Definition
+	leftOut    tablestate.LeftOutRows // as findEncoder has found them
 }
 
 func (s *scanSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
@@ -123,7 +125,9 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 			}
 			result.Limits = append(result.Limits, limits)
 		}
-		result.KnowsRanges = true
+		if result.KnowsRanges = true; l.HasSourceKey() {
+			result.LeftOut = s.leftOut.Keys()
+		}
 		return result, s.target.Scanner.CheckColumns(ctx, l.Table, l.Columns)
 	case tablescan.OpRangeRows:
 		result.RangeRows, err = s.rangeRows(ctx, l)
@@ -153,6 +157,7 @@ func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, erro
 		case state.Phase() != follow.Streaming || state.Live == nil || !state.Live.IsFor(s.definition):
 			return nil, tablescan.ErrChanged
 		default:
+			s.leftOut = state.LeftOut.Live
 			return t.newEncoder(name, state.Live, false)
 		}
 	}

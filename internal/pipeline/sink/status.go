@@ -157,6 +157,7 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		status.NeedsLoad, status.Loads = false, t.loader.describeLoad(s)
 	}
 	t.describeComparison(s, status)
+	describeLeftOutRows(s, status)
 
 	switch {
 	case s.IsDropped:

@@ -137,7 +137,11 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 		return t.interpret(err)
 	}
 
+	hasLeftOut := len(visibleLeftOut(&t.stored))+len(visibleLeftOut(&s)) > 0
 	t.stored, t.revision, t.storedAt = s, t.revision+1, time.Now()
+	if hasLeftOut && t.task != nil {
+		t.warnOfLeftOut(step.Table.Name)
+	}
 	t.status.noteChange()
 	t.warnOfEmptied(step.EmptiedColumns)
 	return nil
@@ -196,7 +200,7 @@ func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*
 		}
 		return t.asWrite(len(batches) > 0, write)(ctx, step)
 	}
-	return t.store(ctx, s, contract.Step{Table: t.encoder.Table}, t.calls.grouped(call, alone))
+	return t.store(ctx, s, contract.Step{Table: t.encoder.Table, MayLeaveOut: t.mayLeaveOut()}, t.calls.grouped(call, alone))
 }
 
 // expectsQuickWrite reports whether a write is small, holds up other tables, and goes to a target that is usually quick.

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -57,9 +58,12 @@ type tableWriter struct {
 // flush stores the buffer and the state.
 func (w *tableWriter) flush(ctx context.Context) error {
 	err := w.writeMeasured(ctx)
-	if errclass.Is(err, errclass.Refused) {
+	if tooMany, isTooMany := errors.AsType[tooManyError](err); isTooMany || errclass.Is(err, errclass.Refused) {
 		if err := w.giveUpBuffer(ctx, err); err != nil {
 			return err
+		}
+		if isTooMany && !w.table.state.TakesRanges() {
+			w.table.awaitCorrections(tooMany.rows)
 		}
 		err = w.writeBuffer(ctx)
 	}
@@ -130,7 +134,7 @@ func (w *tableWriter) writeBuffer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := w.table.write(ctx, w.table.state, batches); err != nil {
+	if err := w.writeBatches(ctx, batches); err != nil {
 		return err
 	}
 	for _, b := range batches {
@@ -206,6 +210,7 @@ func (w *tableWriter) removeRows(ctx context.Context, next tablestate.State) err
 			return err
 		}
 	}
+	next.LeftOut.Live = nil
 	return w.unlessLoadIsNeeded(w.table.change(ctx, next, nil, w.target.Truncate))
 }
 
@@ -232,6 +237,7 @@ func (w *tableWriter) findRows(ctx context.Context) error {
 	for hash, ids := range found {
 		found[hash] = slices.DeleteFunc(ids, func(id int64) bool { return id > w.table.stored.LastID })
 	}
+	w.findLeftOut(found, wanted)
 	return w.builder().DeleteFound(found)
 }
 

@@ -232,6 +232,9 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	in.addWaitingRules(fixed, sink)
 	in.addLayouts(fixed, sink)
 	in.addFreshness(fixed, sink)
+	if sink.Can().IsSearchIndex && sink.HasSetting(tablestream.LeaveOutKey) && features.ResolveFile(in.File).Require(features.Verify) == nil {
+		fixed[tablestream.LeaveOutKey] = "true" // the source can then send a row again by its key
+	}
 
 	config, err = merge(sink.Path+".config", config, target.Config, fixed)
 	if err == nil && in.HasServers {

@@ -47,6 +47,9 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.Failure != "" }); names != "" {
 			add("being loaded after a failure in target %s: %s", target.Name, names)
 		}
+		if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.LeftOutRows > 0 }); names != "" {
+			add("refused rows are left out in target %s: %s", target.Name, names)
+		}
 		if names := tablesWithGaps(target); names != "" {
 			add("changes are missing in target %s: %s. When you have dealt with that, run penstock pipeline acknowledge %s",
 				target.Name, names, status.Name)

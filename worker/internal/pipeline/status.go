@@ -97,6 +97,8 @@ func describe(t connectapi.TableStatus) api.TableState {
 		ExpectedRows:  t.ExpectedRows,
 		LagMillis:     t.Lag.Milliseconds(),
 		Barrier:       t.Barrier,
+		LeftOutRows:   t.LeftOutRows,
+		AwaitsRows:    t.WantedKeys != "",
 		NeedsApproval: t.Approval != "" && t.State == connectapi.TablePaused,
 
 		CommitIntervalMillis: t.Commits.Interval.Milliseconds(),

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/tidwall/gjson"
 	"golang.org/x/sync/errgroup"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -28,6 +29,8 @@ type bulk struct {
 	sending  context.Context // ends when a request has failed
 	requests *errgroup.Group
 	next     *request // nil until it gets an item
+
+	refused *refusedDocuments // nil: a refused document is a failure
 }
 
 // request is the body of a bulk request.
@@ -159,7 +162,8 @@ func (b *bulk) send(r *request) (*request, error) {
 func (b *bulk) deliverHalves(r *request) error {
 	if len(r.ends) == 1 {
 		action, _, _ := bytes.Cut(r.body, []byte("\n"))
-		return table.Reject(fmt.Errorf("the request %s has %d bytes. Raise the server's http.max_content_length", action, len(r.body)))
+		reason := fmt.Sprintf("has %d bytes. Raise the server's http.max_content_length", len(r.body))
+		return b.refuse(gjson.GetBytes(action, "*._id").Str, "it "+reason, fmt.Errorf("the request %s %s", action, reason))
 	}
 
 	var halves [2]request
@@ -189,6 +193,11 @@ func (b *bulk) judgeItems(r *request, reply []byte) (*request, error) {
 		switch verdict := cluster.JudgeItem(cluster.OpIndex, false, &item); {
 		case verdict == cluster.Wait:
 			left.copyItem(r, i)
+		case verdict == cluster.Refused && isAboutValues(item.Error):
+			reason := b.target.client.Redact(item.Error.String())
+			if err := b.refuse(item.ID, reason, b.target.describe(doing, item.Status, *item.Error)); err != nil {
+				return nil, err
+			}
 		case verdict == cluster.Refused:
 			return nil, table.Reject(b.target.describe(doing, item.Status, *item.Error))
 		case item.Status >= http.StatusInternalServerError: // a shard of this table is missing, and others may go on

@@ -141,6 +141,9 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 		return t.swapScope(ctx, s)
 	}
 	return t.step(ctx, s, func(claimed *slot) error {
+		if err := t.checkAbsent(ctx, s.Table.Name.Table, s.LeftOut); err != nil {
+			return err
+		}
 		claimed.Record.IsAdopting = false
 		return t.swap(ctx, s.Table.Name.Table)
 	})
@@ -152,14 +155,7 @@ func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 		if err := t.paceRefreshes(ctx, s, batches); err != nil {
 			return err
 		}
-		return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
-			for _, batch := range batches {
-				if err := addBatch(b, s.Table, batch); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
+		return t.writeBatches(ctx, s.Table, batches, s.MayLeaveOut)
 	})
 }
 
@@ -173,7 +169,7 @@ func (t *Target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWr
 		if !l.IsCurrent(replica.State{Revision: s.Record.Revision, Data: s.Record.State}) {
 			return replica.ErrLoadEnded
 		}
-		return t.bulk(ctx, aliasOf(l.Table), func(b *bulk) error { return addBatch(b, l.Table, batch) })
+		return t.writeBatches(ctx, l.Table, []*replica.Batch{batch}, l.MayLeaveOut)
 	}), nil
 }
 

@@ -32,6 +32,7 @@ type Config struct {
 	Skipped       string   `connect:"replica.skipped,default=,group=Replica,importance=low" doc:"JSON object with the records that a user has given up, by topic. Pipelines set it."`
 	Hiding        string   `connect:"replica.hiding,default=,group=Replica,importance=low" doc:"JSON object with the columns that the rules hide, which older records may still have. Pipelines set it."`
 	Servers       []string `connect:"replica.servers,default=,group=Replica,importance=low" doc:"Names of the sources whose tables are merged. Pipelines set it."`
+	LeavesOutRows bool     `connect:"replica.leave.out.rows,default=false,group=Replica,importance=low" doc:"Whether a mirror leaves out the rows that a search index refuses. Pipelines set it."`
 	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`
 
 	WritesPerMinute int32  `connect:"replica.writes.per.minute,default=0,min=0,group=Replica,importance=low" doc:"Paid writes to an object store that each task aims at, by committing less often; 0: no limit. Pipelines set it."`

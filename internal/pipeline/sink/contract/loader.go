@@ -33,6 +33,8 @@ type Load struct {
 	// MayOverlap says that the table may have rows with the keys of the ranges. The batches then have the Op Upsert.
 	MayOverlap bool
 
+	MayLeaveOut bool // see [Step]
+
 	// IsCurrent reports whether the load takes ranges, if the table has a stored state. A writer that was given up may be late, when
 	// changes have been applied already or the table is loaded again. So a writer checks this in the transaction of its rows, or
 	// without transactions before each request, and returns [ErrLoadEnded] if it is false.

@@ -198,6 +198,13 @@ type Step struct {
 	// Structure is for Create, Stage and [Furnisher.Furnish] of a table with the full schema. The first two may lack it.
 	Structure *tablestream.Structure
 
+	// MayLeaveOut says that Write may return a [RefusalError], and that the table can then do without the refused rows.
+	MayLeaveOut bool
+
+	// LeftOut is for Swap, and has the [RefusedRow.ID] of rows that the staging table lacks. If the table has some of them, Swap
+	// changes nothing, and returns a [RefusalError] with their ids.
+	LeftOut []string
+
 	// State is to be stored. If the stored one, which for Rename is that of From, does not have the revision before it, the step fails
 	// with ErrConflict. That stops a task which has lost the table to another.
 	State State

@@ -120,6 +120,7 @@ func (s *State) BeginLoad(r *tablestream.Record) {
 		s.Cause = r.Reason
 	}
 	s.Load, s.Scopes = nil, Scopes{HasValidDates: r.SendsOriginals}
+	s.LeftOut = LeftOut{Live: s.LeftOut.Live}
 	s.setProgress(s.Progress().BeginLoad(s.Offset, r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
 	s.MayOverlap, s.NeedsLoad, s.IsRejected, s.IsSwapRefused, s.SkipsChanges = false, false, false, false, false
@@ -238,6 +239,7 @@ func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
 		s.Cause = r.Reason
 	}
 	s.Live, s.Staged, s.Scopes, s.Hidden = live, nil, Scopes{}, r.Hidden
+	s.LeftOut = LeftOut{} // the comparison finds those rows missing, unless the source has deleted them
 	s.setProgress(s.Progress().BeginComparison(r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
 	s.HasLoaded, s.NeedsLoad, s.SkipsChanges = true, false, false

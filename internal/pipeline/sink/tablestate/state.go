@@ -11,7 +11,7 @@ import (
 
 // These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
-const FirstVersion, loadsVersion, gapsVersion, stampsVersion, latestVersion = 1, 2, 3, 4, 5
+const FirstVersion, loadsVersion, gapsVersion, stampsVersion, scopesVersion, latestVersion = 1, 2, 3, 4, 5, 6
 
 // These are the versions of a table that several servers share. Its state has further members, see package merged.
 const SharedVersion, SharedRangesVersion = 4, 5
@@ -82,6 +82,8 @@ type State struct {
 
 	Scopes // see scopes.go
 
+	LeftOut LeftOut `json:"left_out,omitzero"`
+
 	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
 	SkipsChanges bool `json:"gap,omitempty"`
 
@@ -141,8 +143,10 @@ func Encode(s State) ([]byte, error) {
 	s.NeedsLoad = s.NeedsLoad || s.IsComparing
 
 	switch {
-	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():
+	case !s.LeftOut.IsZero():
 		s.Version = latestVersion
+	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():
+		s.Version = scopesVersion
 	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
 		s.Version = stampsVersion
 	case !s.fitsVersion2():

@@ -39,6 +39,8 @@ type verifications struct {
 	pacing     sync.Map // the same for the commits of their documents
 	comparing  sync.Map // a comparerRun for each target whose tables are resynced by comparison
 	migrating  sync.Map // a migrationRun for each source whose migrated tables are verified
+
+	sendingWanted sync.Map // the ids of the pipelines whose source is sending rows that a sink wants
 }
 
 type verification struct {
@@ -334,6 +336,7 @@ func (v *verifier) followSchedules(ctx context.Context) {
 			}
 			v.followCommits(ctx, p)
 			v.followComparisons(ctx, p)
+			v.followWantedRows(ctx, p)
 		}
 		v.forgetDeleted()
 		pause = time.Second + 50*time.Since(began) // with many tables, it must not keep a CPU busy

@@ -218,7 +218,7 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 // loading this table. The source has them verified after that load.
 func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrusted []string, use func(*Table) error) (failure error) {
 	flow, _ := r.pipeline.Observe()
-	var names, loaded []string
+	var names, incomplete, loaded []string
 	for _, target := range flow.Targets {
 		switch source, isListed := flow.Source.Tables[topic]; {
 		case isListed && !flow.Keeps(target, source):
@@ -226,11 +226,13 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrust
 			loaded = append(loaded, target.Name)
 		case mayBeLoading(source, target, topic):
 			loaded, r.loaded = append(loaded, target.Name), append(r.loaded, target.Name)
+		case target.Tables[topic].LeftOutRows > 0: // it can't tell that a cascade has set a column of such a row to null
+			incomplete = append(incomplete, target.Name)
 		default:
 			names = append(names, target.Name)
 		}
 	}
-	names = append(names, loaded...)
+	names = slices.Concat(names, incomplete, loaded)
 
 	hasSucceeded, hasWitness := false, r.areOthersRepaired && distrusted != nil
 	for _, name := range names {
@@ -330,6 +332,9 @@ func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link,
 			}
 		}
 	}
+	if err := r.addVanished(ctx, t, l, c); err != nil {
+		return err
+	}
 	slices.Sort(c.keys)
 	c.keys = slices.Compact(c.keys)
 	return nil
@@ -428,8 +433,10 @@ func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error
 			}
 			request := api.VerifyRequest{Repairs: true, IsConfirmed: true}
 			v := verification{pipeline: r.pipeline, key: t.key, request: request, reasonForAll: cascadeReason, isForCascade: true}
-			switch report := v.run(ctx); report.Verdict {
-			case api.VerdictEqual, api.VerdictRepaired, api.VerdictUndecided: // the stream sends the keys that keep changing
+			switch report := v.run(ctx); {
+			case report.Verdict == api.VerdictEqual, report.Verdict == api.VerdictRepaired, report.LeftOutRows > 0:
+				return nil
+			case report.Verdict == api.VerdictUndecided: // the stream sends the keys that keep changing
 				return nil
 			default:
 				return fmt.Errorf("its verification has the verdict %s: %s", report.Verdict, report.Cause)

@@ -9,6 +9,7 @@
 //   - verify.go turns that into a verdict, and repairs.
 //   - many.go verifies small tables concurrently.
 //   - exceptions.go adds to a report what no comparison can see.
+//   - leftout.go deals with the rows that a search index has refused.
 //   - cascade.go repairs the rows that foreign keys have changed, as the source asks for it.
 //   - migration.go verifies and repairs a table that an online migration has replaced.
 //   - resync.go carries out a resync by comparison, and progress.go has what it knows of the ranges so far.

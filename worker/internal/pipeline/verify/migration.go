@@ -37,7 +37,7 @@ func RepairMigrated(ctx context.Context, p Pipeline, table migrations.Table, row
 		report := verification{pipeline: p, key: key, request: request, reasonForAll: migrationReason}.runWithRetries(ctx)
 		hasBusyKeys := report.Verdict == api.VerdictUndecided && report.Undecided > 0 // the stream sends those
 		switch {
-		case report.Verdict == api.VerdictRepaired, hasBusyKeys:
+		case report.Verdict == api.VerdictRepaired, hasBusyKeys, report.LeftOutRows > 0:
 			(&cascadeRepair{pipeline: p, repaired: map[string]bool{table.Topic: true}}).awaitAllTargets(ctx)
 			fallthrough
 		case report.Verdict == api.VerdictEqual:

@@ -466,11 +466,11 @@ func (r *resyncing) recheckSample(ctx context.Context) error {
 		r.Source.AvoidsLookups, r.Target.AvoidsLookups = false, false // or each later round would read all rows
 	}()
 
-	differs := false
-	if err := r.recheck(ctx, r.sample, nil, func(d difference) { differs = differs || !d.isUndecided }); err != nil {
+	var differences []difference
+	if err := r.recheck(ctx, r.sample, nil, func(d difference) { differences = append(differences, d) }); err != nil {
 		return err
 	}
-	if differs {
+	if !r.areLeftOut(differences) {
 		return giveUp("some of its rows still differ after their repair")
 	}
 	return nil

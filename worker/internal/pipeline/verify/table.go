@@ -42,6 +42,8 @@ type Table struct {
 	limits   []table.Limits
 	limiter  *Limiter // it is set before the table is scanned
 
+	leftOutKeys []tablescan.Tuple // see leftout.go
+
 	sourceKnowsRanges, targetKnowsRanges bool
 
 	awaitsCascades bool  // before each barrier
@@ -83,7 +85,7 @@ func (t *Table) openInTarget(ctx context.Context) error {
 	if err != nil { // the sink may have altered or renamed the table, and then the source has another definition by now
 		return cmp.Or(inSource(t.Source.Watch(ctx)), inTarget(err))
 	}
-	t.limits, t.targetKnowsRanges = opened.Limits, opened.KnowsRanges
+	t.limits, t.targetKnowsRanges, t.leftOutKeys = opened.Limits, opened.KnowsRanges, opened.LeftOut
 	return inSource(t.Source.Limit(ctx, t.limits))
 }
 

@@ -68,6 +68,11 @@ func (v verification) attempt(ctx context.Context) (report api.TableVerification
 			defer f.Close()
 			f.awaitsCascades = !v.isForCascade
 
+			if v.request.Repairs {
+				if err := f.repairVanished(ctx); err != nil {
+					return err
+				}
+			}
 			if v.followsBarrier && attempt == 1 {
 				if isEqual, err := f.compareAtOnce(ctx); isEqual || err != nil {
 					return err
@@ -189,6 +194,9 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 	f.conclude(api.VerdictEqual)
 	if len(f.differing) > 0 {
 		f.report.Verdict, f.report.Cause = api.VerdictDiffers, ""
+		if r := f.report; r.Extra+r.Changed+r.Unchecked == 0 && r.Missing == f.leftOutRows() {
+			f.noteLeftOut(r.Missing)
+		}
 	}
 	return err
 }
@@ -234,20 +242,28 @@ func (f *findings) repair(ctx context.Context, isConfirmed bool) (needsResync bo
 		return false, nil
 	}
 	if f.report.Unchecked > 0 || len(f.Definition.Key) == 0 {
-		return true, nil
+		return f.report.LeftOutRows == 0, nil
 	}
 
-	var left []difference
+	var unrepaired []difference
 	for keys := range slices.Chunk(f.differing, f.batchSize()) {
-		if left, err = f.repairKeys(ctx, keys); err != nil {
+		left, err := f.repairKeys(ctx, keys)
+		if err != nil {
 			return false, err
 		}
-		if slices.ContainsFunc(left, func(d difference) bool { return !d.isUndecided }) { // such as a row that the sink can't address
+
+		decided := slices.DeleteFunc(slices.Clone(left), func(d difference) bool { return d.isUndecided })
+		if unrepaired = append(unrepaired, decided...); !f.areLeftOut(unrepaired) { // such as a row that the sink can't address
 			return true, nil
 		}
-		f.report.Undecided += int64(len(left))
+		f.report.Undecided += int64(len(left) - len(decided))
 	}
-	f.conclude(api.VerdictRepaired)
+
+	if f.report.LeftOutRows, f.report.Cause = 0, ""; len(unrepaired) > 0 {
+		f.noteLeftOut(int64(len(unrepaired)))
+	} else {
+		f.conclude(api.VerdictRepaired)
+	}
 	return false, nil
 }
 
@@ -261,6 +277,9 @@ func (f *findings) repairKeys(ctx context.Context, keys []tablescan.Tuple) (left
 		repaired := keys
 		keys, left = nil, nil
 		err = f.recheck(ctx, repaired, nil, func(d difference) { keys, left = append(keys, d.key), append(left, d) })
+		if int64(len(left)) == f.leftOutRows() && f.areLeftOut(left) { // further repairs would only reach the other targets
+			break
+		}
 	}
 	return left, err
 }
