@@ -31,8 +31,8 @@ const RefusalAdvice = "Check that IAM authentication is enabled for the database
 
 // AuthConfig has the settings that say how a user logs in. With the zero value, that is by a password.
 type AuthConfig struct {
-	Auth      string `connect:"auth,default=password,one_of=password|aws-iam,affects=connection" doc:"How the user logs in: with the password, or with an IAM token of Amazon RDS or Aurora."`
-	AWSRegion string `connect:"auth.aws.region,default=,importance=low,affects=connection" doc:"Region of the database for aws-iam; default: the region in its host name, or else that of the AWS SDK."`
+	Auth      string `connect:"auth,default=password,one_of=password|aws-iam,affects=connection" doc:"How the user logs in: with the password, or with AWS IAM at Amazon RDS, Aurora or OpenSearch Service."`
+	AWSRegion string `connect:"auth.aws.region,default=,importance=low,affects=connection" doc:"Region of the server for aws-iam; default: the region in its host name, or else that of the AWS SDK."`
 }
 
 // UsesIAM reports whether tokens take the place of the password.
@@ -72,21 +72,29 @@ func (c AuthConfig) PasswordFor(ctx context.Context, address, user, password str
 		return password, nil
 	}
 
-	region := cmp.Or(c.AWSRegion, regionOf(address))
-	sdk, err := loadSDK(ctx, region)
+	sdk, region, err := c.sdkFor(ctx, address, regionOf(address))
 	if err != nil {
-		return "", &dial.Error{Key: Key, Text: fmt.Sprintf("reading the AWS configuration: %v. Check AWS_PROFILE and ~/.aws", err)}
+		return "", err
 	}
-	if region = cmp.Or(region, sdk.Region); region == "" {
-		text := fmt.Sprintf("the AWS region of %s is not known. Set %s, or the variable AWS_REGION", address, regionKey)
-		return "", &dial.Error{Key: regionKey, Text: text}
-	}
-
 	token, err := auth.BuildAuthToken(ctx, address, region, user, sdk.Credentials)
 	if err != nil {
 		return "", credentialsError(err)
 	}
 	return token, nil
+}
+
+// sdkFor returns the configuration of the SDK, and the region of a server. ofHost is the region in its host name, or "".
+func (c AuthConfig) sdkFor(ctx context.Context, address, ofHost string) (_ aws.Config, region string, _ error) {
+	region = cmp.Or(c.AWSRegion, ofHost)
+	sdk, err := loadSDK(ctx, region)
+	if err != nil {
+		return sdk, "", &dial.Error{Key: Key, Text: fmt.Sprintf("reading the AWS configuration: %v. Check AWS_PROFILE and ~/.aws", err)}
+	}
+	if region = cmp.Or(region, sdk.Region); region == "" {
+		text := fmt.Sprintf("the AWS region of %s is not known. Set %s, or the variable AWS_REGION", address, regionKey)
+		return sdk, "", &dial.Error{Key: regionKey, Text: text}
+	}
+	return sdk, region, nil
 }
 
 var rdsHost = regexp.MustCompile(`\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:rds\.)?amazonaws\.com(?:\.cn)?\.?:\d+$`)

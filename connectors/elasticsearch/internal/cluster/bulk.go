@@ -68,7 +68,7 @@ func (c *Cause) String() string {
 	if c == nil {
 		return ""
 	}
-	text := c.Type + ": " + c.Reason
+	text := strings.TrimPrefix(c.Type+": "+c.Reason, ": ")
 	if c.CausedBy != nil && c.CausedBy.Reason != "" {
 		text += " (" + c.CausedBy.String() + ")"
 	}
@@ -147,10 +147,15 @@ func IsAllIndexed(reply []byte, count int, idOf func(i int) string) bool {
 // ErrorOf reads the error of an answer that is none to its request; empty if there is nothing to read.
 func ErrorOf(reply []byte) Cause {
 	var r struct {
-		Error json.RawMessage `json:"error"`
+		Error   json.RawMessage `json:"error"`
+		Message string          `json:"message"`
 	}
 	if json.Unmarshal(reply, &r) != nil {
 		return Cause{}
+	}
+	if r.Error == nil { // AWS has refused the request. The further lines of its message may quote the session token
+		reason, _, _ := strings.Cut(r.Message, "\n")
+		return Cause{Reason: reason}
 	}
 	var c Cause
 	if json.Unmarshal(r.Error, &c) != nil {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
 )
 
 // Options say how to reach the servers. They follow the settings of the connector.
@@ -27,6 +29,7 @@ type Options struct {
 
 	Username                                     string
 	Password, APIKey, BearerToken, ProxyPassword connectapi.Password
+	AWS                                          awsiam.AuthConfig
 
 	DialTimeout, ReadTimeout, IdleTime time.Duration
 
@@ -52,6 +55,11 @@ func NewClient(o Options) (*Client, error) {
 	c.http.IdleConnTimeout = o.IdleTime
 	c.http.DisableCompression = !o.Compression
 
+	var sender http.RoundTripper = c.http
+	if o.AWS.UsesIAM() {
+		sender = o.AWS.SignSearchRequests(sender)
+	}
+
 	var err error
 	c.transport, err = elastictransport.New(elastictransport.Config{ //nolint:staticcheck // its successor takes the same
 		UserAgent:           o.UserAgent,
@@ -62,7 +70,7 @@ func NewClient(o Options) (*Client, error) {
 		ServiceToken:        string(o.BearerToken),
 		DisableRetry:        true,
 		CompressRequestBody: o.Compression,
-		Transport:           c.http,
+		Transport:           sender,
 	})
 	if err != nil {
 		return nil, connectapi.ConfigError("connection.url", fmt.Errorf("making a client for %s: %w", c.Hosts(), err))
@@ -92,7 +100,16 @@ func (c *Client) Do(ctx context.Context, timeout time.Duration, maxReply int, re
 	if err != nil {
 		return 0, nil, err
 	}
+	if isThrottled(response.StatusCode, response.Body) {
+		return http.StatusTooManyRequests, response.Body, nil
+	}
 	return response.StatusCode, response.Body, nil
+}
+
+// isThrottled reports whether a 403 means what a 429 does. Amazon OpenSearch Service sends such a response when a request would
+// need too much memory. An error of the server itself has a type, and may name an index with that word.
+func isThrottled(status int, reply []byte) bool {
+	return status == http.StatusForbidden && bytes.Contains(bytes.ToLower(reply), []byte("request throttled")) && ErrorOf(reply).Type == ""
 }
 
 // Pause waits between two attempts of a request. isLong says that the server needs an operator.

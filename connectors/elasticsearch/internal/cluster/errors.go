@@ -11,6 +11,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -43,11 +45,15 @@ func (c *Client) StatusText(status int, reply []byte) string {
 	return fmt.Sprintf("status %d", status)
 }
 
-// IsPermanent reports whether another attempt to connect cannot help, because the server is not trusted.
+// IsPermanent reports whether another attempt to connect cannot help, because the server is not trusted, or a
+// request can't be signed.
 func IsPermanent(err error) bool {
 	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError
 	var invalid x509.CertificateInvalidError
+	if signing, isOfAWS := errors.AsType[*dial.Error](err); isOfAWS {
+		return !signing.IsTransient
+	}
 	return speaksNoTLS(err) || errors.As(err, &authority) || errors.As(err, &host) || errors.As(err, &invalid) ||
 		errors.Is(err, tlsconfig.ErrFingerprint)
 }
@@ -60,6 +66,10 @@ func speaksNoTLS(err error) bool {
 
 // ConnectionProblem returns the error for a server that cannot be reached, under the key that may be wrong.
 func (c *Client) ConnectionProblem(err error) error {
+	if signing, isOfAWS := errors.AsType[*dial.Error](err); isOfAWS {
+		return signing.Blame(signing)
+	}
+
 	key, hint := "connection.url", "check the host and port, and that the server runs"
 	var host x509.HostnameError
 	switch {
@@ -91,6 +101,10 @@ func (c *Client) ConnectionProblem(err error) error {
 //nolint:staticcheck // the errors begin with a name
 func (c *Client) Refusal(status int, why string) error {
 	key := c.IdentityKey()
+	if c.AWS.UsesIAM() && (status == http.StatusUnauthorized || status == http.StatusForbidden) {
+		return connectapi.ConfigErrorf(key, "%s refuses the signed request: %s. %s", c.Hosts(), strings.TrimSuffix(why, "."), awsiam.SigningAdvice)
+	}
+
 	switch status {
 	case http.StatusUnauthorized:
 		hint := "check " + key
@@ -118,6 +132,8 @@ func (c *Client) Refusal(status int, why string) error {
 // IdentityKey returns the configuration key that says who the connector is.
 func (c *Client) IdentityKey() string {
 	switch {
+	case c.AWS.UsesIAM():
+		return awsiam.Key
 	case c.APIKey != "":
 		return "connection.api.key"
 	case c.BearerToken != "":

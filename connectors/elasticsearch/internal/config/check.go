@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -101,6 +102,8 @@ func (s *Settings) checkURLs(p *problems) {
 
 func (s *Settings) checkCredentials(p *problems) {
 	switch {
+	case s.UsesIAM() && (s.BearerToken != "" || s.APIKey != "" || s.Username != ""):
+		p.add(awsiam.Key, "with aws-iam, requests are signed, so they need no user, API key or token; take one away")
 	case s.BearerToken != "" && (s.APIKey != "" || s.Username != ""):
 		p.add("connection.bearer.token", "an API key or %s is set too; take one away",
 			settingname.Of("connection.username"))

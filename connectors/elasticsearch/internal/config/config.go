@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/internal/awsiam"
 )
 
 // Version is the version of the connector.
@@ -31,6 +32,8 @@ type Config struct {
 	ProxyPort     int32               `connect:"proxy.port,default=8080,min=1,max=65535,importance=low,affects=connection" doc:"Port of the proxy."`
 	ProxyUsername string              `connect:"proxy.username,default=,importance=low,affects=connection" doc:"User of basic authentication at the proxy."`
 	ProxyPassword connectapi.Password `connect:"proxy.password,default=,importance=low,affects=connection" doc:"Password of that user."`
+
+	awsiam.AuthConfig
 
 	// TLS.
 	Protocol         string              `connect:"elastic.security.protocol,default=PLAINTEXT,suggest=PLAINTEXT|SSL,affects=connection" doc:"SSL demands https URLs."`

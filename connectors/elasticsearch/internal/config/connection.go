@@ -67,6 +67,7 @@ func (s *Settings) NewClient(urls ...*url.URL) (*cluster.Client, error) {
 		APIKey:        s.APIKey,
 		BearerToken:   s.BearerToken,
 		ProxyPassword: s.ProxyPassword,
+		AWS:           s.AuthConfig,
 		DialTimeout:   s.DialTimeout,
 		ReadTimeout:   s.ReadTimeout,
 		IdleTime:      s.IdleTime,

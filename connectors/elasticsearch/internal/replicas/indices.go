@@ -121,8 +121,13 @@ func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present
 }
 
 func (t *Target) createIndex(ctx context.Context, index string, definition cluster.Index) error {
-	request := esapi.IndicesCreateRequest{Index: url.PathEscape(index), Body: cluster.JSONBody(definition)}
-	return t.call(ctx, "creating index "+index, request, nil)
+	described, _ := definition.Mappings["_meta"].(meta)
+	for {
+		request := esapi.IndicesCreateRequest{Index: url.PathEscape(index), Body: cluster.JSONBody(definition)}
+		if err := t.call(ctx, "creating index "+index, request, nil); !adaptSettings(definition.Settings, described.Settings, err) {
+			return err
+		}
+	}
 }
 
 // stage creates the staging index of a table, and returns the indices that the table has now.

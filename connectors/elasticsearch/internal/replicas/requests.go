@@ -95,6 +95,8 @@ func (t *Target) refused(doing string, status int, cause cluster.Cause) error {
 		return invalidError{err}
 	case status == http.StatusConflict:
 		return fmt.Errorf("%s: %w", doing, replica.ErrConflict)
+	case status == http.StatusForbidden && cause.Type == "" && t.client.AWS.UsesIAM():
+		return t.client.Refusal(status, err.Error())
 	case status == http.StatusForbidden:
 		return fmt.Errorf("%w. Grant the privileges manage, read and write on the indices of the table, and on %s", err, StateIndex)
 	case status == http.StatusUnauthorized, status == http.StatusProxyAuthRequired:

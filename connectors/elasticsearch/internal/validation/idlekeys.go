@@ -43,6 +43,7 @@ func connectionConditions(s *config.Settings) []idlekeys.Condition {
 		when(s.KeyFile == "" && s.KeyPEM == "", "without "+own+"location", own+"password", own+"type", ssl+"key.password"),
 		when(s.KeyFile == "" && s.KeyPassword != "", "on "+own+"key beside "+ssl+"key.password", own+"password"),
 
+		s.IdleAuthKeys(),
 		when(s.ProxyHost == "", "without proxy.host", "proxy.port"),
 		when(s.BatchSize == 1, "with batch.size=1", "linger.ms", "bulk.size.bytes"),
 	}

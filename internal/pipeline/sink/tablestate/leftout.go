@@ -20,7 +20,9 @@ type LeftOut struct {
 }
 
 // IsZero reports whether the table has no refused rows.
-func (l LeftOut) IsZero() bool { return len(l.Live) == 0 && len(l.Staged) == 0 && l.AwaitedChanges == 0 }
+func (l LeftOut) IsZero() bool {
+	return len(l.Live) == 0 && len(l.Staged) == 0 && l.AwaitedChanges == 0
+}
 
 // In returns the rows of the staging table, or those of the table that readers see.
 func (l *LeftOut) In(isStaged bool) *LeftOutRows {
