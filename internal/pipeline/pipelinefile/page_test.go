@@ -22,7 +22,8 @@ type sectionDoc struct {
 const required = "required"
 
 const authDoc = "With `aws-iam`, the user logs in to Amazon RDS or Aurora with an " +
-	"[IAM token](../sources/private-databases.md#iam-authentication) in the place of a password."
+	"[IAM token](../sources/private-databases.md#iam-authentication) in the place of a password. " +
+	"Requests to [Amazon OpenSearch Service](../targets/elasticsearch.md#hosted-services) are signed."
 
 var sectionDocs = map[reflect.Type]sectionDoc{
 	reflect.TypeFor[api.Pipeline](): {"Top level", "", map[string]keyDoc{
