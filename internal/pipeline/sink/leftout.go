@@ -215,19 +215,10 @@ func visibleLeftOut(s *tablestate.State) tablestate.LeftOutRows {
 
 // warnOfLeftOut makes the lasting warning about refused rows agree with the stored state.
 func (t *storedTable) warnOfLeftOut(name contract.Name) {
-	const maxNamed = 5
 	subject, rows := connectapi.Subject{Topic: t.stored.Topic}, visibleLeftOut(&t.stored)
 	if len(rows) == 0 {
 		t.task.Status.Resolve(connectapi.Resolution{Code: tablestream.CodeRowsRefused, Subject: subject})
 		return
-	}
-
-	var named []string
-	for _, row := range rows[:min(len(rows), maxNamed)] {
-		named = append(named, describeLeftOut(row))
-	}
-	if more := len(rows) - maxNamed; more > 0 {
-		named = append(named, fmt.Sprintf("and %d more", more))
 	}
 
 	subject.Table = name.String()
@@ -236,9 +227,22 @@ func (t *storedTable) warnOfLeftOut(name contract.Name) {
 		Subject:  subject,
 		Severity: connectapi.SeverityDataLoss,
 		Count:    int64(len(rows)),
-		Message: fmt.Sprintf("table %s leaves out the rows that the target refuses, until you correct them in the source or edit "+
-			"the mapping: %s", name, strings.Join(named, "; ")),
+		Message:  fmt.Sprintf("table %s %s", name, explainLeftOut(rows)),
 	})
+}
+
+// explainLeftOut returns a sentence about a table with left-out rows, without its subject.
+func explainLeftOut(rows tablestate.LeftOutRows) string {
+	const maxNamed = 5
+	var named []string
+	for _, row := range rows[:min(len(rows), maxNamed)] {
+		named = append(named, describeLeftOut(row))
+	}
+	if more := len(rows) - maxNamed; more > 0 {
+		named = append(named, fmt.Sprintf("and %d more", more))
+	}
+	return "leaves out the rows that the target refuses, until you correct them in the source or edit the mapping: " +
+		strings.Join(named, "; ")
 }
 
 func describeLeftOut(row tablestate.LeftOutRow) string {

@@ -171,6 +171,9 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		}
 	case s.Phase() == follow.Streaming && !s.IsComparing:
 		status.State = connectapi.TableStreaming
+		if rows := visibleLeftOut(s); len(rows) > 0 && status.Cause == "" { // the warning may arrive after the barrier
+			status.Cause = "it " + explainLeftOut(rows)
+		}
 	case s.HasLoaded:
 		status.State = connectapi.TableResyncing
 	}

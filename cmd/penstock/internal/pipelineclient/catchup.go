@@ -333,7 +333,7 @@ func (g *CatchUpGoal) checkTable(
 		if state.AwaitsRows && g.lasted(target.Name, table.Topic, now) < wantedRowsPatience { // the user may have corrected them
 			return false, ""
 		}
-		return true, fmt.Sprintf("in target %s, %s", target.Name, describeLeftOut(table, target, state))
+		return true, fmt.Sprintf("table %s lacks rows in target %s (%d in all): %s", table.Name, target.Name, state.LeftOutRows, state.Cause)
 	}
 
 	if g.awaitsRetry(target.Name, table.Topic, state, now) {
@@ -341,18 +341,6 @@ func (g *CatchUpGoal) checkTable(
 	}
 	verb := map[string]string{api.TableFailed: "has failed", api.TablePaused: "is paused"}[state.State]
 	return true, fmt.Sprintf("table %s %s in target %s: %s", table.Name, verb, target.Name, state.Cause)
-}
-
-// describeLeftOut returns the warning about the rows that a table leaves out, or their number if a user has acknowledged it.
-func describeLeftOut(table api.PipelineTable, target api.PipelineConnector, state api.TableState) string {
-	for _, group := range target.Conditions {
-		for _, subject := range group.Subjects {
-			if group.Code == tablestream.CodeRowsRefused && subject.Topic == table.Topic {
-				return group.MessageAbout(subject)
-			}
-		}
-	}
-	return fmt.Sprintf("table %s leaves out rows that the target refuses (%d in all). penstock verify names them", table.Name, state.LeftOutRows)
 }
 
 // awaitsRetry reports whether a failed or paused table may still recover. The user may have removed the cause just before the

@@ -299,7 +299,7 @@ func TestAPreparedIndexAndACopyLeaveRefusedDocumentsOut(t *testing.T) {
 
 	// A term may have 32,766 bytes, and an analyzer of the index's template leaves this one whole.
 	db.exec("CREATE TABLE notes (id INT PRIMARY KEY, body MEDIUMTEXT)", "INSERT INTO notes VALUES (1, 'a'), (2, REPEAT('x', 40000))")
-	s.call("PUT", "/_index_template/whole", `{"index_patterns": ["notes*"], "template": {"settings": {"analysis.analyzer.default.type": "keyword"}}}`)
+	s.call("PUT", "/_index_template/whole", `{"index_patterns": ["notes*"], "template": {"settings": {"analysis.analyzer.default.tokenizer": "keyword"}}}`)
 	defer s.call("DELETE", "/_index_template/whole", "")
 	command := s.command(t.Context())
 	command.Args = []string{filepath.Base(s.program), "copy", db.url, s.search.url, "--tables", "notes"}
