@@ -142,8 +142,14 @@ func checkRefusedDocuments(t *testing.T, search *target) {
 
 	db.exec("UPDATE orders SET zip = '80331' WHERE id = 7", "DELETE FROM orders WHERE id = 2500")
 	s.awaitStatus("the warning has ended", func(status api.PipelineStatus) bool {
-		return len(status.Problems) == 0 && len(status.Targets[0].Conditions) == 0
+		return len(status.Targets[0].Conditions) == 0 && status.Tables[0].Targets["t0"].LeftOutRows == 0
 	})
+	if report := s.verify(); !report.IsEqual {
+		t.Errorf("after the corrections verify says %+v", report)
+	}
+	if code, printed := s.run("pipeline", "status", "--check"); code != 0 {
+		t.Errorf("the status still has problems: %s", printed)
+	}
 	s.once()
 	s.expectAllBut()
 	if s.index() != index {
@@ -299,7 +305,8 @@ func TestAPreparedIndexAndACopyLeaveRefusedDocumentsOut(t *testing.T) {
 
 	// A term may have 32,766 bytes, and an analyzer of the index's template leaves this one whole.
 	db.exec("CREATE TABLE notes (id INT PRIMARY KEY, body MEDIUMTEXT)", "INSERT INTO notes VALUES (1, 'a'), (2, REPEAT('x', 40000))")
-	s.call("PUT", "/_index_template/whole", `{"index_patterns": ["notes*"], "template": {"settings": {"analysis.analyzer.default.tokenizer": "keyword"}}}`)
+	s.call("PUT", "/_index_template/whole", `{"index_patterns": ["notes*"], "template": {"settings":
+		{"analysis.analyzer.default": {"type": "standard", "max_token_length": 100000}}}}`)
 	defer s.call("DELETE", "/_index_template/whole", "")
 	command := s.command(t.Context())
 	command.Args = []string{filepath.Base(s.program), "copy", db.url, s.search.url, "--tables", "notes"}
