@@ -11,7 +11,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	// Some of these are refused where they would have no effect.
 	// Deletes that never happen have warnOfMissingDeletes.
 	const always = `
-		connection.url connection.username connection.password connection.api.key connection.bearer.token
+		auth connection.url connection.username connection.password connection.api.key connection.bearer.token
 		connection.compression connection.timeout.ms read.timeout.ms max.connection.idle.time.ms proxy.host proxy.username
 		proxy.password elastic.security.protocol batch.size unavailable.value.placeholder
 		max.in.flight.requests max.buffered.records max.buffered.bytes

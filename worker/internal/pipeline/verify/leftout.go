@@ -52,7 +52,7 @@ func (t *Table) areLeftOut(differences []difference) bool {
 // findVanished returns the keys that the sink had left out when the table was opened, and that the source no longer has.
 func (t *Table) findVanished(ctx context.Context) (vanished []tablescan.Tuple, _ error) {
 	for keys := range slices.Chunk(t.leftOutKeys, t.batchSize()) {
-		rows, err := t.readKeys(ctx, t.Source, keys)
+		rows, err := t.readSourceKeys(ctx, keys)
 		if err != nil {
 			return nil, inSource(err)
 		}
