@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -118,8 +119,13 @@ func (e engineDatabase) Place() load.Place          { return load.Place(e.db.(Pl
 func (e engineDatabase) IsWithinTransaction() bool  { return e.db.Checkpoint().IsPartial }
 func (e engineDatabase) IsTransient(err error) bool { return e.db.Classify(err) == Transient }
 
-func (e engineDatabase) EstimateRows(name tablestream.Name) (int64, error) {
-	return e.db.EstimateRows(idOf(name))
+func (e engineDatabase) EstimateSize(name tablestream.Name) (size tablescan.Size, err error) {
+	if estimator, ok := e.db.(SizeEstimator); ok {
+		size, err = estimator.EstimateSize(idOf(name))
+	} else {
+		size.Rows, err = e.db.EstimateRows(idOf(name))
+	}
+	return tablescan.Size{Rows: max(size.Rows, 0), Bytes: max(size.Bytes, 0)}, err
 }
 
 func (e engineDatabase) FindOpenWrites() ([]tablestream.Name, error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
@@ -95,6 +96,12 @@ type ColumnVersion struct {
 
 	// Fill is the encoded field that all older rows got, if the column is backfilled and that is known exactly.
 	Fill tablestream.Fill
+}
+
+// SizeEstimator is a [Database] that also knows about how many bytes its tables have. A target may size a new table by that.
+type SizeEstimator interface {
+	// EstimateSize is called in the place of [Catalog.EstimateRows]. A number that is not known is 0 or -1.
+	EstimateSize(table TableID) (tablescan.Size, error)
 }
 
 // WriteFinder is a [Database] that can see the transactions which have not committed yet. A cutover would lose their changes.

@@ -137,6 +137,9 @@ type Header struct {
 	MayOverlap   bool     `json:"may_overlap,omitempty"` // of Block: replicas may have some of its rows already
 	Rows         int      `json:"rows,omitempty"`        // of Block
 
+	// ExpectedBytes is the source's estimate for the tables that a load reads, including embedded ones. It is 0 if there is none.
+	ExpectedBytes int64 `json:"expected_bytes,omitempty"`
+
 	// Partial is the reason why the load of a LoadBegin lacks rows. A replica that has rows keeps them, and ignores the load.
 	Partial string `json:"partial,omitempty"`
 

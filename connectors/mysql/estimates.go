@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
 // rowEstimates are those of the tables that were defined last, and whose loads are about to ask for them.
 type rowEstimates struct {
-	rows   map[cdc.TableID]int64 // each serves once
+	sizes  map[cdc.TableID]server.Size // each serves once
 	readAt time.Time
 }
 
@@ -22,24 +23,29 @@ func (t *task) estimateAhead(ids []schema.TableID) {
 		return
 	}
 
-	rows := map[cdc.TableID]int64{}
+	sizes := map[cdc.TableID]server.Size{}
 	for _, id := range t.conn.EachTable(ids, server.SizeQuery) {
 		size, err := t.conn.SizeOf(id)
 		if err != nil {
 			return
 		}
-		rows[schema.ToCDC(id)] = size.Rows
+		sizes[schema.ToCDC(id)] = size
 	}
-	t.estimates = rowEstimates{rows, time.Now()}
+	t.estimates = rowEstimates{sizes, time.Now()}
 }
 
 // EstimateRows implements [cdc.Catalog].
 func (t *task) EstimateRows(table cdc.TableID) (int64, error) {
-	if rows, isKnown := t.estimates.rows[table]; isKnown && time.Since(t.estimates.readAt) < time.Minute {
-		delete(t.estimates.rows, table)
-		return rows, nil
-	}
-
-	size, err := t.conn.SizeOf(schema.FromCDC(table))
+	size, err := t.EstimateSize(table)
 	return size.Rows, err
+}
+
+// EstimateSize implements [cdc.SizeEstimator].
+func (t *task) EstimateSize(table cdc.TableID) (_ tablescan.Size, err error) {
+	size, isKnown := t.estimates.sizes[table]
+	delete(t.estimates.sizes, table)
+	if !isKnown || time.Since(t.estimates.readAt) >= time.Minute {
+		size, err = t.conn.SizeOf(schema.FromCDC(table))
+	}
+	return tablescan.Size{Rows: size.Rows, Bytes: size.Rows * size.RowBytes}, err
 }

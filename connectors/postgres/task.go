@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
@@ -270,6 +271,14 @@ func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
 		return table.Rows, nil
 	}
 	return 0, nil
+}
+
+// EstimateSize implements [cdc.SizeEstimator].
+func (t *task) EstimateSize(id cdc.TableID) (tablescan.Size, error) {
+	if table := t.coverage.TableNamed(id); table != nil {
+		return tablescan.Size{Rows: table.Rows, Bytes: table.Bytes}, nil
+	}
+	return tablescan.Size{}, nil
 }
 
 // Checkpoint implements [cdc.Log].

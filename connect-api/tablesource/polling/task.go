@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -125,6 +126,13 @@ func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
 		return max(p.size.Rows, 0), nil
 	}
 	return 0, nil
+}
+
+func (t *task) EstimateSize(id cdc.TableID) (tablescan.Size, error) {
+	if p := t.catalog.tables[id]; p != nil {
+		return p.size, nil
+	}
+	return tablescan.Size{}, nil
 }
 
 func (t *task) Checkpoint() cdc.Checkpoint {

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
@@ -198,6 +199,12 @@ func (t *task) Tables() ([]cdc.TableID, error) { return t.listCaptured(t.ctx, co
 func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
 	count, _ := t.measure(t.ctx, id)
 	return count, nil
+}
+
+// EstimateSize implements [cdc.SizeEstimator].
+func (t *task) EstimateSize(id cdc.TableID) (tablescan.Size, error) {
+	count, size := t.measure(t.ctx, id)
+	return tablescan.Size{Rows: count, Bytes: count * size}, nil
 }
 
 // errReplaced is for a new replica set. Its oplog begins after the position, and MongoDB would resume there without an error.

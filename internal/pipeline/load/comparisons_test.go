@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 )
@@ -29,8 +30,8 @@ func newComparingTask() *comparingTask {
 	return k
 }
 
-func (*comparingTask) EstimateRows(string, *tablestream.Scope) (int64, error) {
-	return 10 * smallRows, nil
+func (*comparingTask) EstimateSize(string, *tablestream.Scope) (tablescan.Size, error) {
+	return tablescan.Size{Rows: 10 * smallRows}, nil
 }
 func (*comparingTask) HasPassed(Place) (bool, error) { return true, nil }
 func (*comparingTask) Note(string, json.RawMessage)  {}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -36,8 +37,8 @@ const (
 
 // Stream is the source's task, as a scheduler sees it. It is only called from [Scheduler.Step].
 type Stream interface {
-	// EstimateRows returns about how many rows a table has in a scope, or 0 if that is not known. Nil stands for all rows.
-	EstimateRows(topic string, scope *tablestream.Scope) (int64, error)
+	// EstimateSize returns about how large a table is in a scope. Nil stands for all rows. A number that is not known is 0.
+	EstimateSize(topic string, scope *tablestream.Scope) (tablescan.Size, error)
 
 	// Describe returns what readers need to know about a table as it is now. It returns nil if the table can't be read yet.
 	// It returns [ErrNoScope] if readers can no longer select the scope.
@@ -107,9 +108,10 @@ type table struct {
 
 // reading is what a source has said about the rows of a load.
 type reading struct {
-	expectedRows int64
-	description  *Description // nil while it is outdated
-	specID       int64
+	expectedRows  int64
+	expectedBytes int64
+	description   *Description // nil while it is outdated
+	specID        int64
 
 	members []string // those of the last description
 	mayGoOn bool     // with the next description, even if that has another digest; see [Scheduler.GoOn]
@@ -376,9 +378,10 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 // estimate sorts queued loads by their sizes.
 func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
 	return s.queued.sortSome(now, func(l *load) error {
-		var rows int64
-		if s.mu.unlocked(func() { rows, err = stream.EstimateRows(l.Topic, l.Scope) }); err == nil {
-			l.expectedRows, l.isSized, s.reviewAt = rows, true, time.Time{}
+		var size tablescan.Size
+		if s.mu.unlocked(func() { size, err = stream.EstimateSize(l.Topic, l.Scope) }); err == nil {
+			l.expectedRows, l.expectedBytes = size.Rows, size.Bytes
+			l.isSized, s.reviewAt = true, time.Time{}
 		}
 		return err
 	})
@@ -526,7 +529,8 @@ func (t *table) matches(patterns []string) bool {
 func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {
 	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.Generation, Targets: l.Targets, Ranges: &mark}
 	if mark.Step.IsBegin() {
-		h.Reason, h.ExpectedRows, h.Scope = l.Reason, l.expectedRows, l.Scope
+		h.Reason, h.Scope = l.Reason, l.Scope
+		h.ExpectedRows, h.ExpectedBytes = l.expectedRows, l.expectedBytes
 	}
 
 	stream.Send(l.Topic, h, l.snapshot)

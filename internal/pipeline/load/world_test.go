@@ -16,6 +16,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -207,12 +208,12 @@ func (k *task) definitionOf(table string) (definition int) {
 	return definition
 }
 
-func (k *task) EstimateRows(topic string, _ *tablestream.Scope) (rows int64, _ error) {
-	k.locked(func() { rows = int64(len(k.tables[topic].rows)) })
+func (k *task) EstimateSize(topic string, _ *tablestream.Scope) (size tablescan.Size, _ error) {
+	k.locked(func() { size.Rows = int64(len(k.tables[topic].rows)) })
 	if topic == "large" {
-		rows += smallRows
+		size.Rows += smallRows
 	}
-	return rows, nil
+	return size, nil
 }
 
 type spec struct {

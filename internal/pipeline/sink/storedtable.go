@@ -249,6 +249,9 @@ func (t *storedTable) changeWith(ctx context.Context, next tablestate.State, fro
 	}
 
 	step := contract.Step{Table: to.Table}
+	if !t.exists || t.stages(&next) {
+		step.ExpectedBytes = next.ExpectedBytes
+	}
 	if from != nil {
 		l, err := t.newEncoder(t.name, from, false)
 		if err != nil {

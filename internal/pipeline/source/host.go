@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
@@ -52,7 +53,8 @@ type Database interface {
 	// IsWithinTransaction reports whether the task has sent a part of the transaction after that position.
 	IsWithinTransaction() bool
 
-	EstimateRows(table tablestream.Name) (int64, error)
+	// EstimateSize returns about how large a table is. A number that is not known is 0.
+	EstimateSize(table tablestream.Name) (tablescan.Size, error)
 
 	// FindOpenWrites returns the tables that uncommitted transactions have written, as far as that is known.
 	FindOpenWrites() ([]tablestream.Name, error)

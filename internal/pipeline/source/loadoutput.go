@@ -32,8 +32,15 @@ func (o *LoadOutput) Document() *joined.Document { return o.stream.document }
 // OpenJoin returns the function that opens sessions for reading documents.
 func (o *LoadOutput) OpenJoin() tableread.OpenJoin { return o.engine.documents.reader.Open }
 
-// Expect sets how many rows the load will have.
-func (o *LoadOutput) Expect(rows int64) { o.stream.load.expectedRows = rows }
+// Expect sets how many rows the load will have. If they may be large together, it asks the database for their bytes.
+func (o *LoadOutput) Expect(rows int64) {
+	const manyRows = 10_000
+	o.stream.load.expectedRows = rows
+	if rows >= manyRows || o.stream.document != nil {
+		size, _ := o.stream.estimateSize(o.engine.db, nil) // the snapshot meets the same error
+		o.stream.load.expectedBytes = size.Bytes
+	}
+}
 
 // Begin is called before the rows of a job, and returns its table. If that begins the load, begun is what its jobs must store.
 func (o *LoadOutput) Begin(ref TableRef) (m tableread.Member, begun *Load, err error) {

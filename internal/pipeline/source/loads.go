@@ -89,7 +89,7 @@ type loadState struct {
 	isRepeated bool // sinks may have had the table before
 	mayOverlap bool // it was interrupted, so some of its rows may be sent twice
 
-	rows, expectedRows int64
+	rows, expectedRows, expectedBytes int64
 }
 
 func (l *loadState) hasJobs() bool      { return l.phase != loadIdle }
@@ -346,12 +346,13 @@ func (l *Loads) begin(s *tableStream, t *sourceTable) (isFirst bool) {
 	l.noteGap(s)
 
 	l.out.send(s, tablestream.Header{
-		Kind:         tablestream.LoadBegin,
-		Position:     l.out.position(describeSlot),
-		Reason:       state.Reason,
-		Generation:   state.Generation,
-		Targets:      state.Targets,
-		ExpectedRows: state.expectedRows,
+		Kind:          tablestream.LoadBegin,
+		Position:      l.out.position(describeSlot),
+		Reason:        state.Reason,
+		Generation:    state.Generation,
+		Targets:       state.Targets,
+		ExpectedRows:  state.expectedRows,
+		ExpectedBytes: state.expectedBytes,
 	}, nil)
 	return true
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/cascades"
@@ -148,20 +149,36 @@ func (s *tableStream) tablesToRead() (members []tableread.Member) {
 	return members
 }
 
-func (s scheduledStream) EstimateRows(topic string, scope *tablestream.Scope) (total int64, _ error) {
+func (s scheduledStream) EstimateSize(topic string, scope *tablestream.Scope) (tablescan.Size, error) {
 	if scope != nil && scope.Column != "" {
-		return 0, nil
+		return tablescan.Size{}, nil
+	}
+	return s.streams.byTopic[topic].estimateSize(s.db, scope)
+}
+
+// estimateSize returns about how large a stream is within a scope, which may be nil. The bytes of documents include those
+// of the tables that they embed.
+func (s *tableStream) estimateSize(db Database, scope *tablestream.Scope) (total tablescan.Size, _ error) {
+	var names []tablestream.Name
+	members := s.tablesToRead()
+	reads, _ := s.membersIn(scope) // Describe meets the same error
+	for _, i := range reads {
+		names = append(names, members[i].Name)
+	}
+	if d := s.document; d != nil && d.Plan != nil && scope == nil {
+		names = append(names, d.Plan.EmbeddedNames()...)
 	}
 
-	stream := s.streams.byTopic[topic]
-	members := stream.tablesToRead()
-	reads, _ := stream.membersIn(scope) // Describe meets the same error
-	for _, i := range reads {
-		rows, err := s.db.EstimateRows(members[i].Name)
-		if err != nil && s.db.IsTransient(err) { // a reader finds out what else is wrong with the table
-			return 0, err
+	for i, name := range names {
+		size, err := db.EstimateSize(name)
+		if err != nil && db.IsTransient(err) { // a reader finds out what else is wrong with the table
+			return tablescan.Size{}, err
 		}
-		total += rows
+
+		total.Bytes += size.Bytes
+		if i < len(reads) {
+			total.Rows += size.Rows
+		}
 	}
 	return total, nil
 }

@@ -27,6 +27,7 @@ const (
 	maxTableBytes = 255 - len(infix) - suffixDigits
 
 	hiddenSetting = "index.hidden"
+	shardsSetting = "index.number_of_shards"
 )
 
 var ownIndex = regexp.MustCompile(fmt.Sprintf("%s[0-9a-f]{%d}$", regexp.QuoteMeta(infix), suffixDigits))
@@ -96,8 +97,9 @@ var inheritedSettings = []string{
 	"index.routing.allocation.include.", "index.routing.allocation.exclude.", "index.routing.allocation.require.",
 }
 
-// definitionOf returns an index for a table, with the settings of the one that it has now.
-func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present indices) (cluster.Index, error) {
+// definitionOf returns an index for a table, with the settings of the one that it has now. bytes is the source's estimate
+// of the table, or 0.
+func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present indices, bytes int64) (cluster.Index, error) {
 	const maxFields = 10_000 // MySQL allows 4,096 columns, and some have two fields
 
 	settings := newSettings()
@@ -112,12 +114,23 @@ func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present
 		}
 		forgetUserSettings(settings, last)
 	}
+	sizeShards(settings, bytes)
 	settings["index.mapping.total_fields.limit"] = maxFields
 
 	mappings := mappingOf(table.Columns)
 	err := t.adaptToServer(ctx, table.Columns, mapping.Properties(mappings), settings)
 	addUserSettings(settings, table.Columns)
 	return cluster.Index{Mappings: mappings, Settings: settings}, err
+}
+
+// sizeShards gives an index that would have one shard a shard for each 30 GB. Any other number is somebody's choice, and stays.
+func sizeShards(settings map[string]any, bytes int64) {
+	const shardBytes, maxShards = 30_000_000_000, 1024 // the server allows no more
+
+	count, isSet := settings[shardsSetting]
+	if bytes > shardBytes && isSet && fmt.Sprint(count) == "1" {
+		settings[shardsSetting] = min((bytes-1)/shardBytes+1, maxShards)
+	}
 }
 
 func (t *Target) createIndex(ctx context.Context, index string, definition cluster.Index) error {
@@ -131,7 +144,7 @@ func (t *Target) createIndex(ctx context.Context, index string, definition clust
 }
 
 // stage creates the staging index of a table, and returns the indices that the table has now.
-func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, error) {
+func (t *Target) stage(ctx context.Context, table *replica.Table, bytes int64) (indices, error) {
 	name := table.Name.Table
 	t.isSlowed.Delete(stagingAlias(name))
 	if err := t.dropStaging(ctx, name); err != nil {
@@ -142,7 +155,7 @@ func (t *Target) stage(ctx context.Context, table *replica.Table) (indices, erro
 		return nil, err
 	}
 
-	definition, err := t.definitionOf(ctx, table, present)
+	definition, err := t.definitionOf(ctx, table, present, bytes)
 	if err != nil {
 		return nil, err
 	}

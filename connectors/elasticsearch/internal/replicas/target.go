@@ -115,7 +115,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	definition, err := t.definitionOf(ctx, s.Table, nil)
+	definition, err := t.definitionOf(ctx, s.Table, nil, s.ExpectedBytes)
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 // Stage creates a hidden index.
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	return t.step(ctx, s, func(claimed *slot) error {
-		present, err := t.stage(ctx, s.Table)
+		present, err := t.stage(ctx, s.Table, s.ExpectedBytes)
 		if claimed.Record.IsAdopting = present.areForeign(); err != nil {
 			return err
 		}
@@ -186,7 +186,7 @@ func (t *Target) replace(ctx context.Context, table *replica.Table, fill func(*b
 	if _, err := t.resolveOwn(ctx, name); err != nil {
 		return err
 	}
-	if _, err := t.stage(ctx, table); err != nil {
+	if _, err := t.stage(ctx, table, 0); err != nil {
 		return err
 	}
 	if err := t.bulk(ctx, stagingAlias(name), fill); err != nil {

@@ -172,6 +172,9 @@ type Step struct {
 	AwaitsRanges bool
 	ExpectedRows int64
 
+	// ExpectedBytes is set for Create and Stage. It is the source's estimate for the rows of the load, or 0 if there is none.
+	ExpectedBytes int64
+
 	// Generation and PublishedRanges are for [Indexer.EndRanges]. A target that records its ranges should return ErrNeedsLoad if it
 	// has fewer of that load, since it has then lost its last writes.
 	Generation, PublishedRanges int64

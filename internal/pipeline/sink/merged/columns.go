@@ -256,10 +256,15 @@ func (t *sharedTable) create(ctx context.Context, step *partStep, replaces bool)
 	shape := t.compactLike(own, t.designer.Evolve(nil, t.widenForOthers(definitionOf(own))).Next)
 	if replaces {
 		next.Staged = shape
-		return t.store(ctx, next, contract.Step{}, t.real.Stage)
+		return t.store(ctx, next, t.sizedFor(step), t.real.Stage)
 	}
 	next.Live = shape
-	return t.store(ctx, next, contract.Step{}, t.real.Create)
+	return t.store(ctx, next, t.sizedFor(step), t.real.Create)
+}
+
+// sizedFor returns the step that makes a table for the load of a part. It takes the other servers to be as large as that one.
+func (t *sharedTable) sizedFor(step *partStep) contract.Step {
+	return contract.Step{ExpectedBytes: step.bytes * int64(len(t.cfg.Servers))}
 }
 
 // widenForOthers returns the columns of a server with types that also hold the known values of the other servers.
@@ -410,7 +415,7 @@ func (t *sharedTable) rebuild(ctx context.Context, step *partStep, shape *shapes
 
 	next.take(step)
 	next.Staged, next.Damage = shape, ""
-	return t.store(ctx, next, contract.Step{}, t.real.Stage)
+	return t.store(ctx, next, t.sizedFor(step), t.real.Stage)
 }
 
 // guardStaging makes sure that a rebuild begins again if the next step is interrupted.

@@ -53,6 +53,7 @@ type partStep struct {
 	beginsLoad bool
 	hasSwept   bool
 	batches    []*contract.Batch
+	bytes      int64    // see contract.Step.ExpectedBytes
 	run        stepFunc // is called instead of Write, or nil
 
 	// These are the result of a write, and are protected by sharedTable.stepping.

@@ -78,7 +78,9 @@ func (g *Target) tableOf(name contract.Name) (_ *sharedTable, server string) {
 func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
 	t, server := g.tableOf(s.Table.Name)
 	decoded, err := tablestate.Decode(s.State.Data)
-	return t, &partStep{server: server, revision: s.State.Revision, state: decoded, isAwaited: s.IsAwaited}, err
+	step := &partStep{server: server, revision: s.State.Revision, state: decoded}
+	step.isAwaited, step.bytes = s.IsAwaited, s.ExpectedBytes
+	return t, step, err
 }
 
 // Traits returns those of the real target, except that each step on a part can be repeated, and that none fills a column.

@@ -122,7 +122,7 @@ func (s *State) BeginLoad(r *tablestream.Record) {
 	s.Load, s.Scopes = nil, Scopes{HasValidDates: r.SendsOriginals}
 	s.LeftOut = LeftOut{Live: s.LeftOut.Live}
 	s.setProgress(s.Progress().BeginLoad(s.Offset, r))
-	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
+	s.Rows, s.ExpectedRows, s.ExpectedBytes, s.MovedTo = 0, r.ExpectedRows, r.ExpectedBytes, ""
 	s.MayOverlap, s.NeedsLoad, s.IsRejected, s.IsSwapRefused, s.SkipsChanges = false, false, false, false, false
 	if s.Mode != contract.Mirror {
 		s.ChangeMillis = r.Millis

@@ -64,6 +64,8 @@ type State struct {
 	Rows         int64 `json:"rows,omitempty"`
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
 
+	ExpectedBytes int64 `json:"-"` // of the load that has just begun
+
 	Load *RangeLoad `json:"load,omitempty"` // nil unless a load in ranges is under way. IsLoading is set only in its replay
 
 	// NeedsLoad says that the table lacks rows or changes. Unless it takes ranges, it waits for a load.

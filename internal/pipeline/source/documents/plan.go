@@ -99,6 +99,14 @@ type orderColumn struct {
 // Root returns the table that has a row for each document.
 func (p *Plan) Root() *Table { return p.nodes[0].table }
 
+// EmbeddedNames returns the table of each embedded field, and those in between.
+func (p *Plan) EmbeddedNames() (names []tablestream.Name) {
+	for _, n := range p.nodes[1:] {
+		names = append(names, n.table.Name)
+	}
+	return names
+}
+
 // SourceOf returns the name of the root's column whose values a field of the documents has unchanged, or "".
 func (p *Plan) SourceOf(field int) string {
 	if field >= len(p.sources) || p.sources[field] < 0 {
