@@ -29,6 +29,7 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 		e.Barriers.Request(request.Barrier)
 	case tablestream.ActionLoad:
 		r := load.Request{Targets: request.Targets, Reason: request.Reason, Scope: request.Scope}
+		r.IsOptional = request.IsOptional
 		if request.MayCompare {
 			r.Compares = load.ComparesAny
 		}

@@ -14,6 +14,9 @@ type (
 	// Adopter is a [Target] in which users can prepare a table with types and constraints of their own.
 	Adopter = contract.Adopter
 
+	// AlterPlan is the result of PlanAlter of a [Rebuilder].
+	AlterPlan = contract.AlterPlan
+
 	// Alteration is what happens to one column.
 	Alteration = contract.Alteration
 
@@ -116,6 +119,9 @@ type (
 
 	// RangeWriterFunc is the [RangeWriter] of a target that stores each batch at once, and replaces rows by their keys.
 	RangeWriterFunc = contract.RangeWriterFunc
+
+	// Rebuilder is a [Target] that needs a new table for many schema changes, and can tell for which.
+	Rebuilder = contract.Rebuilder
 
 	// Role says what a column is for that the source does not have.
 	Role = contract.Role

@@ -151,6 +151,11 @@ type PlannedReplica struct {
 
 	LeftOut []tablestream.Omission `json:"left_out,omitempty"` // of the full schema
 
+	// A sink may have its server check the table's mapping. Refusal is the server's message if it refuses that, and WhyUnchecked
+	// is the error of a check that has failed in any other way.
+	Refusal      string `json:"refusal,omitempty"`
+	WhyUnchecked string `json:"why_unchecked,omitempty"`
+
 	// IsCompared says that the sink would accept a comparison for its adoption or resync. Otherwise WhyLoaded may say why not.
 	IsCompared bool   `json:"compared,omitempty"`
 	WhyLoaded  string `json:"why_loaded,omitempty"`

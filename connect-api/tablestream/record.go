@@ -85,6 +85,7 @@ type Header struct {
 	IsRewrite bool `json:"rewrite,omitempty"`
 
 	// IsOptional says of an Invalid that it only explains a new epoch. A sink that skips the loads for those may ignore it.
+	// Of a [StepBegin] it says that only the targets have asked for the load. One that no longer needs it may count it as ended.
 	IsOptional bool `json:"optional,omitempty"`
 
 	// Scope limits an Invalid, or the load of a [StepBeginScope], to some rows. All other rows are the same in the epoch of an
@@ -95,6 +96,10 @@ type Header struct {
 	// BaseEpoch is the epoch that the definition would have if its rule left no column out. It is empty if that is the same epoch,
 	// and for a merged table. In two epochs with the same base, the columns that both have hold the same values.
 	BaseEpoch string `json:"base_epoch,omitempty"`
+
+	// FieldIDs is set for joined documents. It has an ID for each column, followed by those of the fields that the column embeds,
+	// with commas between them. An ID may be empty. Fields with the same ID in two epochs come from the same column or join.
+	FieldIDs string `json:"field_ids,omitempty"`
 
 	// FollowsGap says that the source has not sent the changes before the record, for the Reason. Unlike an Invalid, such a record is
 	// never a repeat.

@@ -32,6 +32,9 @@ type Signal struct {
 
 	// MayCompare lets the source answer an ActionLoad with a comparison, see [StepCompare].
 	MayCompare bool `json:"may_compare,omitempty"`
+
+	// IsOptional says that only the targets have asked for an ActionLoad, see [Header.IsOptional].
+	IsOptional bool `json:"optional,omitempty"`
 }
 
 // The codes of a source's conditions that pipelines go by.

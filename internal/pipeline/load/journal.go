@@ -22,6 +22,8 @@ type Request struct {
 
 	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
 
+	IsOptional bool `json:"optional,omitempty"` // see tablestream.Header
+
 	// Compares says which targets may get a comparison instead, apart from those in Loaded.
 	Compares Comparability `json:"compares,omitempty"`
 	Loaded   []string      `json:"loaded,omitempty"`
@@ -29,7 +31,7 @@ type Request struct {
 
 // join returns the request of all rows for the targets of two.
 func (r Request) join(other Request) Request {
-	joined := Request{Reason: cmp.Or(r.Reason, other.Reason)}
+	joined := Request{Reason: cmp.Or(r.Reason, other.Reason), IsOptional: r.IsOptional && other.IsOptional}
 	if len(r.Targets) > 0 && len(other.Targets) > 0 {
 		joined.Targets = union(r.Targets, other.Targets)
 	}

@@ -529,7 +529,7 @@ func (t *table) matches(patterns []string) bool {
 func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {
 	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.Generation, Targets: l.Targets, Ranges: &mark}
 	if mark.Step.IsBegin() {
-		h.Reason, h.Scope = l.Reason, l.Scope
+		h.Reason, h.Scope, h.IsOptional = l.Reason, l.Scope, l.IsOptional
 		h.ExpectedRows, h.ExpectedBytes = l.expectedRows, l.expectedBytes
 	}
 

@@ -125,7 +125,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"nulls. Each load checks that they are unique, and pauses the table otherwise. If a duplicate is inserted later, it " +
 			"replaces the earlier row in the targets, and `penstock verify` reports that."},
 		"mapping": {"", "Elasticsearch's [mapping parameters](../targets/elasticsearch.md#mappings-and-index-settings) for each " +
-			"column, as in `{title: {analyzer: english}}`. An edit rebuilds the table only in search targets."},
+			"column, as in `{title: {analyzer: english}}`. An edit changes only search targets."},
 		"index_settings": {"", "Settings of the table's Elasticsearch index, as in `{number_of_shards: 3}`."},
 		"vectors":        {"", "Up to 8 [embeddings](#vectors), each under the name of its new column."},
 	}},

@@ -128,7 +128,8 @@ func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) s
 	live := t.comparedShape(d)
 	e := t.designer.Evolve(live, live.WithoutNewMarks(d))
 	t.designer.FillFor(&e, d, !t.state.IsPrepared)
-	return e.WhyRebuild
+	planned := t.designer.PlanAlter(live, &e)
+	return cmp.Or(e.WhyRebuild, planned.WhyRebuilt)
 }
 
 // comparedShape returns the shape that a sound table has in the target. A table that a user has prepared is taken to have the

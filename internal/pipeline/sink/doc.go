@@ -8,7 +8,7 @@
 //	replica        begins comparisons, which need no other step of a table (comparisons.go)
 //	loader         begins and ends loads, and swaps staging tables in
 //	fullSchema     gives the table its indexes and constraints
-//	schemaChanger  creates, alters, renames and archives the table
+//	schemaChanger  creates, alters, renames and archives the table, or has it fed until its rebuild (rebuilds.go)
 //	tableWriter    buffers rows, writes them, and leaves out those that a search index refuses (leftout.go)
 //	storedTable    has the table's state, and stores it with each step of the target
 //

@@ -54,6 +54,9 @@ func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batc
 
 	err := t.write(ctx, next, batches)
 	if refusal, isRefusal := errors.AsType[*contract.RefusalError](err); isRefusal {
+		if len(refusal.Rows) == 0 && next.IsFeeding() { // the old table must not hold its rebuild up
+			return table.Reject(refusal.Err)
+		}
 		if len(refusal.Rows) == 0 {
 			return holdChanges(err)
 		}
@@ -258,7 +261,8 @@ func leftOutInSwap(before *tablestate.State) (ids []string, _ error) {
 	}
 
 	// With the same fields, only a change that the old table has missed can have made the target refuse a row.
-	hasSameFields := before.Live != nil && len((&contract.Step{From: before.Live.Table(), Table: before.Staged.Table()}).Alterations()) == 0
+	hasSameFields := before.Live != nil && before.Live.HasColumnsOf(before.Staged.Definition()) &&
+		len((&contract.Step{From: before.Live.Table(), Table: before.Staged.Table()}).Alterations()) == 0
 	if hasSameFields && before.Load != nil && before.Load.WasOutdated {
 		return nil, nil
 	}

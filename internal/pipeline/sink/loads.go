@@ -36,6 +36,9 @@ type loader struct {
 
 // begin begins the load of the record at an offset.
 func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record) error {
+	if isDeclined, err := ld.reviewLoad(ctx, r); isDeclined || err != nil {
+		return err
+	}
 	if r.Scope != nil {
 		return ld.beginScope(ctx, offset, r)
 	}
@@ -125,7 +128,7 @@ func (ld *loader) finishLoad(ctx context.Context) error {
 func (ld *loader) swap(ctx context.Context) error {
 	before, next, began := ld.table.state, ld.table.state, time.Now()
 	next.EndLoad()
-	next.Live, next.Staged = before.Staged, nil
+	next.Live, next.Staged, next.FieldIDs = before.Staged, nil, ""
 	next.LeftOut = tablestate.LeftOut{Live: before.LeftOut.Staged}
 	if err := ld.table.guard(ctx); err != nil {
 		return err

@@ -71,6 +71,7 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 		if err := pl.planStructure(ctx, &planned, stream); err != nil {
 			return nil, fmt.Errorf("%w: table %s: %w", tablescan.ErrNoPlan, stream.Definition.Name, err)
 		}
+		pl.checkDefinition(ctx, &planned, stream)
 		replicas[stream.Topic] = planned
 	}
 	return replicas, nil
@@ -171,6 +172,10 @@ func (pl *planner) findFormer(ctx context.Context, t *storedTable, d *tablestrea
 // planChange fills in the plan of a table that is ours.
 func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
 	d, s := stream.Definition, &t.state
+	if t.isTakenBackBy(d) && stream.LoadReason == "" {
+		s.CancelRebuild()
+	}
+
 	live := s.Live
 	if s.Staged != nil { // a resync is under way, after which the table has that shape
 		live = s.Staged
@@ -179,6 +184,7 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 
 	e := pl.designer.Evolve(live, live.WithoutNewMarks(d))
 	pl.designer.FillFor(&e, d, t.state.IsPrepared)
+	planned := pl.designer.PlanAlter(live, &e)
 	p.Columns = pl.describeColumns(e.Next, stream.Domain)
 	hasOtherLayout := pl.planLayout(p, *s, d.Name, e.Next)
 	if err := errors.Join(t.checkMode(), t.awaitApproval(d)); err != nil {
@@ -196,6 +202,12 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 		p.Action, p.Cause = tablescan.ActionKeep, "its load goes on"
 	case s.NeedsLoad || s.NeedsScope() || live == nil:
 		p.Action, p.Cause = tablescan.ActionResync, s.Cause
+	case planned.WhyRebuilt != "":
+		p.Action, p.Cause = tablescan.ActionResync, planned.WhyRebuilt+". It is filled from the present one"
+	case planned.InPlace != "":
+		p.Action, p.Cause = tablescan.ActionAlter, planned.InPlace
+	case pl.rebuildsShared(live, e.Next):
+		p.Action, p.Cause = tablescan.ActionResync, "the merged table is rebuilt"
 	case len((&contract.Step{From: live.Table(), Table: e.Next.Table()}).Alterations()) > 0:
 		p.Action, p.Cause = tablescan.ActionAlter, "the table gets other columns"
 	case hasOtherLayout:
@@ -204,6 +216,55 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 		p.Action = tablescan.ActionKeep
 	}
 	return nil
+}
+
+// rebuildsShared reports whether a table of several servers needs a rebuild, as it does for any other type in a [contract.Rebuilder].
+func (pl *planner) rebuildsShared(from, to *shapes.Shape) bool {
+	step := &contract.Step{From: from.Table(), Table: to.Table()}
+	return pl.shared != nil && pl.shared.Unwrap().Rebuilder != nil && slices.ContainsFunc(step.Alterations(), step.Retypes)
+}
+
+// checkDefinition has a [contract.Rebuilder] check the table that a plan would create or change.
+func (pl *planner) checkDefinition(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) {
+	rebuilder := pl.target.Rebuilder
+	if pl.shared != nil {
+		rebuilder = pl.shared.Unwrap().Rebuilder
+	}
+	if rebuilder == nil || p.Action == tablescan.ActionKeep || p.Action == tablescan.ActionPause {
+		return
+	}
+
+	planned, err := pl.plannedTable(ctx, stream)
+	if err == nil {
+		err = rebuilder.CheckDefinition(ctx, planned)
+	}
+	if errclass.Is(err, errclass.Rejected) {
+		p.Refusal = err.Error()
+	} else if err != nil {
+		p.WhyUnchecked = err.Error()
+	}
+}
+
+// plannedTable returns the table that a load of a stream would fill.
+func (pl *planner) plannedTable(ctx context.Context, stream tablescan.PlannedStream) (*contract.Table, error) {
+	d, err := pl.designer.Customize(stream.Definition)
+	if err != nil {
+		return nil, err
+	}
+	t, err := pl.catalog.find(ctx, stream.Topic, d)
+	if err != nil {
+		return nil, err
+	}
+
+	name := t.name
+	if pl.shared != nil {
+		name.Table, _ = tablestream.CutPartName(name.Table)
+	}
+	encoder, err := t.newEncoder(name, pl.designer.Evolve(t.state.Live, d).Next, false)
+	if err != nil {
+		return nil, err
+	}
+	return encoder.Table, nil
 }
 
 func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (columns []tablescan.ReplicaColumn) {

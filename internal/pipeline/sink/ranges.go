@@ -233,8 +233,14 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 
 // giveUpRanges makes a table wait for another load, after an error of the table that is loaded. It gives up no changes.
 func (w *tableWriter) giveUpRanges(cause error) error {
-	isSpoiled := w.table.state.HasLoad()
+	isSpoiled, feed := w.table.state.HasLoad(), w.table.state.Feed
 	err := w.abandonRanges("")
+	if w.table.state.IsFeeding() { // the buffer has the changes of the old table, which loses nothing
+		w.table.state.FailLoad(cause, isSpoiled)
+		w.table.state.Feed = feed
+		return err
+	}
+
 	w.dropBuffer()
 	w.table.state.FailLoad(cause, isSpoiled)
 	return err

@@ -99,6 +99,10 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 		actions = actions[1:]
 	}
 
+	if r.FollowsGap {
+		t.table.state.Feed.IsIntact = false
+	}
+
 	canTake, err := t.writer.hideColumns(r)
 	if err != nil {
 		return err
@@ -204,6 +208,7 @@ func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string)
 		s.NeedResync(cause)
 	}
 	s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo
+	s.Feed.IsIntact = false
 	return nil
 }
 
@@ -231,6 +236,9 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action
 			b.Takes = takes
 			return b.AddChanges(r)
 		}
+	}
+	if err := t.writer.feed(ctx, r); err != nil {
+		return err
 	}
 	if t.table.state.IsFollowing() {
 		if err := t.writer.fill(r, add); err != nil {
@@ -264,6 +272,7 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 	next.NoteTruncation(r)
 	switch {
 	case !next.IsFollowing():
+		next.Feed.IsIntact = false
 		t.table.state = next
 	case next.Mode == contract.History:
 		t.table.state = next

@@ -57,6 +57,9 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	if err := sc.returnTo(ctx, d.Epoch); err != nil {
 		return err
 	}
+	if err := sc.reviewFeed(ctx, r); err != nil {
+		return err
+	}
 	if sc.checkSchemaOption(); sc.table.state.IsFollowing() && sc.table.fitted != d && !sc.designer.IsUpToDate(sc.table.state.Current(), d) {
 		if err := sc.table.awaitApproval(d); err != nil {
 			return err
@@ -75,6 +78,9 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		if err := sc.alter(ctx, r); err != nil {
 			return err
 		}
+		if sc.table.state.IsFeeding() && !sc.table.state.Live.HasRowsOf(d) {
+			sc.table.state.Feed.IsIntact = false
+		}
 	}
 
 	if err := sc.createSuccessor(ctx, r); err != nil {
@@ -84,6 +90,9 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		sc.table.fitted = d
 		sc.table.noteBase(r)
 		sc.table.state.NoteFills(d)
+		if sc.target.Rebuilder != nil && !sc.table.state.IsStaging() {
+			sc.table.state.FieldIDs = r.FieldIDs
+		}
 	}
 	return nil
 }
@@ -103,7 +112,7 @@ func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
 	if departed := t.state.Live.DepartedIn(d); departed != "" {
 		changes = append(changes, "it would lose the rows of "+departed+", which the source no longer merges into it")
 	}
-	if !t.state.Live.HasColumnsOf(d) {
+	if !t.state.Live.HasSourceColumnsOf(d) {
 		changes = append(changes, "the source has changed its columns")
 	}
 	if len(changes) == 0 {
@@ -161,6 +170,7 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 	sc.table.checkIdentity(ctx) // the alteration forgets it
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
 	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
+	planned := sc.designer.PlanAlter(old, &e)
 	next.NoteFills(d)
 	if next.Live = e.Next; e.WhyLoad != "" {
 		if d.IsOnlyCopy && next.Mode == contract.Mirror {
@@ -170,7 +180,8 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 		if e.WhyRebuild != "" {
 			need = (*tablestate.State).NeedLoad
 		}
-		if need(&sc.table.state, e.WhyLoad); next.Mode == contract.Mirror {
+		sc.table.awaitLoad(func() { need(&sc.table.state, e.WhyLoad) })
+		if next.Mode == contract.Mirror {
 			return nil
 		}
 		need(&next, e.WhyLoad)
@@ -184,7 +195,7 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 
 	sc.postponeRenames(&next)
 	step := contract.Step{From: old.Table(), Table: e.Next.Table()}
-	if len(step.Alterations()) == 0 {
+	if len(step.Alterations()) == 0 && planned == (contract.AlterPlan{}) {
 		sc.table.state = next
 		return sc.table.useShape()
 	}
@@ -199,6 +210,9 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 	}))
 	if errclass.Is(err, errclass.NeedsLoad) && next.Mode != contract.Mirror {
 		return sc.archiveForSchemaChange(ctx)
+	}
+	if errclass.Is(err, errclass.Rejected) && sc.failRebuild(r, err) {
+		return nil
 	}
 	return sc.writer.unlessLoadIsNeeded(err)
 }
@@ -216,6 +230,8 @@ func (sc *schemaChanger) allowsFills(d *tablestream.Definition) bool {
 // be repeated unless another column takes the old name. Without DDL, the step can be a part of the source's transaction.
 func (sc *schemaChanger) beginAlter(ctx context.Context, step *contract.Step) (context.Context, error) {
 	switch renames, reusesName := findRenames(step); {
+	case sc.table.canBeFed():
+		return ctx, sc.table.guardWithFeed(ctx)
 	case !sc.table.state.IsWayBack || reusesName:
 		return ctx, sc.table.guard(ctx)
 	case renames:
@@ -411,7 +427,11 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		from = next.Live
 	}
 	stage := sc.table.asLongStep(sc.target.Stage)
-	return sc.unlessRejected(ctx, sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, stage)))
+	err := sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, stage))
+	if sc.failRebuild(r, err) { // the changes must not wait behind this record
+		return nil
+	}
+	return sc.unlessRejected(ctx, err)
 }
 
 // warnOfCollisions says how the first shape of a table has named columns whose names collide. An earlier table whose state is

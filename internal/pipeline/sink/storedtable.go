@@ -52,6 +52,7 @@ type storedTable struct {
 
 	encoder *rowbuffer.Encoder      // of state.Current(); nil if there is none
 	fitted  *tablestream.Definition // the last that the encoder was found to be for
+	feed    *feed                   // see rebuilds.go; may be nil
 }
 
 // isOurs reports whether the table exists, and this connector has written it for a topic.
@@ -123,7 +124,7 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 		step.Moment = t.moment
 	}
 	if s.TakesRanges() {
-		step.IsLoading = step.Table.IsStaged || !s.IsFollowing()
+		step.IsLoading = step.Table.IsStaged || !s.IsFollowing() && !s.IsFeeding()
 		step.AwaitsRanges, step.ExpectedRows = step.Table.IsStaged || s.Staged == nil, s.ExpectedRows
 		step.Generation, step.PublishedRanges = s.Generation, s.Load.Done.Count()
 	}
@@ -308,7 +309,16 @@ func (t *storedTable) guard(ctx context.Context) error {
 	}
 
 	guarded := t.state
-	guarded.NeedLoad("a change of the target's table has begun, and has not ended")
+	guarded.NeedLoad(causeOfGuard)
+	if guarded.Feed.IsOn && !guarded.Live.HasFieldsOf(guarded.Staged) { // nobody would know which fields the table has
+		guarded.Feed = tablestate.Feed{}
+	}
+	return t.storeGuard(ctx, guarded)
+}
+
+const causeOfGuard = "a change of the target's table has begun, and has not ended"
+
+func (t *storedTable) storeGuard(ctx context.Context, guarded tablestate.State) error {
 	if err := t.write(ctx, guarded, nil); err != nil {
 		return err
 	}
@@ -321,7 +331,7 @@ func (t *storedTable) newBuilder(b *rowbuffer.Buffer) *rowbuffer.Builder {
 	keeper := t.target.OriginalKeeper
 	return &rowbuffer.Builder{
 		State:   &t.state,
-		Encoder: t.encoder,
+		Encoder: b.Encoder,
 		Buffer:  b,
 		Keeper:  keeper,
 		NoteReplaced: func(c connectapi.Condition) {

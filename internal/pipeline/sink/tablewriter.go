@@ -38,6 +38,8 @@ type tableWriter struct {
 	counted int               // of the buffer's size, in memory.bufferedBytes
 	hidden  []int             // the columns whose values in the present record must not be written
 
+	oldBuffer *rowbuffer.Buffer // has the changes of buffer for the old table, if both tables are fed (rebuilds.go); or nil
+
 	isDirty bool              // the table's state differs from the stored one
 	due     time.Time         // when it is to be stored; zero if it is not dirty
 	oldest  time.Time         // of the changes in the buffer
@@ -57,6 +59,10 @@ type tableWriter struct {
 
 // flush stores the buffer and the state.
 func (w *tableWriter) flush(ctx context.Context) error {
+	if err := w.writeOldBuffer(ctx); err != nil {
+		return err
+	}
+
 	err := w.writeMeasured(ctx)
 	if tooMany, isTooMany := errors.AsType[tooManyError](err); isTooMany || errclass.Is(err, errclass.Refused) {
 		if err := w.giveUpBuffer(ctx, err); err != nil {
@@ -82,6 +88,8 @@ func (w *tableWriter) flush(ctx context.Context) error {
 // giveUpBuffer handles a refusal of the buffer. If it returns nil, the table waits for a load, and its buffer is empty.
 func (w *tableWriter) giveUpBuffer(ctx context.Context, cause error) error {
 	switch {
+	case w.table.state.IsFeeding() && !w.buffer.HasReceipts():
+		return w.giveUpRows(cause)
 	case w.buffer.HasReceipts(), !w.table.state.KeepsPastRows() && !w.table.state.IsFollowing():
 		return w.giveUpRanges(cause)
 	case w.table.state.NeedsEachChange() && errclass.Is(cause, errclass.NeedsLoad):
@@ -160,7 +168,7 @@ func (w *tableWriter) dropBuffer() {
 		w.pace.Forget()
 	}
 	w.uncountBuffer()
-	w.buffer = nil
+	w.buffer, w.oldBuffer = nil, nil
 }
 
 // uncountBuffer takes the buffer out of the task's memory, which other tables can then use.
@@ -170,8 +178,13 @@ func (w *tableWriter) uncountBuffer() {
 
 // fill adds the rows of a record to the buffer.
 func (w *tableWriter) fill(r *tablestream.Record, add func(*rowbuffer.Builder, *tablestream.Record) error) error {
+	return w.fillWith(w.table.encoder, r, add)
+}
+
+// fillWith is like fill. It needs a buffer that is empty or has the rows of an encoder.
+func (w *tableWriter) fillWith(e *rowbuffer.Encoder, r *tablestream.Record, add func(*rowbuffer.Builder, *tablestream.Record) error) error {
 	if w.buffer == nil {
-		w.buffer, w.oldest = rowbuffer.NewBuffer(w.table.encoder), r.Time()
+		w.buffer, w.oldest = rowbuffer.NewBuffer(e), r.Time()
 		w.buffer.Stamp = w.table.nextStamp()
 		if len(r.Data) >= tablestream.BlockBytes/4 { // more is likely to follow
 			w.buffer.Reuse(w.memory.spareData)
@@ -187,6 +200,9 @@ func (w *tableWriter) fill(r *tablestream.Record, add func(*rowbuffer.Builder, *
 
 func (w *tableWriter) countBuffer() {
 	size := w.buffer.Size()
+	if w.oldBuffer != nil {
+		size += w.oldBuffer.Size()
+	}
 	w.memory.bufferedBytes, w.counted = w.memory.bufferedBytes+size-w.counted, size
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // This file has what happens to changes that the target refuses, and to those that have waited in their topic meanwhile.
@@ -25,6 +26,10 @@ func (w *tableWriter) giveUpRows(cause error) error {
 	}
 
 	w.dropBuffer()
+	if w.table.state.IsFeeding() { // its rebuild goes on
+		w.table.state.Feed = tablestate.Feed{}
+		return nil
+	}
 	w.table.state.FailLoad(cause, w.table.state.IsApplying())
 	return nil
 }
@@ -140,7 +145,8 @@ func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err erro
 	if err := w.abandonRanges(cause); err != nil {
 		return false, err
 	}
-	w.table.state.NeedLoad(cause)
+	w.table.awaitLoad(func() { w.table.state.NeedLoad(cause) })
+	w.table.state.Feed.IsIntact = false
 
 	if w.table.state.Mode == contract.SoftDelete && r.Kind == tablestream.Changes && hasKeyAmong(r.Definition, w.hidden) {
 		w.table.noteGap("its rules now hide the key of its waiting changes")

@@ -138,7 +138,11 @@ func (d documentStream) Define(definition *tablestream.Definition, wasSent bool)
 		d.s.hidden = d.set.settings.Rules.HiddenInDocuments(definition)
 	}
 	d.s.rules = d.set.settings.Rules.DigestForDocuments()
-	return d.set.streams.setDefinition(d.s, definition, "")
+	isRedefined := d.set.streams.setDefinition(d.s, definition, "")
+	if plan := d.s.document.Plan; plan != nil { // the pending rows of the former definition have been sent
+		d.s.fieldIDs = plan.FieldIDs
+	}
+	return isRedefined
 }
 
 func (d documentStream) Invalidate(reason string) {

@@ -204,6 +204,7 @@ func (s scheduledStream) Describe(topic string, scope *tablestream.Scope) (*load
 	}
 	spec.Columns = spec.Seal(stream.definition)
 	if d := stream.document; d != nil {
+		spec.Columns = spec.Seal(d.Plan.Definition) // a reader does not know that the stream has kept an earlier epoch
 		spec.Joins = d.Plan.Joins
 		spec.Joined = slices.DeleteFunc(s.documents.TablesOf(d), func(t *documents.Table) bool { return t.Err != nil })
 	}
@@ -262,12 +263,15 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 		if h.Scope == nil { // it may have been asked for with one
 			s.streams.noteWholeLoad(stream, h.Targets)
 		}
+		h.IsOptional = h.IsOptional && !stream.isInvalid && !stream.hasGap && !s.loads.isPolled // polling takes its hashes from the load
 		stream.isInvalid, stream.hasGap = false, false
 		if h.Ranges.Step.IsBegin() {
 			stream.noteChange(nil)
 		}
 		for _, id := range stream.cascadeIDs() {
-			s.cascades.NoteReplaced(id)
+			if awaitsRepair := s.cascades.NoteReplaced(id); awaitsRepair {
+				h.IsOptional = false
+			}
 		}
 	case tablestream.StepRanges: // the readers make progress, so earlier failures are over
 		stream.mismatch = mismatch{digest: stream.mismatch.digest, redefinitions: stream.mismatch.redefinitions}

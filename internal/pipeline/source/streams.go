@@ -70,6 +70,7 @@ type tableStream struct {
 	digest     string                  // of the definition
 	hidden     string                  // see tablestream.Header
 	rules      string                  // see tablestream.Run
+	fieldIDs   string                  // see tablestream.Header
 	base       string                  // the tablestream.Header.BaseEpoch of the definition
 	namesakes  []tablestream.Name      // see tablestream.Definition
 	forms      *nameForms              // see namesakes.go

@@ -168,7 +168,7 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 	}
 	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
 	w.addRun(s, &header)
-	header.SendsOriginals, header.BaseEpoch = w.settings.SendsOriginals, s.base
+	header.SendsOriginals, header.BaseEpoch, header.FieldIDs = w.settings.SendsOriginals, s.base, s.fieldIDs
 	if s.gapReason != "" {
 		header.FollowsGap, header.Reason, s.gapReason = true, s.gapReason, ""
 	}

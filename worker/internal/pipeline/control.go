@@ -151,7 +151,11 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 
 	// While many tables are loaded, there is always one that the source has finished and a sink has not reported yet. Such tables
 	// wait for a later barrier, which most of them no longer need.
-	signals := append(p.loadSignals(), p.scoped...)
+	signals := p.loadSignals()
+	for i := range signals {
+		signals[i].IsOptional = !signals[i].MayCompare
+	}
+	signals = append(signals, p.scoped...)
 	count, isWaiting := len(f.Source.Tables), p.unanswered > 0 || len(p.awaiting) > 0
 	if len(signals) == 0 && count >= manyTables && now.Sub(s.sentAt) < time.Duration(count)*timePerTable {
 		p.awaiting = nil

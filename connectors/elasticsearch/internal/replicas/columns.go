@@ -7,7 +7,9 @@ import (
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
@@ -50,7 +52,18 @@ func (t *Target) remainderOf(ctx context.Context, s *replica.Step, index string)
 
 	from := &replica.Table{Name: s.From.Name}
 	for _, c := range columns {
-		from.Columns = append(from.Columns, replica.Column{ID: c.ID, Name: c.Name, Native: c.Native})
+		from.Columns = append(from.Columns, replica.Column{ID: c.ID, Name: c.Name, Native: c.Native, Type: c.typeIn(s)})
 	}
 	return &replica.Step{Table: s.Table, From: from, State: s.State}, nil
+}
+
+// typeIn returns the type that a column has in the index: that before a step, unless an earlier attempt has changed the column.
+func (c metaColumn) typeIn(s *replica.Step) *table.Type {
+	switch from, to := columnWithID(s.From, c.ID), columnWithID(s.Table, c.ID); {
+	case from != nil && (from.Native == c.Native || to == nil || to.Native != c.Native):
+		return from.Type
+	case to != nil:
+		return to.Type
+	}
+	return table.TypeOf(connectapi.StringSchema) // it is dropped, so any type will do
 }

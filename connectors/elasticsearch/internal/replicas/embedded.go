@@ -94,12 +94,13 @@ func forgetUserSettings(settings map[string]any, of cluster.Index) {
 	}
 }
 
+func hasUserSettings(t *table.Type) bool {
+	return settingsIn(t, tablestream.MappingParameter) != nil || settingsIn(t, tablestream.IndexSettingsParameter) != nil
+}
+
 // blameUser returns a rejection if an index or a field could not be created, and the user's settings may be why.
 func blameUser(of *replica.Table, err error) error {
-	hasSettings := func(t *table.Type) bool {
-		return hasOwnForm(t) || settingsIn(t, tablestream.MappingParameter) != nil ||
-			settingsIn(t, tablestream.IndexSettingsParameter) != nil
-	}
+	hasSettings := func(t *table.Type) bool { return hasOwnForm(t) || hasUserSettings(t) }
 	_, isInvalid := errors.AsType[invalidError](err)
 	if !isInvalid || !slices.ContainsFunc(of.Columns, func(c replica.Column) bool { return c.Type.Contains(hasSettings) }) {
 		return err

@@ -134,10 +134,15 @@ func sizeShards(settings map[string]any, bytes int64) {
 }
 
 func (t *Target) createIndex(ctx context.Context, index string, definition cluster.Index) error {
+	return t.requestIndex(ctx, "creating index "+index, index, definition)
+}
+
+// requestIndex asks for a new index, with the settings that a hosted service demands.
+func (t *Target) requestIndex(ctx context.Context, doing, index string, definition cluster.Index) error {
 	described, _ := definition.Mappings["_meta"].(meta)
 	for {
 		request := esapi.IndicesCreateRequest{Index: url.PathEscape(index), Body: cluster.JSONBody(definition)}
-		if err := t.call(ctx, "creating index "+index, request, nil); !adaptSettings(definition.Settings, described.Settings, err) {
+		if err := t.call(ctx, doing, request, nil); !adaptSettings(definition.Settings, described.Settings, err) {
 			return err
 		}
 	}

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"unicode"
 
-	"github.com/elastic/go-elasticsearch/v8/esapi"
-
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
@@ -195,7 +193,7 @@ func (t *Target) replace(ctx context.Context, table *replica.Table, fill func(*b
 	return t.swap(ctx, name)
 }
 
-// Alter adds fields. A mapping allows no other change, so for those a mirror is loaded again, and a table with past rows is copied.
+// Alter changes an index in place if it can (edits.go). Otherwise a mirror is loaded again, and a table with past rows is copied.
 func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 	name := s.Table.Name.Table
 	hasPastRows := s.Table.ColumnWith(replica.RoleOp) != nil || s.Table.ColumnWith(replica.RoleDeleted) != nil
@@ -210,48 +208,29 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			return err
 		}
 
-		switch alterations := rest.Alterations(); {
-		case !slices.ContainsFunc(alterations, needsNewIndex):
-			if err := t.addFields(ctx, rest, index); err != nil {
+		why := whyRebuilt(rest)
+		switch {
+		case why == "":
+			if err := t.alterInPlace(ctx, rest, index); err != nil {
 				return err
 			}
 			if err := t.show(ctx, index); err != nil { // an interrupted swap may have left it hidden
 				return err
 			}
 			return t.fill(ctx, s)
-		case hasPastRows && !slices.ContainsFunc(alterations, needsOtherValues):
+		case hasPastRows && !needsOtherValues(rest):
 			return t.replace(ctx, s.Table, func(b *bulk) error { return t.copyRenamed(ctx, rest, b) })
 		}
-		return fmt.Errorf("index %s can't rename, drop or convert a field, or take another mapping: %w", name, replica.ErrNeedsLoad)
+		return fmt.Errorf("%s: %w", why, replica.ErrNeedsLoad)
 	})
 }
 
-// needsNewIndex reports whether an alteration is more than a field to add. A vector field needs settings that are fixed.
-func needsNewIndex(a replica.Alteration) bool {
-	return a.From != nil || isVectorType(fieldTypeOf(a.To.Native))
-}
-
-func needsOtherValues(a replica.Alteration) bool {
-	return a.From != nil && a.To != nil && !takesSameValues(a.From.Native, a.To.Native)
-}
-
-func (t *Target) addFields(ctx context.Context, s *replica.Step, index string) error {
-	var added []replica.Column
-	for _, a := range s.Alterations() {
-		added = append(added, *a.To)
-	}
-
-	fields := fieldsOf(added)
-	if err := t.adaptToServer(ctx, added, fields, object{}); err != nil {
-		return err
-	}
-	if err := t.keepPreparedFields(ctx, s.Table, fields); err != nil {
-		return err
-	}
-
-	body := object{"_meta": metaOf(s.Table.Columns), "properties": fields}
-	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(body)}
-	return blameUser(s.Table, t.call(ctx, "adding fields to index "+index, request, nil))
+// needsOtherValues reports whether a step gives a field a type that does not take its present _source.
+func needsOtherValues(s *replica.Step) bool {
+	return slices.ContainsFunc(s.From.Columns, func(from replica.Column) bool {
+		to := columnWithID(s.Table, from.ID)
+		return to != nil && (!takesSameValues(from.Native, to.Native) || !haveSameForms(from.Type, to.Type))
+	})
 }
 
 // fill gives all documents the values of a step's new columns, if it has some.

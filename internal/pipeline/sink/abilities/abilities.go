@@ -23,6 +23,7 @@ type Target struct {
 	Customizer     contract.Customizer
 	Furnisher      contract.Furnisher
 	OriginalKeeper contract.OriginalKeeper
+	Rebuilder      contract.Rebuilder
 
 	// Tables that exist already:
 	Adopter            contract.Adopter
@@ -72,6 +73,7 @@ func Of(target contract.Target) *Target {
 	t.Customizer, _ = target.(contract.Customizer)
 	t.Furnisher, _ = target.(contract.Furnisher)
 	t.OriginalKeeper, _ = target.(contract.OriginalKeeper)
+	t.Rebuilder, _ = target.(contract.Rebuilder)
 
 	t.Adopter, _ = target.(contract.Adopter)
 	t.Appender, _ = target.(Appender)

@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // Role says what a column is for that the source does not have.
@@ -124,7 +125,8 @@ func (s *Step) Retypes(a Alteration) bool {
 	if a.From == nil || a.To == nil {
 		return false
 	}
-	return a.From.Native != a.To.Native || s.Table.IsFull && !a.From.Type.Schema.AsOptional().Equal(a.To.Type.Schema.AsOptional())
+	return a.From.Native != a.To.Native ||
+		s.Table.IsFull && !columntypes.AreEqualOutsideSearch(a.From.Type.Schema.AsOptional(), a.To.Type.Schema.AsOptional())
 }
 
 // NewFieldNames is for the Alter of a target whose rows name their own fields. It returns the new names of the columns that are

@@ -51,6 +51,7 @@ type declined interface {
 	// These check or change the definition of a whole table, which no single part decides.
 	contract.Auditor
 	contract.Furnisher
+	contract.Rebuilder
 	abilities.ComparisonChecker
 	abilities.InPlaceStager
 

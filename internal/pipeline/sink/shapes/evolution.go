@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
@@ -66,6 +67,20 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 		ds.nameColumns(e.Next.Columns)
 	}
 	return e
+}
+
+// PlanAlter asks a [contract.Rebuilder] how a table gets from a shape, which may be nil, to the next one. If a mirror needs a
+// rebuild for that, it notes the load in the evolution.
+func (ds *Designer) PlanAlter(old *Shape, e *evolution) (p contract.AlterPlan) {
+	if ds.target.Rebuilder == nil || old == nil {
+		return p
+	}
+
+	p = ds.target.Rebuilder.PlanAlter(&contract.Step{From: old.Table(), Table: e.Next.Table()})
+	if p.WhyRebuilt != "" && ds.cfg.Mode == contract.Mirror {
+		e.needLoad("%s", p.WhyRebuilt)
+	}
+	return p
 }
 
 // FirstShape returns the shape of a new table. former is that of the table whose place it takes, or nil.
@@ -274,9 +289,9 @@ func holdsAllOf(wider, t *table.Type) bool {
 	case t.Kind == table.Decimal:
 		return wider.Scale >= t.Scale && wider.Precision-wider.Scale >= t.Precision-t.Scale
 	case t.Kind == table.Array:
-		return t.Elem.Schema.AsOptional().Equal(wider.Elem.Schema.AsOptional())
+		return columntypes.HaveSameValues(t.Elem.Schema, wider.Elem.Schema)
 	case t.Kind == table.Map, t.Kind == table.Struct:
-		return t.Schema.AsOptional().Equal(wider.Schema.AsOptional())
+		return columntypes.HaveSameValues(t.Schema, wider.Schema)
 	}
 	return wider.Unit <= t.Unit && wider.Length == t.Length && wider.IsPoint == t.IsPoint
 }

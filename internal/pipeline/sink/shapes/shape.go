@@ -6,8 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
@@ -82,9 +84,18 @@ func (s *Shape) SourceColumns() []Column {
 // HasColumnsOf reports whether the shape was made for a definition with the same columns and key. It ignores the marks of
 // [contract.MarkOriginals], which change without a statement in the source.
 func (s *Shape) HasColumnsOf(d *tablestream.Definition) bool {
+	return s.hasColumnsOf(d, (*connectapi.Schema).Equal)
+}
+
+// HasSourceColumnsOf is like HasColumnsOf, but also ignores the settings that joined documents have for search indexes.
+func (s *Shape) HasSourceColumnsOf(d *tablestream.Definition) bool {
+	return s.hasColumnsOf(d, columntypes.AreEqualOutsideSearch)
+}
+
+func (s *Shape) hasColumnsOf(d *tablestream.Definition, areEqual func(a, b *connectapi.Schema) bool) bool {
 	isSame := func(c Column, of tablestream.Column) bool {
 		was, is := c.Schema.Schema, of.Schema.Schema
-		return c.Source == of.Name && (was.Equal(is) || contract.GainsOnlyMark(was, is) || contract.GainsOnlyMark(is, was))
+		return c.Source == of.Name && (areEqual(was, is) || contract.GainsOnlyMark(was, is) || contract.GainsOnlyMark(is, was))
 	}
 	return slices.EqualFunc(s.SourceColumns(), d.Columns, isSame) && slices.Equal(s.SourceKey, d.Key)
 }

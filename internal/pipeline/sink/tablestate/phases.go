@@ -78,7 +78,9 @@ func (s *State) TakesRanges() bool { return s.Phase() == follow.Copying }
 func (s *State) IsApplying() bool { return s.Phase() >= follow.Replaying }
 
 // IsStaging reports whether changes are written to the staging table.
-func (s *State) IsStaging() bool { return s.Staged != nil && (!s.TakesRanges() || s.Live == nil) }
+func (s *State) IsStaging() bool {
+	return s.Staged != nil && (!s.TakesRanges() || s.Live == nil) && !s.IsFeeding()
+}
 
 // Current returns the shape of the table that changes are written to, or nil if there is none.
 func (s *State) Current() *shapes.Shape {
@@ -136,7 +138,7 @@ func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) 
 	s.BeginLoad(r)
 	s.Load.FirstID, s.Load.Attempt = s.LastID, int64(rand.Uint32())
 	s.Offset, s.NeedsLoad = offset+1, isOutdated
-	if wasCurrent && s.Mode == contract.Mirror { // a source that is restarted may repeat changes that the old table has
+	if s.Feed.IsOn || wasCurrent && s.Mode == contract.Mirror { // a restarted source may repeat changes that the old table has
 		s.Position = position
 	}
 }
@@ -155,6 +157,9 @@ func (s *State) SkipRepeats(reached tablestream.Position) {
 
 // BeginReplay ends a round of ranges at the mark with an offset, and goes back to the position at which the round has begun.
 func (s *State) BeginReplay(offset int64, mark *tablestream.RangeMark) {
+	if s.Feed.IsOn {
+		s.Feed.Reached = s.Position
+	}
 	s.setProgress(s.Progress().BeginReplay(offset))
 	l := s.Load // a new copy
 	l.WasOutdated, s.NeedsLoad, s.IsRejected = s.NeedsLoad, false, false
@@ -195,9 +200,11 @@ func (s *State) ForgetRanges(cause string) {
 	scope := s.Load.Scope
 	s.LastID = max(s.LastID, s.Load.FirstID+(s.Load.Done.Count()+load.MaxOpenRanges)*IDsPerRange)
 	s.setProgress(s.Progress().AbandonLoad())
-	if scope == nil {
+	switch {
+	case s.IsFeeding(): // the old table needs a load already, and loses nothing
+	case scope == nil:
 		s.NeedLoad(cause)
-	} else {
+	default:
 		s.Stale, s.Staged = s.Stale.Union(scope), nil
 	}
 }
@@ -215,6 +222,7 @@ func (s *State) AbandonRanges(cause string) (isRewound bool) {
 // NeedLoad notes that the table which gets the changes needs a load. The first cause stays. It ends the present load, unless
 // that takes ranges: its replay will then meet the same cause if that concerns the new table too.
 func (s *State) NeedLoad(cause string) {
+	s.Feed.IsIntact = false
 	s.setProgress(s.Progress().NeedLoad())
 	if !s.NeedsLoad {
 		s.NeedsLoad, s.Cause = true, cause
@@ -240,6 +248,7 @@ func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
 	}
 	s.Live, s.Staged, s.Scopes, s.Hidden = live, nil, Scopes{}, r.Hidden
 	s.LeftOut = LeftOut{} // the comparison finds those rows missing, unless the source has deleted them
+	s.Feed, s.FieldIDs = Feed{}, ""
 	s.setProgress(s.Progress().BeginComparison(r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
 	s.HasLoaded, s.NeedsLoad, s.SkipsChanges = true, false, false
@@ -252,7 +261,7 @@ func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
 func (s *State) EndLoad() {
 	s.setProgress(s.Progress().EndLoad())
 	s.HasLoaded, s.Cause, s.WhyLoaded = true, "", ""
-	s.FailedLoads, s.IsSwapRefused = 0, false
+	s.FailedLoads, s.IsSwapRefused, s.Feed = 0, false, Feed{}
 	if s.Stale != nil {
 		s.Cause = "some of its partitions or shards have changed during its load"
 	}

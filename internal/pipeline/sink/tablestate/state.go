@@ -86,6 +86,10 @@ type State struct {
 
 	LeftOut LeftOut `json:"left_out,omitzero"`
 
+	// These are for a [contract.Rebuilder]. A plugin that ignores them lets the table wait for its load.
+	Feed     Feed   `json:"feed,omitzero"`
+	FieldIDs string `json:"field_ids,omitempty"` // the tablestream.Header.FieldIDs of Live
+
 	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
 	SkipsChanges bool `json:"gap,omitempty"`
 

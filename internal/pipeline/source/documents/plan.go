@@ -27,6 +27,11 @@ type Plan struct {
 	// Definition is sealed. Its epoch changes with all that a sink can't follow in place, which is anything but the root's columns.
 	Definition *tablestream.Definition
 
+	// ValuesID is like the epoch, but stays if only settings for search indexes or the lengths of texts change.
+	ValuesID string
+
+	FieldIDs string // see [tablestream.Header]
+
 	Masked    []string // the fields of the root that have a mask, or within which a column has one
 	Joins     Joins    // that were found by foreign keys
 	Missing   []error  // for names in columns and mapping that no column has, which is a mistake unless one was dropped

@@ -307,5 +307,6 @@ func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan,
 	if err := p.Definition.Seal(); err != nil {
 		return nil, errorAt(spec.Name, "%v", err)
 	}
+	p.ValuesID, p.FieldIDs = p.digestOfValues(), p.listFieldIDs()
 	return p.Plan, nil
 }

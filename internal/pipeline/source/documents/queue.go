@@ -64,9 +64,9 @@ type Task struct {
 	last []string // nil: all that are left
 }
 
-// Use sets the plan, which may be nil. It clears the queue unless the new plan has the same epoch as the old one.
+// Use sets the plan, which may be nil. It clears the queue unless the new plan has the same ValuesID as the old one.
 func (q *Queue) Use(p *Plan) {
-	isSame := p != nil && q.plan != nil && p.Definition.Epoch == q.plan.Definition.Epoch
+	isSame := p != nil && q.plan != nil && p.ValuesID == q.plan.ValuesID
 	if q.plan = p; !isSame {
 		q.Clear()
 	}

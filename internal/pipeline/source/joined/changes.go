@@ -20,6 +20,7 @@ const freshLinger, maxFresh = 10 * time.Millisecond, 2000
 func (s *Set) Note(c documents.Change) {
 	for _, d := range s.all {
 		if !d.isFollowing() {
+			s.hold(d, c)
 			continue
 		}
 		if err := d.Queue.Note(c); err != nil {
@@ -40,6 +41,9 @@ func (s *Set) Send(ctx context.Context, log Log) error {
 	}
 	now := time.Now()
 	s.surveyIfDue(ctx, now)
+	for _, d := range s.all {
+		s.releaseHeld(d)
+	}
 
 	if s.isFreshDue(now) {
 		s.freshSince = time.Time{}

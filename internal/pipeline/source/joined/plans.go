@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 )
 
@@ -90,12 +91,15 @@ func (s *Set) Refresh() {
 func (s *Set) refresh(d *Document) {
 	tables := s.TablesOf(d)
 	s.place(d, tables)
+	if d.held.columns != nil {
+		s.reviewHeld(d)
+	}
 	wasFollowing := d.isFollowing()
+	d.wasSent = d.wasSent || wasFollowing
 	plan, problem, isWaiting := s.choosePlan(d, tables)
 
-	isCurrent := plan != nil && !isWaiting && plan.Definition.Epoch == d.stored.Epoch
 	isRedefined := s.usePlan(d, plan)
-	isCurrent = isCurrent && d.Queue.Restore(d.stored.Tasks)
+	isCurrent := plan != nil && !isWaiting && d.epoch == d.stored.Epoch && d.Queue.Restore(d.stored.Tasks)
 	d.stored.Tasks = nil
 	d.stream.SetObstacle(problem)
 
@@ -193,8 +197,24 @@ func (s *Set) usePlan(d *Document, plan *documents.Plan) (isRedefined bool) {
 		return false
 	}
 
+	definition := d.definitionOf(plan)
+	d.epoch, d.stored.Values = definition.Epoch, plan.ValuesID
 	d.stored.Joins, d.builder = plan.Joins, d.NewBuilder(s.Database)
-	return d.stream.Define(plan.Definition, d.stored.Epoch != "")
+	return d.stream.Define(definition, d.stored.Epoch != "")
+}
+
+// definitionOf returns the definition that the stream has with a plan. The stream keeps its epoch if the documents keep their
+// values, so that an edited mapping or a wider text loads no target that does not need it. The plan's own epoch can't leave those
+// out, since the targets of stored pipelines have it.
+func (d *Document) definitionOf(plan *documents.Plan) *tablestream.Definition {
+	if d.stored.Values != plan.ValuesID || d.stored.Epoch == "" || d.stored.Epoch == plan.Definition.Epoch {
+		return plan.Definition
+	}
+
+	kept := *plan.Definition
+	kept.Epoch = d.stored.Epoch
+	_ = kept.Seal() // the plan has sealed the same columns
+	return &kept
 }
 
 // showLeftOut keeps the condition about documents that are too large. It may be called on any goroutine.

@@ -47,17 +47,22 @@ type Document struct {
 	LeftOut *documents.LeftOut
 
 	stream  Stream
+	epoch   string // of the stream, see [Document.definitionOf]
 	builder *documents.Builder
 	stored  storedDocument // as of the task's start, until there is a plan
 	holds   []hold
 	pace    pace
 	retry   retry
+
+	wasSent bool // targets may have the documents from an earlier plan
+	held    heldChanges
 }
 
 // storedDocument is what an offset has of a spec.
 type storedDocument struct {
 	Name    tablestream.Name      `json:"name"`
 	Epoch   string                `json:"epoch,omitempty"`   // for which the stream, a queued load and the tasks lack nothing
+	Values  string                `json:"values,omitempty"`  // the ValuesID of the plans in that epoch
 	Barrier int64                 `json:"barrier,omitempty"` // the last one that was sent
 	Tasks   []*documents.Task     `json:"tasks,omitempty"`
 	Joins   documents.Joins       `json:"joins,omitempty"`
@@ -101,7 +106,7 @@ func (s *Set) Open(specs []*documents.Spec, text string) error {
 	for _, spec := range specs {
 		d := &Document{Spec: spec, stored: storedDocument{Name: tablestream.Name{Table: spec.Name}}}
 		if i := slices.IndexFunc(stored, func(s storedDocument) bool { return s.Name.Table == spec.Name }); i >= 0 {
-			d.stored = stored[i]
+			d.stored, d.wasSent = stored[i], true
 		}
 		s.all = append(s.all, d)
 		s.place(d, s.TablesOf(d))
@@ -176,7 +181,7 @@ func (s *Set) reload(d *Document, reason string) {
 	}
 
 	if d.Plan != nil {
-		d.stored.Epoch = d.Plan.Definition.Epoch
+		d.stored.Epoch = d.epoch
 	}
 	d.stream.QueueLoad(reason)
 }
