@@ -44,6 +44,9 @@ func (f Forecast) Complete(plan *api.PipelinePlan) {
 		f.addCollisions(plan)
 		f.addProposals(plan)
 		f.addWrites(plan)
+
+		refusals, unchecked := f.MappingChecks()
+		plan.Problems, plan.Warnings = append(plan.Problems, refusals...), append(plan.Warnings, unchecked...)
 	}
 
 	// Remove repeated warnings, and those with which the validation announces the problem of a table.

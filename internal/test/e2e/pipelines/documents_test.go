@@ -355,12 +355,9 @@ func searchAndRebuild(t *testing.T, scheme string, es *testenv.Elasticsearch) {
 	expectRefusal := func() {
 		t.Helper()
 		useAnalyzer("mistaken")
-		printed := len(p.output.String())
-		p.start()
-		testenv.Eventually(t, patience, "the mapping is refused", func() bool {
-			return strings.Contains(p.output.String()[printed:], "Correct mapping")
-		})
-		p.kill()
+		if code, printed := p.tryOnce(); code == 0 || !strings.Contains(printed, "mistaken") || !strings.Contains(printed, "Correct mapping") {
+			t.Fatalf("with an unknown analyzer, sync exits with %d: %s", code, printed)
+		}
 	}
 
 	expectRefusal()

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -182,7 +181,11 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 		result.Warnings = append(result.Warnings, pipeline.UnhiddenWarnings(before.File, file, after.Connectors)...)
 	}
 
-	warnings, err := e.prepareObjects(ctx, after)
+	warnings, err := e.checkMappings(ctx, before, after)
+	if result.Warnings = append(result.Warnings, warnings...); err != nil {
+		return result, err
+	}
+	warnings, err = e.prepareObjects(ctx, after)
 	if result.Warnings = append(result.Warnings, warnings...); err != nil {
 		return result, err
 	}
@@ -389,11 +392,8 @@ func (e *editor) validate(ctx context.Context, before, after topics.Pipeline) (w
 	}
 
 	warnings = e.resolve(after.File).Warnings().Texts()
-	for _, warning := range slices.Concat(found, e.warnOfRemovals(before, after), pipeline.RenameWarnings(before.File, after.File)) {
-		server, _ := pipelinefile.ServerOf(after.File, warning.Subject) // as the status names it
-		warnings = append(warnings, cmp.Or(server, warning.Subject)+": "+warning.Message)
-	}
-	return warnings, e.checkDatabases(ctx, before, after)
+	found = slices.Concat(found, e.warnOfRemovals(before, after), pipeline.RenameWarnings(before.File, after.File))
+	return append(warnings, describeMessages(after.File, found)...), e.checkDatabases(ctx, before, after)
 }
 
 // maxProcesses is how many plugins are asked about one pipeline at once.

@@ -58,11 +58,9 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	if file.IsWayBack && !exists {
 		after.Connectors = pipeline.WithAttaching(file.Name, after.Connectors, true)
 	}
-	stored := map[string]tablescan.PlanRequest{}
-	for _, server := range pipelinefile.Servers(before.File) {
-		if stored[server], err = e.readStored(ctx, before, server); err != nil {
-			return plan, fmt.Errorf("reading what the source of pipeline %s has stored: %w", file.Name, err)
-		}
+	stored, err := e.readAllStored(ctx, before)
+	if err != nil {
+		return plan, err
 	}
 
 	resolved := e.resolve(file)
@@ -71,7 +69,7 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 		request.WantsSamples = !resolved.IsCopy() // that prints no plan, and may be able to read its source only once
 		stored[server] = request
 	}
-	forecast := e.forecast(ctx, after, stored, &plan)
+	forecast := e.forecast(ctx, after, stored, pipelinefile.TargetNames(after.File), &plan)
 	forecast.Resolved, forecast.Connectors = resolved, after.Connectors
 	e.planObjects(ctx, after, forecast, &plan)
 	forecast.Complete(&plan)
@@ -79,6 +77,17 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 		e.hideProvisionalNames(&plan, after)
 	}
 	return plan, ctx.Err()
+}
+
+// readAllStored returns the result of readStored for each server of a pipeline.
+func (e *editor) readAllStored(ctx context.Context, p topics.Pipeline) (_ map[string]tablescan.PlanRequest, err error) {
+	stored := map[string]tablescan.PlanRequest{}
+	for _, server := range pipelinefile.Servers(p.File) {
+		if stored[server], err = e.readStored(ctx, p, server); err != nil {
+			return nil, fmt.Errorf("reading what the source of pipeline %s has stored: %w", p.File.Name, err)
+		}
+	}
+	return stored, nil
 }
 
 // readStored returns the state with which the task of a pipeline's source would start. The offsets are read first, so that the
@@ -108,10 +117,10 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline, server strin
 	return stored, err
 }
 
-// forecast asks the source for its tables, and then all targets at once. Each plugin that fails adds a problem to the plan.
+// forecast asks the source for its tables, and then some targets at once. Each plugin that fails adds a problem to the plan.
 // A source that the validation has refused is still asked, since its tables help to correct the file.
 func (e *editor) forecast(
-	ctx context.Context, p topics.Pipeline, stored map[string]tablescan.PlanRequest, plan *api.PipelinePlan,
+	ctx context.Context, p topics.Pipeline, stored map[string]tablescan.PlanRequest, names []string, plan *api.PipelinePlan,
 ) pipeline.Forecast {
 	f := pipeline.Forecast{
 		File:    p.File,
@@ -146,7 +155,7 @@ func (e *editor) forecast(
 		return f
 	}
 
-	names, streams := slices.DeleteFunc(pipelinefile.TargetNames(p.File), isRefused), f.Streams()
+	names, streams := slices.DeleteFunc(names, isRefused), f.Streams()
 	request := plans.Request{Plan: tablescan.PlanRequest{Streams: streams, Databases: f.Source.Databases}}
 	targets, failures := make([]plans.Target, len(names)), make([]error, len(names))
 
@@ -209,6 +218,8 @@ func (hide hider) inSource(plan *tablescan.SourcePlan) {
 func (hide hider) inReplicas(replicas map[string]tablescan.PlannedReplica) {
 	for topic, replica := range replicas {
 		hide.inText(&replica.Cause)
+		hide.inText(&replica.Refusal)
+		hide.inText(&replica.WhyUnchecked)
 		replicas[topic] = replica
 	}
 }

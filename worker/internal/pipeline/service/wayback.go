@@ -62,7 +62,8 @@ func (c *cutover) planWayBack(ctx context.Context) (*topics.Pipeline, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.forecast(ctx, c.pipeline, map[string]tablescan.PlanRequest{"": stored}, &forward).Complete(&forward)
+	targets := pipelinefile.TargetNames(c.pipeline.File)
+	e.forecast(ctx, c.pipeline, map[string]tablescan.PlanRequest{"": stored}, targets, &forward).Complete(&forward)
 	if len(forward.Problems) > 0 {
 		return nil, errors.New(forward.Problems[0].Message)
 	}
