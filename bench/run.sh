@@ -116,6 +116,7 @@ part sync-cascades "a backlog with cascading foreign keys, beside one without" p
 part sync-outage "the disk that a load takes while its target is down" program path -only sync-outage -rows 30000000
 part sync-vectors "a load with vectors beside a bare loop, and updates of another column" program path -only sync-vectors -rows 100000 -rounds 3
 part sync-documents "joined documents beside PGSync, and a change to all of them" program path -only sync-documents -rows 500000 -rounds 1
+part sync-rebuild "the lag of a search index while an edited analyzer rebuilds it" program path -only sync-rebuild -rows 200000
 part sync-scopes "a dropped partition or a new tenant, beside a whole resync" program path -only sync-scopes -rows 10000000
 part sync-tenants "runs, idle CPU and delays with 500 to 5,000 tables" program path -only sync-tenants
 part sync-steady "CPU and lag under a steady rate of transactions" program path -only sync-steady

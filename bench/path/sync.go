@@ -56,6 +56,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-outage":       outageSection,
 	"sync-cascades":     cascadesSection,
 	"sync-documents":    documentsSection,
+	"sync-rebuild":      rebuildSection,
 	"sync-verify":       verifySection,
 	"sync-compare":      compareSection,
 	"sync-schema":       fullSchemaSection,
