@@ -274,6 +274,9 @@ func (r *resyncing) judgeRange(ctx context.Context, scanned *scannedRange, diffe
 	switch isWhole := scanned.keys == tablescan.AllRows(); {
 	case isWhole && isBad, !isWhole && r.estimate.isTooMuch():
 		return errTooMany
+	case isWhole && differing.others > 0 && differing.others == scanned.source.rows:
+		// However small the table is, a load writes no more. And it leaves a user's own table as it is if a row does not fit.
+		return giveUp("none of its rows is equal")
 	case isBad && r.state.Ranges+r.estimate.postponed < maxLanes:
 		r.estimate.postpone(scanned, differing.all())
 		return nil
