@@ -77,8 +77,12 @@ type TableStatus struct {
 	Taken int64
 
 	// Lag is how much older than now the oldest change is that a sink has read and not committed. If there is none, it is how
-	// old the last one was at its commit. In a source, it is the age of the oldest cascade that waits for its repair.
+	// old the last one was at its commit. In a source, it is the age of the oldest cascade that waits for its repair, or of
+	// the oldest change whose joined documents wait to be rewritten.
 	Lag time.Duration
+
+	// WaitingDocuments is a source's estimate of how many joined documents wait to be rewritten.
+	WaitingDocuments int64
 
 	// LeftOutRows counts the rows that a sink lacks because its target has refused them. WantedKeys names some of them that the
 	// source has to send again, as JSON that only the toolkits and the worker read.
@@ -121,6 +125,7 @@ func SameTableStates(a, b []TableStatus) bool {
 	return (a == nil) == (b == nil) && slices.EqualFunc(a, b, func(a, b TableStatus) bool {
 		a.Rows, a.ExpectedRows, a.Lag, a.Loads, a.Taken = b.Rows, b.ExpectedRows, b.Lag, b.Loads, b.Taken
 		a.Commits.Interval, a.Commits.RewrittenBytes, a.Files = b.Commits.Interval, b.Commits.RewrittenBytes, b.Files
+		a.WaitingDocuments, b.WaitingDocuments = min(a.WaitingDocuments, 1), min(b.WaitingDocuments, 1) // the lag grows while any wait
 		return a == b
 	})
 }

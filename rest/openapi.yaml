@@ -2918,6 +2918,7 @@ components:
         compared: {type: boolean, description: "A resync compares the table, and only writes the rows that differ"}
         why_loaded: {type: string, description: "Why a resync is a load instead, unless cause says that"}
         lag_ms: {type: integer, description: The age of the oldest change that the target lacks}
+        waiting_documents: {type: integer, description: About how many joined documents wait to be rewritten}
         commit_interval_ms: {type: integer, description: How long a lake lets a change wait for its commit}
         files:
           type: object

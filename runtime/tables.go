@@ -146,7 +146,7 @@ func (p *tablePacer) noteSent(now time.Time) {
 func (p *tablePacer) dueAt(last, now []connectapi.TableStatus) time.Time {
 	count := time.Duration(len(now))
 	hasSameRows := func(a, b connectapi.TableStatus) bool {
-		return a.Rows == b.Rows && a.Loads == b.Loads && a.Taken == b.Taken
+		return a.Rows == b.Rows && a.Loads == b.Loads && a.Taken == b.Taken && a.WaitingDocuments == b.WaitingDocuments
 	}
 
 	switch {

@@ -73,8 +73,14 @@ type JoinedTable struct {
 	Quote func(name string) string // for SQL
 
 	// Scan returns the scan of the rows that [TableRead.Lookup] selects. Its bounds are keys, so without a key it has none. It
-	// returns the errors of a [ReadFunc].
+	// returns the errors of a [ReadFunc], and may be a [RowCounter].
 	Scan func(TableRead) Scan
+}
+
+// RowCounter is a [Scan] of a [JoinedTable] that can count its rows. Without it, the status shows too few waiting documents.
+type RowCounter interface {
+	// CountRows returns the number of rows in a chunk, but at most limit.
+	CountRows(within Chunk, limit int) (int, error)
 }
 
 // Index is an index by which all rows of a table can be found.
@@ -132,7 +138,7 @@ func (s joinSession) Open(name tablestream.Name, number uint32, note string) (*t
 		Layout:   &t.Table.layout,
 		Key:      t.Key,
 		Columns:  t.columns,
-		Scan:     func(r tableread.Request) tableread.Scan { return engineScan{t.Scan(tableReadOf(r))} },
+		Scan:     func(r tableread.Request) tableread.JoinScan { return engineScan{t.Scan(tableReadOf(r))} },
 	}, nil
 }
 

@@ -143,6 +143,13 @@ func (s engineScan) NextBound(after []string, rows int) ([]string, error) {
 	return s.scan.NextBound(Chunk{After: after}, rows)
 }
 
+func (s engineScan) Count(after []string, limit int) (int, error) {
+	if counter, canCount := s.scan.(RowCounter); canCount {
+		return counter.CountRows(Chunk{After: after}, limit)
+	}
+	return 0, nil
+}
+
 func (s engineScan) Read(ctx context.Context, c tableread.Chunk, emit tableread.Emit) error {
 	return s.scan.Read(ctx, chunkOf(c), emitTo(emit))
 }

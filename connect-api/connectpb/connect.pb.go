@@ -2893,10 +2893,11 @@ type TableStatus struct {
 	DeleteFiles      int64  `protobuf:"varint,20,opt,name=delete_files,json=deleteFiles,proto3" json:"delete_files,omitempty"`
 	FileRows         int64  `protobuf:"varint,21,opt,name=file_rows,json=fileRows,proto3" json:"file_rows,omitempty"` // in the data files, including the deleted ones
 	DeletedRows      int64  `protobuf:"varint,22,opt,name=deleted_rows,json=deletedRows,proto3" json:"deleted_rows,omitempty"`
-	MaintainedAtMs   int64  `protobuf:"varint,23,opt,name=maintained_at_ms,json=maintainedAtMs,proto3" json:"maintained_at_ms,omitempty"` // since 1970; 0: unknown
-	RewrittenBytes   int64  `protobuf:"varint,24,opt,name=rewritten_bytes,json=rewrittenBytes,proto3" json:"rewritten_bytes,omitempty"`   // of unchanged rows, by the last commit; 0 if they were few
-	LeftOutRows      int64  `protobuf:"varint,25,opt,name=left_out_rows,json=leftOutRows,proto3" json:"left_out_rows,omitempty"`          // of a sink: that it lacks because its target has refused them
-	WantedKeys       string `protobuf:"bytes,26,opt,name=wanted_keys,json=wantedKeys,proto3" json:"wanted_keys,omitempty"`                // of such rows that the source has to send again, as JSON
+	MaintainedAtMs   int64  `protobuf:"varint,23,opt,name=maintained_at_ms,json=maintainedAtMs,proto3" json:"maintained_at_ms,omitempty"`     // since 1970; 0: unknown
+	RewrittenBytes   int64  `protobuf:"varint,24,opt,name=rewritten_bytes,json=rewrittenBytes,proto3" json:"rewritten_bytes,omitempty"`       // of unchanged rows, by the last commit; 0 if they were few
+	LeftOutRows      int64  `protobuf:"varint,25,opt,name=left_out_rows,json=leftOutRows,proto3" json:"left_out_rows,omitempty"`              // of a sink: that it lacks because its target has refused them
+	WantedKeys       string `protobuf:"bytes,26,opt,name=wanted_keys,json=wantedKeys,proto3" json:"wanted_keys,omitempty"`                    // of such rows that the source has to send again, as JSON
+	WaitingDocuments int64  `protobuf:"varint,27,opt,name=waiting_documents,json=waitingDocuments,proto3" json:"waiting_documents,omitempty"` // of a source: about how many joined documents wait to be rewritten
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3111,6 +3112,13 @@ func (x *TableStatus) GetWantedKeys() string {
 		return x.WantedKeys
 	}
 	return ""
+}
+
+func (x *TableStatus) GetWaitingDocuments() int64 {
+	if x != nil {
+		return x.WaitingDocuments
+	}
+	return 0
 }
 
 // Condition is something about a task that its operator should know. Code and subject identify it.
@@ -5303,7 +5311,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\x95\x06\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xc2\x06\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5334,7 +5342,8 @@ const file_connect_proto_rawDesc = "" +
 	"\x0frewritten_bytes\x18\x18 \x01(\x03R\x0erewrittenBytes\x12\"\n" +
 	"\rleft_out_rows\x18\x19 \x01(\x03R\vleftOutRows\x12\x1f\n" +
 	"\vwanted_keys\x18\x1a \x01(\tR\n" +
-	"wantedKeys\"\xbe\x02\n" +
+	"wantedKeys\x12+\n" +
+	"\x11waiting_documents\x18\x1b \x01(\x03R\x10waitingDocuments\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +

@@ -2,7 +2,9 @@ package mysql
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -158,6 +160,16 @@ func (s joinScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 		return nil, s.explain(err)
 	}
 	return bound, nil
+}
+
+// CountRows implements [cdc.RowCounter].
+func (s joinScan) CountRows(within cdc.Chunk, limit int) (int, error) {
+	rows := s.chunker.Where(s.filter).Select("1", server.Range{After: within.After, Last: within.Last})
+	count, err := s.conn.Row(1, fmt.Sprintf("SELECT COUNT(*) FROM (%s LIMIT %d) AS counted", rows, limit))
+	if err != nil {
+		return 0, s.explain(err)
+	}
+	return strconv.Atoi(count[0])
 }
 
 func (s joinScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {

@@ -194,6 +194,15 @@ func (s joinScan) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err er
 	return bound, err
 }
 
+// CountRows implements [cdc.RowCounter].
+func (s joinScan) CountRows(within cdc.Chunk, limit int) (count int, err error) {
+	err = s.holding(func() (err error) {
+		count, err = s.chunker.CountMatches(s.conn, server.Range{After: within.After, Last: within.Last}, limit)
+		return err
+	})
+	return count, err
+}
+
 func (s joinScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
 	return s.holding(func() error { return s.selectRows(s.conn, c, emit, s.conn.Abort) })
 }

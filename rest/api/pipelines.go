@@ -329,6 +329,9 @@ type TableState struct {
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
 	LagMillis    int64 `json:"lag_ms"` // the age of the oldest change that the target lacks; 0: there is none
 
+	// WaitingDocuments estimates how many joined documents wait to be rewritten, since a row that they embed has changed.
+	WaitingDocuments int64 `json:"waiting_documents,omitempty"`
+
 	// CommitIntervalMillis is how long a lake lets a change wait for its commit. So much lag is normal.
 	CommitIntervalMillis int64 `json:"commit_interval_ms,omitempty"`
 

@@ -87,6 +87,8 @@ type storedTable struct {
 	Taken          int64                  `json:"taken,omitempty"`
 	LagMillis      int64                  `json:"lag_ms,omitempty"`
 
+	WaitingDocuments int64 `json:"waiting_documents,omitempty"`
+
 	IntervalMillis int64       `json:"commit_interval_ms,omitempty"`
 	IsPaced        bool        `json:"paced,omitempty"`
 	RewrittenBytes int64       `json:"rewritten_bytes,omitempty"`
@@ -180,6 +182,8 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			IsPaced:        t.Commits.IsPaced,
 			RewrittenBytes: t.Commits.RewrittenBytes,
 			Files:          storedFiles(t.Files),
+
+			WaitingDocuments: t.WaitingDocuments,
 		}
 	}
 	return encodeJSON(list)
@@ -251,6 +255,8 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 				RewrittenBytes: t.RewrittenBytes,
 			},
 			Files: connectapi.TableFiles(t.Files),
+
+			WaitingDocuments: t.WaitingDocuments,
 		}
 	}
 	return tables, nil

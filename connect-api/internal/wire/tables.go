@@ -46,6 +46,8 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			WantedKeys:     t.WantedKeys,
 			LagMs:          t.Lag.Milliseconds(),
 
+			WaitingDocuments: t.WaitingDocuments,
+
 			CommitIntervalMs: t.Commits.Interval.Milliseconds(),
 			Paced:            t.Commits.IsPaced,
 			RewrittenBytes:   t.Commits.RewrittenBytes,
@@ -88,6 +90,9 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			LeftOutRows:    t.LeftOutRows,
 			WantedKeys:     t.WantedKeys,
 			Lag:            time.Duration(t.LagMs) * time.Millisecond,
+
+			WaitingDocuments: t.WaitingDocuments,
+
 			Commits: connectapi.TableCommits{
 				Interval:       time.Duration(t.CommitIntervalMs) * time.Millisecond,
 				IsPaced:        t.Paced,
@@ -119,7 +124,7 @@ func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 	}
 	*room -= len(t.WantedKeys)
 	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)
-	t.Commits.Interval = max(t.Commits.Interval, 0)
+	t.Commits.Interval, t.WaitingDocuments = max(t.Commits.Interval, 0), max(t.WaitingDocuments, 0)
 
 	switch t.State {
 	case connectapi.TableLoading, connectapi.TableStreaming, connectapi.TableResyncing,

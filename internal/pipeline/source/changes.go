@@ -110,9 +110,9 @@ func (w *ChangeWriter) Add(c *Change) {
 		w.tables.touch(t)
 		w.streams.settle() // which pauses the table
 	case t.stream.isSilent:
-		w.documents.Note(c.forDocuments(t.Name))
+		w.documents.Note(c.forDocuments(t.Name, w.out.millis))
 	default:
-		w.documents.Note(c.forDocuments(t.Name))
+		w.documents.Note(c.forDocuments(t.Name, w.out.millis))
 		if err := w.addRowChange(t, c); err != nil {
 			w.streams.fail(t.stream, err, "")
 		}

@@ -242,11 +242,13 @@ func (l joinedLog) AwaitStreamed(ctx context.Context) error {
 }
 
 // forDocuments returns a change of a table in the form that documents follow.
-func (c *Change) forDocuments(table tablestream.Name) documents.Change {
+func (c *Change) forDocuments(table tablestream.Name, committedMillis int64) documents.Change {
 	return documents.Change{
 		Table:       table,
 		Before:      c.Before,
 		After:       c.After,
 		LacksBefore: c.Operation != Insert && (c.Before == nil || c.IsBeforePartial),
+
+		CommittedMillis: committedMillis,
 	}
 }

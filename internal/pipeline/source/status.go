@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
@@ -28,13 +29,15 @@ type StatusTable struct {
 	state     *taskState
 	status    *connectapi.Status
 
-	tables   *Catalog
-	streams  *Streams
-	cascades *Cascades
+	tables    *Catalog
+	streams   *Streams
+	cascades  *Cascades
+	documents *joined.Set
 
 	isOutdated      bool
 	isTooLong       bool // the last list was not reported, since the worker would refuse it
 	wasLoading      bool
+	showsBacklog    bool // of documents
 	shownAt         time.Time
 	areRulesChecked bool
 	loadsWaitFor    string
@@ -72,7 +75,7 @@ func (st *StatusTable) publishIfDue(now time.Time) {
 	st.wasLoading = isLoading
 
 	age := now.Sub(st.shownAt)
-	mayHaveChanged := st.isOutdated || isLoading
+	mayHaveChanged := st.isOutdated || isLoading || st.showsBacklog || st.documents.HasBacklog()
 	if isAwaited || mayHaveChanged && age >= minInterval || age >= maxInterval {
 		st.Publish()
 	}
@@ -80,7 +83,7 @@ func (st *StatusTable) publishIfDue(now time.Time) {
 
 // Publish reports the status of all tables now.
 func (st *StatusTable) Publish() {
-	st.isOutdated, st.shownAt = false, time.Now()
+	st.isOutdated, st.showsBacklog, st.shownAt = false, false, time.Now()
 
 	// An empty list says that there are no tables. That is known only when the task has caught up.
 	var tables []connectapi.TableStatus
@@ -99,6 +102,9 @@ func (st *StatusTable) Publish() {
 		status.Barrier = min(status.Barrier, cmp.Or(held[status.Topic], status.Barrier))
 		if since, isWaiting := waitingSince[status.Topic]; isWaiting {
 			status.Lag = time.Since(since)
+		}
+		if s.document != nil {
+			st.addBacklog(s.document, &status)
 		}
 		tables = append(tables, status)
 		for _, t := range s.members {
@@ -149,6 +155,20 @@ func (st *StatusTable) statusOf(s *tableStream) connectapi.TableStatus {
 		}
 	}
 	return status
+}
+
+// addBacklog adds the documents that wait to be rewritten to the status of their stream.
+func (st *StatusTable) addBacklog(d *joined.Document, status *connectapi.TableStatus) {
+	now := time.Now()
+	backlog := d.Backlog(now)
+	if backlog.Documents == 0 {
+		return
+	}
+
+	st.showsBacklog, status.WaitingDocuments = true, int64(backlog.Documents)
+	if backlog.SinceMillis > 0 {
+		status.Lag = max(status.Lag, now.Sub(time.UnixMilli(backlog.SinceMillis)))
+	}
 }
 
 // describeRanges adds the loads in ranges of a stream to its status.

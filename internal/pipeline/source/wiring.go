@@ -112,6 +112,7 @@ func (e *Engine) addControls(c Config) {
 		tables:    e.Tables,
 		streams:   e.streams,
 		cascades:  e.Cascades,
+		documents: &e.documents.Set,
 	}
 
 	e.loads = &Loads{

@@ -15,7 +15,8 @@ import (
 //   - It is in the table's topic. Then it is the first change after the sink's committed offset, and its record has its time.
 //   - It is still in the source's log. Nobody knows which tables the unread log is about, so all tables have the source's lag. While
 //     the source is not being read, that counts from the last time at which it was known to have nothing more.
-//   - It is a cascade, which the log lacks. The source reports for how long that has waited for its repair.
+//   - It is a cascade, which the log lacks. The source reports for how long that has waited for its repair. It does the same
+//     for a change that it has read, and whose joined documents wait to be rewritten.
 //   - It is only in the source's table, because the table is being loaded, or is paused or failed. The lag then counts from the
 //     oldest time that was known while the table was in one of these states.
 
@@ -41,8 +42,8 @@ type tableLag struct {
 	committed, end int64   // offsets
 	search         Finding // after committed
 
-	behind          time.Duration // of the topic, or of a cascade
-	awaitsRepair    bool
+	behind          time.Duration // of the topic, or of what waits in the source
+	waitsInSource   bool
 	unreadableSince time.Time // from when its searches have failed; zero: the last one has not
 	incompleteSince time.Time // zero: it is streaming or dropped
 }
@@ -103,7 +104,7 @@ func MeasureLags(last Lags, f Flow, b Backlogs, now time.Time, find Finder) Lags
 			}
 			t = t.measure(last, key, state, now)
 			if waited := f.Source.Tables[topic].Lag; waited > 0 {
-				t.behind, t.awaitsRepair = max(t.behind, waited+max(now.Sub(f.Source.ReportedAt), 0)), true
+				t.behind, t.waitsInSource = max(t.behind, waited+max(now.Sub(f.Source.ReportedAt), 0)), true
 			}
 			next.tables[key] = t
 		}
@@ -172,7 +173,7 @@ func earliest(times ...time.Time) (first time.Time) {
 // IsCaughtUp reports whether no change waits in a topic, so that no lag of a topic grows with time.
 func (l Lags) IsCaughtUp() bool {
 	for _, t := range l.tables {
-		if t.search.Next < t.end || !t.search.Time.IsZero() || t.awaitsRepair {
+		if t.search.Next < t.end || !t.search.Time.IsZero() || t.waitsInSource {
 			return false
 		}
 	}

@@ -103,6 +103,7 @@ func describe(t connectapi.TableStatus) api.TableState {
 
 		CommitIntervalMillis: t.Commits.Interval.Milliseconds(),
 		Files:                describeFiles(t.Files),
+		WaitingDocuments:     t.WaitingDocuments,
 	}
 }
 
@@ -124,7 +125,7 @@ const unreportedCause = "the target has not reported it yet"
 func describeInTarget(source connectapi.TableStatus, target Side, topic string, hasFailed bool) api.TableState {
 	sink, isReported := target.Tables[topic]
 	state := describe(sink)
-	state.ExpectedRows = cmp.Or(state.ExpectedRows, source.ExpectedRows)
+	state.ExpectedRows, state.WaitingDocuments = cmp.Or(state.ExpectedRows, source.ExpectedRows), source.WaitingDocuments
 	state.Barrier = min(state.Barrier, cmp.Or(source.Barrier, state.Barrier)) // a source holds it back until cascades are repaired
 	hasLoad := tablestream.NamesTarget(source.LoadsFor, target.Name)
 

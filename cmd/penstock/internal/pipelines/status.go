@@ -78,11 +78,11 @@ func namesTable(status api.PipelineStatus) *client.Table {
 	return t
 }
 
-// needsAttention reports whether a table has a problem of its own or a running load. A table that is only behind shares that with
-// the others of its target, and the count shows their lag.
+// needsAttention reports whether a table has a problem of its own, a running load or waiting documents. A table that is only
+// behind shares that with the others of its target, and the count shows their lag.
 func needsAttention(t api.TableInTarget) bool {
 	t.IsBehind = false
-	return t.IsTroubled() || t.IsBeingLoaded() && t.Rows > 0
+	return t.IsTroubled() || t.IsBeingLoaded() && t.Rows > 0 || t.WaitingDocuments > 0
 }
 
 // unlistedTables counts the tables that a status leaves out, by target and state.

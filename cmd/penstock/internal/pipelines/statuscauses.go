@@ -1,6 +1,7 @@
 package pipelines
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
@@ -22,6 +23,10 @@ func (s statusCauses) cell(r pipelineclient.TableRow) string {
 		return "compared: " + client.Summary(r.Cause)
 	case r.WhyLoaded != "":
 		return "loaded, since " + r.WhyLoaded + ": " + client.Summary(r.Cause)
+	case r.Cause == "" && r.WaitingDocuments == 1:
+		return "1 document waits to be rewritten"
+	case r.Cause == "" && r.WaitingDocuments > 1:
+		return fmt.Sprintf("about %d documents wait to be rewritten", r.WaitingDocuments)
 	default:
 		return client.Summary(r.Cause)
 	}

@@ -148,6 +148,16 @@ func (k *Chunker) NextBoundAmongMatches(c *Conn, r Range, rows int) (cdc.Bound, 
 	return k.keyAt(c, fmt.Sprintf("%s ORDER BY %s OFFSET %d", conditions, k.keyList(), rows-1))
 }
 
+// CountMatches returns how many rows of a range meet the conditions, but at most limit.
+func (k *Chunker) CountMatches(c *Conn, r Range, limit int) (int, error) {
+	rows := "SELECT" + from(k.table) + where(slices.Concat(k.conditions, k.keyConditions(r)))
+	count, err := firstRow(c.Query(fmt.Sprintf("SELECT count(*) FROM (%s LIMIT %d) AS counted", rows, limit)))
+	if err != nil {
+		return 0, err
+	}
+	return int(count.number()), nil
+}
+
 // HighestKey returns the last key of the table, or nil if it is empty.
 func (k *Chunker) HighestKey(c *Conn) (cdc.Bound, error) {
 	descending := join(k.definition.Names(k.key), func(name string) string { return QuoteName(name) + " DESC" })

@@ -84,6 +84,10 @@ func (m *memory) NextBound(_ context.Context, q Query, count int) ([]string, err
 	return nil, nil
 }
 
+func (m *memory) Count(_ context.Context, q Query, limit int) (int, error) {
+	return min(len(m.matches(q)), limit), nil
+}
+
 func (m *memory) plan(ruleText, spec string) (*Plan, error) {
 	set, err := rules.Parse(ruleText, "secret")
 	if err != nil {
@@ -154,7 +158,7 @@ func TestJoinsUseHiddenColumnsAndCollations(t *testing.T) {
 }
 
 func TestAFanOutLetsOtherChangesPassAndResumesFromItsStoredForm(t *testing.T) {
-	const orders = 2*pageRows + 500
+	const orders, committed = 2*pageRows + 500, 1234
 	m := newMemory("orders id", "lines id order>orders product>products", "products id title stock")
 	m.rows["products"] = [][]string{{"p", "new", "1"}}
 	for i := range orders {
@@ -173,7 +177,7 @@ func TestAFanOutLetsOtherChangesPassAndResumesFromItsStoredForm(t *testing.T) {
 		return nil
 	}
 	change := func(table int, before, after *rules.Row) {
-		must(t, q.Note(Change{Table: m.tables[table].Name, Before: before, After: after}))
+		must(t, q.Note(Change{Table: m.tables[table].Name, Before: before, After: after, CommittedMillis: committed}))
 		must(t, q.Follow(t.Context(), b, emit))
 	}
 
@@ -188,10 +192,13 @@ func TestAFanOutLetsOtherChangesPassAndResumesFromItsStoredForm(t *testing.T) {
 
 	for total < pageRows+taskValues {
 		must(t, q.Advance(t.Context(), b, emit))
+		if got, want := q.Backlog(), (Backlog{orders - (total - 1), committed}); got != want {
+			t.Fatalf("the backlog is %+v, want %+v", got, want)
+		}
 	}
 	tasks, canBeStored := q.Tasks()
 	stored, _ := json.Marshal(tasks)
-	if want := `[{"node":2,"values":["AnA="],"after":["009999"]}]`; !canBeStored || string(stored) != want {
+	if want := `[{"node":2,"values":["AnA="],"after":["009999"],"since_ms":1234}]`; !canBeStored || string(stored) != want {
 		t.Fatalf("the offset has %s, want %s", stored, want)
 	}
 
@@ -199,6 +206,9 @@ func TestAFanOutLetsOtherChangesPassAndResumesFromItsStoredForm(t *testing.T) {
 	must(t, json.Unmarshal(stored, &restored))
 	q.Clear()
 	for q.Restore(restored); q.HasTasks(); {
+		if since := q.Backlog().SinceMillis; since != committed {
+			t.Fatalf("after a restart, the backlog is from %d", since)
+		}
 		must(t, q.Advance(t.Context(), b, emit))
 	}
 	if len(sent) != orders || total != 1+orders+taskValues {
@@ -273,5 +283,20 @@ func TestAJoinOutlastsChangesOfForeignKeys(t *testing.T) {
 		if got := p.Root().Columns[p.nodes[1].parentColumns[0]].Name; got != want {
 			t.Errorf("%s is joined by %s, want %s", orders, got, want)
 		}
+	}
+}
+
+// Another epoch would resync the documents of all users when they upgrade.
+func TestDocumentsKeepTheEpochOfTheRelease(t *testing.T) {
+	m := newMemory("orders id", "lines id order>orders product>products", "products id title", "tags id name",
+		"links id order>orders tag>tags")
+
+	p, err := m.plan(`[{"match": "tags", "mask": {"name": "hash"}}]`, `{"root": "orders", "embed": {
+		"tags": {"table": "tags", "through": "links"},
+		"lines": {"table": "lines", "order_by": ["id desc"], "embed": {"p": {"table": "products", "columns": ["title"]}}}}}`)
+	must(t, err)
+
+	if want := "99f5089138d4340c9d71"; p.Definition.Epoch != want {
+		t.Errorf("the epoch is %s, want %s", p.Definition.Epoch, want)
 	}
 }

@@ -16,6 +16,9 @@ type Reader interface {
 
 	// NextBound returns the key that is so many rows after q.After, or nil if there are fewer, or if the table has no key.
 	NextBound(ctx context.Context, q Query, rows int) ([]string, error)
+
+	// Count returns the number of rows after q.After, but at most limit. It returns 0 if the source can't count.
+	Count(ctx context.Context, q Query, limit int) (int, error)
 }
 
 // Query selects the rows that have one of some tuples in some columns.

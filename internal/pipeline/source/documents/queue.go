@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -17,6 +18,8 @@ const (
 	pageRows = 10_000
 
 	taskValues = 1000 // that one step of a task takes
+
+	maxCountedRows = 1_000_000 // that a task counts at once, since other changes wait for that query
 
 	// These bound the values, each with valueOverhead.
 	maxQueuedBytes = 48 << 20
@@ -41,6 +44,7 @@ type Queue struct {
 	freshCount int
 	freshBytes int
 	freshMark  int64 // of the oldest
+	freshSince int64 // see [Task.SinceMillis]
 
 	tasks     []*Task
 	taskBytes int
@@ -55,6 +59,8 @@ type Task struct {
 	Values []tablescan.Tuple `json:"values"`
 	After  []string          `json:"after,omitempty"` // the key up to which the parents of the first taskValues are done
 
+	SinceMillis int64 `json:"since_ms,omitempty"` // when the oldest change was committed; 0: unknown
+
 	mark     int64
 	bytes    int
 	hasBegun bool
@@ -62,6 +68,23 @@ type Task struct {
 
 	next *Task    // for the parents up to last; nil if they were not read yet
 	last []string // nil: all that are left
+	left int      // about how many parents follow last
+}
+
+// origin describes the changes that some work is for.
+type origin struct {
+	mark        int64 // of the oldest
+	sinceMillis int64
+}
+
+func (q *Queue) freshOrigin() origin { return origin{q.freshMark, q.freshSince} }
+
+// earlier returns the lower of two times, of which 0 is none.
+func earlier(a, b int64) int64 {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
 }
 
 // Use sets the plan, which may be nil. It clears the queue unless the new plan has the same ValuesID as the old one.
@@ -104,6 +127,8 @@ type Change struct {
 
 	// LacksBefore is set if the log has only the replica identity of the old row. Before is then nil if the identity is unchanged.
 	LacksBefore bool
+
+	CommittedMillis int64 // 0: unknown
 }
 
 // Note queues a change, unless it concerns no column of the documents.
@@ -122,6 +147,9 @@ func (q *Queue) Note(c Change) error {
 			}
 			if slices.ContainsFunc(source.Unavailable, func(column int) bool { return slices.Contains(n.columns, column) }) {
 				return ErrLacksValues
+			}
+			if q.freshCount == 0 {
+				q.freshMark, q.freshSince = q.mark, c.CommittedMillis
 			}
 			q.add(n, q.texts.tupleOf(n, n.columns, source))
 		}
@@ -149,9 +177,6 @@ func (q *Queue) add(n *node, value tablescan.Tuple) {
 	}
 	if q.fresh[n.index] == nil {
 		q.fresh[n.index] = map[tablescan.Tuple]bool{}
-	}
-	if q.freshCount == 0 {
-		q.freshMark = q.mark
 	}
 	q.fresh[n.index][value] = true
 	q.freshCount, q.freshBytes = q.freshCount+1, q.freshBytes+len(value)+valueOverhead
@@ -186,7 +211,7 @@ func (q *Queue) Follow(ctx context.Context, b *Builder, emit Emit) error {
 
 func (q *Queue) followNode(ctx context.Context, b *Builder, n *node, values []tablescan.Tuple, emit Emit) error {
 	if len(values) > pageRows {
-		q.addTask(n, values, q.freshMark)
+		q.addTask(n, values, q.freshOrigin())
 		return nil
 	}
 	if n.parent == nil {
@@ -205,7 +230,7 @@ func (q *Queue) followNode(ctx context.Context, b *Builder, n *node, values []ta
 	if query.Last != nil {
 		const maxApart = 16 // tasks of their own keep small changes from waiting for a large one
 		for some := range slices.Chunk(values, (len(values)+maxApart-1)/maxApart) {
-			q.addTask(n, some, q.freshMark)
+			q.addTask(n, some, q.freshOrigin())
 		}
 		return nil
 	}
@@ -263,24 +288,25 @@ func (q *Queue) Postpone() {
 	for i := 0; q.freshCount > 0; i++ {
 		n := q.plan.nodes[i]
 		values := q.freshOf(n)
-		q.addTask(n, values, q.freshMark)
+		q.addTask(n, values, q.freshOrigin())
 		q.dropFresh(n, values)
 	}
 }
 
 // addTask adds a task, unless an equal one has not begun. So a row that changes all the time has at most two.
-func (q *Queue) addTask(n *node, values []tablescan.Tuple, mark int64) {
+func (q *Queue) addTask(n *node, values []tablescan.Tuple, o origin) {
 	if len(values) == 0 {
 		return
 	}
 
-	added := &Task{Node: n.index, Values: values, mark: mark, bytes: sizeOf(values)}
+	added := &Task{Node: n.index, Values: values, bytes: sizeOf(values)}
+	added.mark, added.SinceMillis = o.mark, o.sinceMillis
 	for _, t := range q.tasks {
 		if t.Node != n.index || !slices.Equal(t.Values, values) {
 			continue
 		}
 		if !t.hasBegun {
-			t.mark = min(t.mark, mark)
+			t.mark, t.SinceMillis = min(t.mark, o.mark), earlier(t.SinceMillis, o.sinceMillis)
 			return
 		}
 		added.waitsFor = t
@@ -322,6 +348,9 @@ func (q *Queue) step(ctx context.Context, b *Builder, t *Task, emit Emit) error 
 		if err != nil {
 			return err
 		}
+		if err := t.countLeft(ctx, b.reader, query); err != nil {
+			return err
+		}
 		t.next, t.last = &Task{Node: n.parent.index, Values: parents}, query.Last
 	}
 
@@ -332,6 +361,54 @@ func (q *Queue) step(ctx context.Context, b *Builder, t *Task, emit Emit) error 
 		t.Values = t.Values[len(values):]
 	}
 	return nil
+}
+
+// countLeft estimates how many parents follow a page. A task that has no more than maxCountedRows asks the source only once.
+func (t *Task) countLeft(ctx context.Context, reader Reader, page Query) (err error) {
+	switch {
+	case page.Last == nil:
+		t.left = 0
+	case t.left > pageRows:
+		t.left -= pageRows
+	default:
+		page.After, page.Last = page.Last, nil
+		t.left, err = reader.Count(ctx, page, maxCountedRows)
+	}
+	return err
+}
+
+// documents estimates how many documents a task has yet to emit. Each row or value that it has not followed counts as one.
+func (t *Task) documents() int {
+	if t.next == nil && t.left == 0 {
+		return len(t.Values)
+	}
+
+	count := t.left + max(len(t.Values)-taskValues, 0)
+	if t.next != nil {
+		count += t.next.documents()
+	}
+	return count
+}
+
+// Backlog describes the documents that wait to be rewritten.
+type Backlog struct {
+	Documents   int   // an estimate
+	SinceMillis int64 // when the oldest change that they lack was committed; 0: unknown
+}
+
+// Add adds another backlog, unless that has no documents.
+func (b *Backlog) Add(other Backlog) {
+	if other.Documents > 0 {
+		b.Documents, b.SinceMillis = b.Documents+other.Documents, earlier(b.SinceMillis, other.SinceMillis)
+	}
+}
+
+// Backlog returns the documents that wait. It leaves out those of fresh changes, which are followed within moments.
+func (q *Queue) Backlog() (b Backlog) {
+	for _, t := range q.tasks {
+		b.Add(Backlog{t.documents(), t.SinceMillis})
+	}
+	return b
 }
 
 // Tasks returns the tasks for an offset. It reports false if they are too many for that, or have hidden values.
@@ -347,6 +424,7 @@ func (q *Queue) Restore(tasks []*Task) bool {
 			return false
 		}
 		t.hasBegun, t.bytes = t.After != nil, sizeOf(t.Values)
+		t.SinceMillis = earlier(t.SinceMillis, time.Now().UnixMilli()) // earlier releases have not stored it
 		q.tasks, q.taskBytes = append(q.tasks, t), q.taskBytes+t.bytes
 	}
 	return true

@@ -34,6 +34,11 @@ func (s *Set) IsBusy() bool {
 	return slices.ContainsFunc(s.all, func(d *Document) bool { return d.Queue.Fresh() > 0 || d.Queue.HasTasks() })
 }
 
+// HasBacklog reports whether some documents may wait for more than a moment. See [Document.Backlog].
+func (s *Set) HasBacklog() bool {
+	return slices.ContainsFunc(s.all, func(d *Document) bool { return d.Queue.HasTasks() || len(d.pace.open) > 0 })
+}
+
 // Send does the work that is due. It is called between two transactions.
 func (s *Set) Send(ctx context.Context, log Log) error {
 	if s.all == nil {
@@ -92,9 +97,10 @@ func (s *Set) advanceTask(d *Document) work {
 		return nil
 	}
 	return func(ctx context.Context, emit documents.Emit) error {
-		defer s.endWindowIfFull(d)
+		defer s.endWindowIfDue(d)
+		one := documents.Backlog{Documents: 1, SinceMillis: d.Queue.Backlog().SinceMillis}
 		return d.Queue.Advance(ctx, d.builder, func(key, document []byte) error {
-			d.pace.sent++
+			d.pace.sent.Add(one)
 			return emit(key, document)
 		})
 	}

@@ -174,6 +174,7 @@ func (s *Set) place(d *Document, tables []*documents.Table) {
 // reload drops the changes of some documents until they have been loaded.
 func (s *Set) reload(d *Document, reason string) {
 	d.Queue.Clear()
+	d.pace.sent = documents.Backlog{}
 	d.LeftOut.Clear()
 	d.stored.Epoch, d.stored.Tasks = "", nil
 	if s.catalog == nil || d.IsHalted() { // the load comes with the next plan

@@ -30,7 +30,15 @@ type JoinedTable struct {
 	Key    []string
 
 	Columns func() []rules.Column // with their names as their IDs
-	Scan    func(Request) Scan
+	Scan    func(Request) JoinScan
+}
+
+// JoinScan is the scan of a [JoinedTable].
+type JoinScan interface {
+	Scan
+
+	// Count returns the number of rows after a bound, but at most limit. It returns 0 if the source can't count.
+	Count(after []string, limit int) (int, error)
 }
 
 // JoinReader is the [documents.Reader] over a session, which it opens when that is first needed.
@@ -98,7 +106,7 @@ func (j *JoinReader) Table(ctx context.Context, t *documents.Table) (*JoinedTabl
 }
 
 // withScan calls use with the scan for a query. If the database refuses the query's values, it retries with a full scan.
-func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*JoinedTable, Scan) error) error {
+func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*JoinedTable, JoinScan) error) error {
 	t, err := j.Table(ctx, q.Table)
 	if err == nil {
 		filter, _ := new(tablescan.Request).Filter(q.Definition(), &tablescan.Match{Values: q.Values}) // a key is always known
@@ -114,7 +122,7 @@ func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*
 
 // Read implements [documents.Reader].
 func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*rules.Row) error) error {
-	return j.withScan(ctx, q, func(opened *JoinedTable, scan Scan) error {
+	return j.withScan(ctx, q, func(opened *JoinedTable, scan JoinScan) error {
 		return scan.Read(ctx, Chunk{After: q.After, Last: q.Last}, func(t *Layout, row *rules.Row) error {
 			if t != opened.Layout {
 				return tablescan.ErrChanged
@@ -126,11 +134,20 @@ func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*rul
 
 // NextBound implements [documents.Reader].
 func (j *JoinReader) NextBound(ctx context.Context, q documents.Query, rows int) (bound []string, err error) {
-	err = j.withScan(ctx, q, func(_ *JoinedTable, scan Scan) (err error) {
+	err = j.withScan(ctx, q, func(_ *JoinedTable, scan JoinScan) (err error) {
 		bound, err = scan.NextBound(q.After, rows)
 		return err
 	})
 	return bound, err
+}
+
+// Count implements [documents.Reader].
+func (j *JoinReader) Count(ctx context.Context, q documents.Query, limit int) (count int, err error) {
+	err = j.withScan(ctx, q, func(_ *JoinedTable, scan JoinScan) (err error) {
+		count, err = scan.Count(q.After, limit)
+		return err
+	})
+	return count, err
 }
 
 // Documents calls each with the documents of the root rows that readRoots passes on. That needs another connection than the
