@@ -2545,6 +2545,12 @@ components:
         through_on: {type: object, additionalProperties: {type: string}}
         columns: {type: array, items: {type: string}}
         order_by: {type: array, items: {type: string}}
+        count: {type: boolean, description: The field has the number of the rows}
+        sum: {type: string, description: The column whose sum the field has}
+        min: {type: string, description: The column whose lowest value the field has}
+        max: {type: string, description: The column whose highest value the field has}
+        avg: {type: string, description: The column whose average the field has}
+        list: {type: string, description: The column whose values the field has}
         embed: {type: object, additionalProperties: {$ref: "#/components/schemas/Embedding"}}
         mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
 

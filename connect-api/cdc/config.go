@@ -70,6 +70,8 @@ type Config struct {
 	SendsEvents    bool                `connect:"replica.debezium.topics,default=false,group=Replica,importance=low,affects=topics" doc:"Whether each row of a table stream is also sent as an event to its usual topic, after the rules, as JSON without a schema."`
 	MaxRowBytes    int                 `connect:"replica.max.row.bytes,default=15000000,min=1,max=60000000,group=Replica,importance=low" doc:"Size of a row above which its table fails. Keep it below what the topics accept, since a record that they refuse stops all tables."`
 
+	DocumentsVersion int `connect:"replica.documents.version,default=1,min=1,max=2,group=Replica,importance=low" doc:"2 if documents have count, sum, min, max, avg or list. Pipelines set it."`
+
 	ReplicaServer    string `connect:"replica.server,default=,group=Replica,importance=low" doc:"Name of this source among several whose tables are merged. Pipelines set it."`
 	ReplicaNamespace string `connect:"replica.namespace,default=,group=Replica,importance=low" doc:"Namespace of all tables in targets; default: their own. Pipelines set it."`
 

@@ -17,6 +17,8 @@ const (
 
 	DocumentsKey = "replica.documents" // a JSON object with the joined documents, as a pipeline file has them
 
+	DocumentsVersionKey = "replica.documents.version" // 2 if a document has an aggregate
+
 	RulesVersionKey = "replica.rules.version" // 2 if a rule has Columns, Rename or Extract
 )
 
@@ -28,6 +30,10 @@ const CutoverTable = "_penstock_cutover"
 const (
 	// EmbeddedName is the name of the struct for a row of an embedded table.
 	EmbeddedName = "penstock.Embedded"
+
+	// AggregateParameter is set in the schema of an aggregate. It has the function and the name of its column, as in "sum:price".
+	// That name is empty for a count.
+	AggregateParameter = "penstock.aggregate"
 
 	// MappingParameter has the user's settings for a field in a search index, as a JSON object of texts. IndexSettingsParameter has
 	// those for the index, in the first column.

@@ -96,6 +96,23 @@ type olderRecord struct {
 // is false for a merged column and for a field, whose RenamedFrom may lack a name that they have in the source.
 // path is that of the column's row, as in [Hiding.Tables].
 func (o olderRecord) reveals(path string, c Column, isOfOneTable bool) bool {
+	if input, isAggregate := inputOf(c); isAggregate {
+		inner := o
+		inner.row = []Column{input}
+		return input.Name != "" && inner.revealsColumn(path+"."+c.Name, input, false)
+	}
+	return o.revealsColumn(path, c, isOfOneTable)
+}
+
+// inputOf returns the column that an aggregate is computed from, as if it were a field of an embedded row.
+func inputOf(c Column) (_ Column, isAggregate bool) {
+	text, isAggregate := c.Schema.Parameter(AggregateParameter)
+	_, name, _ := strings.Cut(text, ":")
+	return Column{Name: name, Schema: Schema{rowIn(c)}}, isAggregate
+}
+
+// revealsColumn is like reveals for a column that is no aggregate.
+func (o olderRecord) revealsColumn(path string, c Column, isOfOneTable bool) bool {
 	// A text of the source has its type in a parameter, and a hash has no parameter.
 	isHash := o.hasHashes && c.Schema.AsOptional().Equal(connectapi.OptionalStringSchema)
 

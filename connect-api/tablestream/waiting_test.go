@@ -115,3 +115,28 @@ func TestAListHidesOnlyWhatItsOwnTablesHaveLost(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOlderAggregateIsHiddenWithItsColumn(t *testing.T) {
+	text := connectapi.NewSchema(connectapi.TypeString).Optional().Parameter("__debezium.source.column.type", "TEXT").MustBuild()
+	d := &tablestream.Definition{Name: tablestream.Name{Table: "products"}, SecretID: "secret"}
+	for _, c := range []struct {
+		name, aggregate string
+		schema          *connectapi.Builder
+	}{
+		{"authors", "list:author", connectapi.NewArray(text)},
+		{"phones", "list:phone", connectapi.NewArray(connectapi.OptionalStringSchema)}, // they were hashed before too
+		{"paid", "sum:price", connectapi.OptionalInt64Schema.Builder()},
+		{"price", "count:", connectapi.Int64Schema.Builder()},
+		{"rating", "avg:stars", connectapi.OptionalFloat64Schema.Builder()},
+	} {
+		schema := c.schema.Parameter(tablestream.AggregateParameter, c.aggregate).MustBuild()
+		d.Columns = append(d.Columns, tablestream.Column{ID: "@" + c.name, Name: c.name, Schema: tablestream.Schema{Schema: schema}})
+	}
+	h := tablestream.Hiding{Documents: []string{"products"}, Rules: []tablestream.Rule{{
+		Match: "reviews", Exclude: []string{"price"}, Mask: map[string]string{"author": "hash", "phone": "hash"},
+	}}}
+
+	if got, want := h.RevealedIn(d), []int{0, 2}; !slices.Equal(got, want) {
+		t.Errorf("the record reveals the columns %v, want %v", got, want)
+	}
+}

@@ -20,7 +20,7 @@ type Document struct {
 	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new fields
 }
 
-// Embedding is a field of a document that has the rows of another table.
+// Embedding is a field of a document that has the rows of another table, or an aggregate of them.
 type Embedding struct {
 	Table     string            `json:"table"`
 	On        map[string]string `json:"on,omitempty"` // a column of Table or Through for each one of the enclosing table
@@ -31,6 +31,14 @@ type Embedding struct {
 	OrderBy []string                     `json:"order_by,omitempty"`
 	Embed   map[string]Embedding         `json:"embed,omitempty"`
 	Mapping map[string]map[string]string `json:"mapping,omitempty"`
+
+	// With one of these, the field has an aggregate in the place of the rows. All but Count name a column of Table.
+	Count bool   `json:"count,omitempty"`
+	Sum   string `json:"sum,omitempty"`
+	Min   string `json:"min,omitempty"`
+	Max   string `json:"max,omitempty"`
+	Avg   string `json:"avg,omitempty"`
+	List  string `json:"list,omitempty"`
 }
 
 // PipelinePreview is the response to POST /pipelines/{name}/preview.

@@ -65,6 +65,30 @@ func documentKey(keys ...string) finder {
 	}
 }
 
+// embeddedKey finds keys of embedded fields, on any level.
+func embeddedKey(keys ...string) finder {
+	var usesBelow func(path string, fields map[string]api.Embedding) []use
+	usesBelow = func(path string, fields map[string]api.Embedding) (uses []use) {
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			prefix := path + "embed." + name + "."
+			uses = slices.Concat(uses, usesIn(fields[name], prefix, nil, keys), usesBelow(prefix, fields[name].Embed))
+		}
+		return uses
+	}
+
+	return func(p *Pipeline) (uses []use) {
+		for _, name := range slices.Sorted(maps.Keys(p.File.Documents)) {
+			uses = append(uses, usesBelow("documents."+name+".", p.File.Documents[name].Embed)...)
+		}
+		return uses
+	}
+}
+
+var aggregateKeys = embeddedKey("count", "sum", "min", "max", "avg", "list")
+
+// HasAggregates reports whether a document of a file has a count, a sum or another aggregate.
+func HasAggregates(file api.Pipeline) bool { return len(aggregateKeys(&Pipeline{File: file})) > 0 }
+
 func usesIn(section any, prefix string, part *Part, keys []string) (uses []use) {
 	for _, key := range keys {
 		key, wanted, _ := strings.Cut(key, ": ")

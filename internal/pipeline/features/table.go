@@ -176,6 +176,12 @@ var All = []*Feature{
 		},
 	},
 	{
+		Name: "documents.aggregates", in: aggregateKeys.when(func(p *Pipeline, _ *Part) bool {
+			return len(p.Sources) == 1 && p.Sources[0].HasSetting(tablestream.DocumentsKey) // else the row above refuses them
+		}),
+		needs: []need{setting(ofSource, tablestream.DocumentsVersionKey)},
+	},
+	{
 		Name: "models", Page: "pipelines/embeddings.md", in: topKey("models"),
 		needs: []need{oneServer("vectors are kept for one source"), replicas, setting(ofSource, tablestream.ModelsKey)},
 	},

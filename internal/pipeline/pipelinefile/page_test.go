@@ -154,6 +154,12 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"order_by": {"the key", "The columns by which an array is sorted, from the embedded table or the table in between. Write " +
 			"`desc` after a column to reverse its order. Null comes first, texts and the labels of enums are ordered by their " +
 			"bytes, and the key breaks ties."},
+		"count":   {"`false`", "With `true`, the field has the [number of the rows](../pipelines/documents.md#counts-and-sums) instead of the rows."},
+		"sum":     {"", "The column whose sum the field has instead of the rows."},
+		"min":     {"", "The column whose lowest value the field has instead of the rows."},
+		"max":     {"", "The column whose highest value the field has instead of the rows."},
+		"avg":     {"", "The column whose average the field has instead of the rows."},
+		"list":    {"", "The column whose values the field has as an array, instead of the rows."},
 		"embed":   {"", "Further fields within each embedded row. They have the keys of this table."},
 		"mapping": {"", "Elasticsearch's mapping parameters for the fields of an embedded row, as in `{title: {analyzer: english}}`."},
 	}},

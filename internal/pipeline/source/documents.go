@@ -177,6 +177,8 @@ type joinedDatabase struct {
 	set *documentSet
 }
 
+func (db joinedDatabase) NewReader() joined.Reader { return &tableread.JoinReader{Open: db.Open} }
+
 func (db joinedDatabase) ForgetTables() {
 	db.JoinReader.ForgetTables()
 	db.set.cascades.ForgetDocuments()

@@ -149,6 +149,9 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
 		fixed[tablestream.DocumentsKey] = string(encoded)
 	}
+	if features.HasAggregates(in.File) {
+		fixed[tablestream.DocumentsVersionKey] = "2"
+	}
 	if slices.ContainsFunc(in.File.Tables, shapesColumns) {
 		fixed[tablestream.RulesVersionKey] = "2"
 	}

@@ -38,11 +38,20 @@ type Builder struct {
 	rootBytes int
 	batchSize int // is below batchRoots after a batch has needed too much memory
 
-	found         []foundRows // for each node
-	embeddedBytes int
+	found          []foundRows // for each node
+	embeddedBytes  int
+	lacksSummaries bool // some group of the batch has none yet
 
-	texts    texts
-	document []byte
+	// These are set while a queue uses the builder. Other builders read all groups themselves.
+	large    *largeGroups
+	origin   origin
+	deferred []tablescan.Tuple // the keys of the documents that wait for a summary
+
+	pagesLinks bool // see groupScan.readThrough
+
+	texts           texts
+	document        []byte
+	hasLargeSummary bool // the document has one that is too large
 }
 
 // row is what a document needs of a row.
@@ -63,6 +72,19 @@ type root struct {
 type foundRows struct {
 	wanted  map[tablescan.Tuple]bool
 	byValue map[tablescan.Tuple][]*row // see node.fold
+
+	summaries map[tablescan.Tuple]*summary // of a grouped node, which has no rows; nil for a group that has none yet
+}
+
+// newFoundRows returns those that some rows want of their node's child with an index.
+func newFoundRows(rows []*row, child int) foundRows {
+	f := foundRows{wanted: make(map[tablescan.Tuple]bool, len(rows)), byValue: make(map[tablescan.Tuple][]*row, len(rows))}
+	for _, r := range rows {
+		if value := r.links[child]; value != "" {
+			f.wanted[value] = true
+		}
+	}
+	return f
 }
 
 // NewBuilder returns a builder that has no roots.
@@ -85,6 +107,9 @@ func (b *Builder) Add(source *rules.Row) (err error) {
 			return err
 		}
 		b.rootBytes += len(r.fields)
+		if b.large != nil { // the document may be deferred
+			r.value = b.texts.tupleOf(b.plan.nodes[0], b.plan.nodes[0].columns, source)
+		}
 	}
 	b.roots, b.rootBytes = append(b.roots, r), b.rootBytes+rowOverhead
 	return nil
@@ -124,7 +149,9 @@ func (b *Builder) Flush(ctx context.Context, emit Emit) error {
 		}
 
 		for _, r := range batch {
-			if err := emit(r.key, b.encode(r)); err != nil {
+			if r.row != nil && !r.isTooLarge && b.lacksSummary(b.plan.nodes[0], r.row) {
+				b.deferred = append(b.deferred, r.value)
+			} else if err := emit(r.key, b.encode(r)); err != nil {
 				return err
 			}
 		}
@@ -206,9 +233,11 @@ func (b *Builder) newRow(n *node, source *rules.Row) (_ *row, err error) {
 	for i, child := range n.children {
 		r.links[i] = b.texts.tupleOf(n, child.parentColumns, source)
 	}
-	if len(n.order) > 0 {
-		r.order = make([]orderValue, len(n.order))
+	if len(n.order) == 0 || n.isGrouped && !n.leaf().hasList() {
+		return r, nil
 	}
+
+	r.order = make([]orderValue, len(n.order))
 	for i, o := range n.order {
 		r.order[i] = orderValueOf(n.types[o.column], b.texts.of(n, o.column, source))
 	}
@@ -218,7 +247,7 @@ func (b *Builder) newRow(n *node, source *rules.Row) (_ *row, err error) {
 // readBatch reads all rows that some roots embed.
 func (b *Builder) readBatch(ctx context.Context, roots []root) error {
 	clear(b.found)
-	b.embeddedBytes = 0
+	b.embeddedBytes, b.lacksSummaries = 0, false
 
 	var rows []*row
 	for _, r := range roots {
@@ -231,15 +260,15 @@ func (b *Builder) readBatch(ctx context.Context, roots []root) error {
 
 func (b *Builder) readChildren(ctx context.Context, n *node, rows []*row) error {
 	for i, child := range n.children {
-		f := foundRows{wanted: make(map[tablescan.Tuple]bool, len(rows)), byValue: make(map[tablescan.Tuple][]*row, len(rows))}
-		for _, r := range rows {
-			if value := r.links[i]; value != "" {
-				f.wanted[value] = true
+		b.found[child.index] = newFoundRows(rows, i)
+		if child.isGrouped {
+			if err := b.readGroups(ctx, child, &b.found[child.index]); err != nil {
+				return err
 			}
+			continue
 		}
-		b.found[child.index] = f
 
-		embedded, err := b.readRows(ctx, child, f)
+		embedded, err := b.readRows(ctx, child, b.found[child.index])
 		if err != nil {
 			return err
 		}
@@ -252,18 +281,7 @@ func (b *Builder) readChildren(ctx context.Context, n *node, rows []*row) error 
 
 // readRows reads the rows of a node that are wanted, and returns all of them.
 func (b *Builder) readRows(ctx context.Context, n *node, f foundRows) (all []*row, _ error) {
-	values := n.spellings(slices.Collect(maps.Keys(f.wanted)))
-	size := valuesInQuery
-	if !n.isExact() { // two queries could find the same row
-		size = max(len(values), 1)
-	}
-
-	for some := range slices.Chunk(values, size) {
-		q := newQuery(Columns{n.table, n.columns}, some)
-		if len(q.Values) == 0 {
-			continue
-		}
-
+	for _, q := range n.queries(slices.Collect(maps.Keys(f.wanted))) {
 		isWanted := n.matcher(q.Values)
 		err := b.reader.Read(ctx, q, func(source *rules.Row) error {
 			value := b.texts.tupleOf(n, n.columns, source)
@@ -288,6 +306,22 @@ func (b *Builder) readRows(ctx context.Context, n *node, f foundRows) (all []*ro
 		}
 	}
 	return all, nil
+}
+
+// queries returns the queries for the rows of a node that have some values.
+func (n *node) queries(values []tablescan.Tuple) (queries []Query) {
+	values = n.spellings(values)
+	size := valuesInQuery
+	if !n.isExact() { // two queries could find the same row
+		size = max(len(values), 1)
+	}
+
+	for some := range slices.Chunk(values, size) {
+		if q := newQuery(Columns{n.table, n.columns}, some); len(q.Values) > 0 {
+			queries = append(queries, q)
+		}
+	}
+	return queries
 }
 
 // isExact reports whether the join of a node takes only the same texts to be equal.

@@ -14,5 +14,11 @@
 //
 // That needs the old values of each changed row's join columns, and that a row has no changes which the log lacks.
 //
+// # Aggregates
+//
+// A field may have a count, a sum or a list in the place of rows. The rows of a node that belong to one row of its parent are a group.
+// They are streamed into a tally, and not computed by the database, since they have to pass the rules. The queue keeps the
+// results for large groups, and has a [GroupRead] renew them in the background (largegroups.go).
+//
 // Rows pass the rules of their tables before they are embedded. Only the joins see hidden values.
 package documents

@@ -21,7 +21,7 @@ func (p *planner) addVectors(root *node) error {
 			if field < len(root.outputs) {
 				return p.outputMayReveal(root, root.outputs[field])
 			}
-			return p.mayReveal(root.children[field-len(root.outputs)])
+			return p.mayReveal(root.children[root.embedded[field-len(root.outputs)].child])
 		},
 	})
 	if err != nil {

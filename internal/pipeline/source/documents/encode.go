@@ -13,8 +13,7 @@ import (
 
 // rowsFor returns the rows of a node that belong to a value of its parent. Since a collation may tell apart what fold does not,
 // the exact spelling is preferred.
-func (b *Builder) rowsFor(n *node, value tablescan.Tuple) []*row {
-	f := b.found[n.index]
+func (f foundRows) rowsFor(n *node, value tablescan.Tuple) []*row {
 	rows := f.byValue[n.fold(value)]
 	if !n.ignoresCase {
 		return rows
@@ -32,8 +31,9 @@ func (b *Builder) rowsFor(n *node, value tablescan.Tuple) []*row {
 // encode returns the document of a root, or nil.
 func (b *Builder) encode(r root) []byte {
 	if r.row != nil && !r.isTooLarge {
+		b.hasLargeSummary = false
 		b.document = b.appendObject(b.document[:0], b.plan.nodes[0], r.row)
-		r.isTooLarge = len(b.document) > b.plan.Spec.MaxBytes
+		r.isTooLarge = b.hasLargeSummary || len(b.document) > b.plan.Spec.MaxBytes
 	}
 	if b.LeftOut != nil {
 		b.LeftOut.note(r.isTooLarge, func() string { return b.describeKey(r.key) })
@@ -57,17 +57,28 @@ func (b *Builder) describeKey(key []byte) string {
 // appendObject appends a row with all that it embeds. It gives up once the document is too large.
 func (b *Builder) appendObject(dst []byte, n *node, r *row) []byte {
 	dst = append(dst, r.fields...)
-	for i, child := range n.children {
-		switch rows := b.rowsFor(child, r.links[i]); {
+	for _, field := range n.embedded {
+		child, value := n.children[field.child], r.links[field.child]
+		switch f := b.found[child.index]; {
+		case child.isGrouped && f.summaries[value].isTooLarge:
+			b.hasLargeSummary = true
+		case child.isGrouped:
+			dst = append(dst, f.summaries[value].fields[field.aggregate]...)
 		case child.isMany:
-			dst = b.appendArray(dst, child, rows)
-		case len(rows) == 0:
-			dst = connectapi.AppendNull(dst)
+			dst = b.appendArray(dst, child, f.rowsFor(child, value))
 		default:
-			dst = b.appendObject(connectapi.AppendNotNull(dst), child, rows[0])
+			dst = b.appendOptional(dst, child, f.rowsFor(child, value))
 		}
 	}
 	return dst
+}
+
+// appendOptional appends the first of some rows, or null.
+func (b *Builder) appendOptional(dst []byte, n *node, rows []*row) []byte {
+	if len(rows) == 0 {
+		return connectapi.AppendNull(dst)
+	}
+	return b.appendObject(connectapi.AppendNotNull(dst), n, rows[0])
 }
 
 func (b *Builder) appendArray(dst []byte, n *node, rows []*row) []byte {
@@ -90,25 +101,17 @@ func (b *Builder) appendArray(dst []byte, n *node, rows []*row) []byte {
 
 // rowsThrough returns the rows that those of a through table lead to, in their order.
 func (b *Builder) rowsThrough(through *node, links []*row) (rows []*row) {
-	type pair struct{ link, row *row }
 	var pairs []pair
 	n := through.children[0]
 	for _, link := range links {
-		for _, r := range b.rowsFor(n, link.links[0]) {
+		for _, r := range b.found[n.index].rowsFor(n, link.links[0]) {
 			if len(pairs) <= b.plan.Spec.MaxBytes { // each takes a byte at least
 				pairs = append(pairs, pair{link, r})
 			}
 		}
 	}
 
-	slices.SortFunc(pairs, func(x, y pair) int {
-		byLink, linkRank := firstDifference(through.order, x.link, y.link)
-		byRow, rowRank := firstDifference(n.order, x.row, y.row)
-		if byLink != 0 && (byRow == 0 || linkRank < rowRank) {
-			return byLink
-		}
-		return cmp.Or(byRow, compareContent(x.row, y.row))
-	})
+	slices.SortFunc(pairs, through.comparePairs)
 	for _, p := range pairs {
 		rows = append(rows, p.row)
 	}

@@ -15,6 +15,15 @@ func (p *Plan) Locate(place *erasures.Place, table tablestream.Name, keys []map[
 		if n.table.Name != table {
 			continue
 		}
+		if n.isGrouped {
+			for _, a := range n.leaf().aggregates {
+				if a.showsValues() {
+					place.Keyless = append(place.Keyless, a.path)
+				}
+			}
+			continue
+		}
+
 		match := erasures.Match{Path: strings.Split(n.path, ".")[1:], Fields: p.keyFields(n)}
 		if match.Fields == nil {
 			place.Keyless = append(place.Keyless, n.path)

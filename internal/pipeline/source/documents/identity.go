@@ -58,6 +58,16 @@ func (p *planner) listFieldIDs() string {
 		joins[n.path] = rules.Digest(joins[n.path], n.table.Epoch, n.table.idsOf(n.columns), enclosing)[:idLength]
 	}
 
+	for _, n := range p.nodes {
+		for _, a := range n.aggregates {
+			column := ""
+			if a.function != countOf {
+				column = p.replicated[n.index].Definition.Columns[n.outputs[a.input]].ID
+			}
+			byPath[a.path] = rules.Digest(joins[n.path], a.function, column)[:idLength]
+		}
+	}
+
 	var ids []string
 	var add func(path string, row *connectapi.Schema)
 	add = func(path string, row *connectapi.Schema) {

@@ -65,3 +65,17 @@ func compareOrder(order []orderColumn, x, y *row) int {
 func compareContent(x, y *row) int {
 	return cmp.Or(bytes.Compare(x.fields, y.fields), slices.Compare(x.links, y.links))
 }
+
+// pair is a row, with the row of a through table that has led to it, if there is one.
+type pair struct{ link, row *row }
+
+// comparePairs orders the rows of a field. n is its through node, if it has one.
+func (n *node) comparePairs(x, y pair) int {
+	byRow, rowRank := firstDifference(n.leaf().order, x.row, y.row)
+	if n.isThrough {
+		if byLink, linkRank := firstDifference(n.order, x.link, y.link); byLink != 0 && (byRow == 0 || linkRank < rowRank) {
+			return byLink
+		}
+	}
+	return cmp.Or(byRow, compareContent(x.row, y.row))
+}

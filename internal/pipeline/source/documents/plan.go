@@ -77,6 +77,7 @@ type node struct {
 	types    []*table.Type // of all columns
 	parent   *node
 	children []*node
+	embedded []embeddedField
 
 	// A row belongs to those of the parent that have the values of its columns in their parentColumns. The columns of the root
 	// are its key.
@@ -89,9 +90,19 @@ type node struct {
 	isSecret       bool // a join column is hidden
 	isLogged       bool // even a partial old row has its columns
 
+	// The rows of a grouped node only go into its aggregates. Its through node is grouped too, and has none.
+	isGrouped  bool
+	aggregates []*aggregate
+
 	outputs []int
 	order   []orderColumn
 	watched []int // the columns that documents depend on; nil: all
+}
+
+// embeddedField is a field of a node's rows that comes from a child.
+type embeddedField struct {
+	child     int
+	aggregate int // of the child's leaf, if that is grouped
 }
 
 // orderColumn is a column by which the elements of an array are sorted.
@@ -104,10 +115,13 @@ type orderColumn struct {
 // Root returns the table that has a row for each document.
 func (p *Plan) Root() *Table { return p.nodes[0].table }
 
-// EmbeddedNames returns the table of each embedded field, and those in between.
+// EmbeddedNames returns the table of each embedded field, and those in between. It leaves out the tables of aggregates, whose
+// size says nothing about that of the documents.
 func (p *Plan) EmbeddedNames() (names []tablestream.Name) {
 	for _, n := range p.nodes[1:] {
-		names = append(names, n.table.Name)
+		if !n.isGrouped {
+			names = append(names, n.table.Name)
+		}
 	}
 	return names
 }

@@ -18,6 +18,7 @@ type planner struct {
 	tables     []*Table
 	earlier    Joins           // of the last plan; may be nil
 	replicated []*rules.Result // for each node
+	groupings  map[groupingKey]*node
 }
 
 // FindRoot returns the root of a spec among some tables.
@@ -82,6 +83,8 @@ func (p *planner) addContent(n *node, c Content) (fields []tablestream.Column, e
 		schema, err := p.embed(n, n.path+"."+name, c.Embed[name])
 		if err != nil {
 			return nil, err
+		} else if schema == nil {
+			continue
 		}
 		fields = append(fields, tablestream.Column{ID: "@" + name, Name: name, Schema: tablestream.Schema{Schema: schema}})
 	}
@@ -148,8 +151,30 @@ func (p *planner) selectOutputs(n *node, c Content) error {
 	return nil
 }
 
-// embed adds the nodes for a field, and returns its schema.
+// embed adds a field to a node, and returns its schema. That is nil for an aggregate whose column is missing.
 func (p *planner) embed(parent *node, path string, e *Embedding) (*connectapi.Schema, error) {
+	if f, _ := e.aggregate(); f != "" {
+		return p.addAggregate(parent, path, e)
+	}
+
+	parent.embedded = append(parent.embedded, embeddedField{child: len(parent.children)})
+	n, err := p.addNodes(parent, path, e)
+	if err != nil {
+		return nil, err
+	}
+
+	fields, err := p.addContent(n, e.Content)
+	if err != nil {
+		return nil, err
+	}
+	if n.parent.isThrough {
+		p.watch(n.parent)
+	}
+	return p.schemaOf(n, fields)
+}
+
+// addNodes adds the nodes for the tables of a field, and returns the one that has its rows.
+func (p *planner) addNodes(parent *node, path string, e *Embedding) (*node, error) {
 	on := e.On
 	if e.Through != "" {
 		through, err := p.addNode(path, e.Through, parent)
@@ -163,7 +188,7 @@ func (p *planner) embed(parent *node, path string, e *Embedding) (*connectapi.Sc
 	}
 
 	n, err := p.addNode(path, e.Table, parent)
-	if err == nil {
+	if f, _ := e.aggregate(); err == nil && f == "" { // an aggregate embeds nothing, so it ends a cycle
 		err = checkCycle(n, len(e.On) > 0)
 	}
 	if err == nil && parent.isThrough {
@@ -174,18 +199,7 @@ func (p *planner) embed(parent *node, path string, e *Embedding) (*connectapi.Sc
 	if err == nil {
 		err = p.order(n, e.OrderBy)
 	}
-	if err != nil {
-		return nil, err
-	}
-
-	fields, err := p.addContent(n, e.Content)
-	if err != nil {
-		return nil, err
-	}
-	if parent.isThrough {
-		p.watch(parent)
-	}
-	return p.schemaOf(n, fields)
+	return n, err
 }
 
 func (p *planner) schemaOf(n *node, fields []tablestream.Column) (*connectapi.Schema, error) {
@@ -245,6 +259,7 @@ func (p *planner) watch(n *node) {
 	projection := p.replicated[n.index].Projections[0]
 	watched, isComplete := projection.Inputs(n.outputs)
 	if !isComplete || projection.HasFilter() {
+		n.watched = nil
 		return
 	}
 
@@ -269,6 +284,7 @@ func withParameter(s *connectapi.Schema, name string, settings map[string]string
 // NewPlan returns the plan for a spec. Its errors name the field and the remedy.
 func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan, error) {
 	p := &planner{Plan: &Plan{Spec: spec, Joins: Joins{}, rules: set}, tables: tables, earlier: earlier}
+	p.groupings = map[groupingKey]*node{}
 	root, err := p.addNode(spec.Name, spec.Root, nil)
 	if err != nil {
 		return nil, err

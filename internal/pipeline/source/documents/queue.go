@@ -48,6 +48,7 @@ type Queue struct {
 
 	tasks     []*Task
 	taskBytes int
+	groups    largeGroups
 
 	mark  int64 // see Mark
 	texts texts
@@ -61,10 +62,11 @@ type Task struct {
 
 	SinceMillis int64 `json:"since_ms,omitempty"` // when the oldest change was committed; 0: unknown
 
-	mark     int64
-	bytes    int
-	hasBegun bool
-	waitsFor *Task // an equal one that had begun
+	mark, lastMark int64
+	awaitsGroups   bool // its documents need the summary of a large group
+	bytes          int
+	hasBegun       bool
+	waitsFor       *Task // an equal one that had begun
 
 	next *Task    // for the parents up to last; nil if they were not read yet
 	last []string // nil: all that are left
@@ -73,11 +75,25 @@ type Task struct {
 
 // origin describes the changes that some work is for.
 type origin struct {
-	mark        int64 // of the oldest
-	sinceMillis int64
+	mark, lastMark int64 // of the oldest and of the newest
+	sinceMillis    int64
 }
 
-func (q *Queue) freshOrigin() origin { return origin{q.freshMark, q.freshSince} }
+func (o origin) with(other origin) origin {
+	return origin{min(o.mark, other.mark), max(o.lastMark, other.lastMark), earlier(o.sinceMillis, other.sinceMillis)}
+}
+
+func (t *Task) origin() origin { return origin{t.mark, t.lastMark, t.SinceMillis} }
+
+func (t *Task) setOrigin(o origin) {
+	t.mark, t.lastMark, t.SinceMillis = o.mark, o.lastMark, o.sinceMillis
+}
+
+func (t *Task) isReady() bool {
+	return !t.awaitsGroups && (t.waitsFor == nil || len(t.waitsFor.Values) == 0)
+}
+
+func (q *Queue) freshOrigin() origin { return origin{q.freshMark, q.mark, q.freshSince} }
 
 // earlier returns the lower of two times, of which 0 is none.
 func earlier(a, b int64) int64 {
@@ -107,7 +123,10 @@ func (q *Queue) Clear() {
 func (q *Queue) Fresh() int { return q.freshCount }
 
 // HasTasks reports whether Advance has work.
-func (q *Queue) HasTasks() bool { return len(q.tasks) > 0 }
+func (q *Queue) HasTasks() bool { return slices.ContainsFunc(q.tasks, (*Task).isReady) }
+
+// IsWaiting reports whether there are tasks or requested reads of groups, which need not be due.
+func (q *Queue) IsWaiting() bool { return len(q.tasks)+len(q.groups.busy) > 0 }
 
 // Mark returns a number for the changes that were noted so far.
 func (q *Queue) Mark() int64 {
@@ -117,6 +136,11 @@ func (q *Queue) Mark() int64 {
 
 // HasPassed reports whether the documents for all changes up to a mark were emitted.
 func (q *Queue) HasPassed(mark int64) bool {
+	for _, r := range q.groups.requests {
+		if r.mark <= mark {
+			return false
+		}
+	}
 	return (q.freshCount == 0 || q.freshMark > mark) && !slices.ContainsFunc(q.tasks, func(t *Task) bool { return t.mark <= mark })
 }
 
@@ -201,12 +225,30 @@ func (q *Queue) dropFresh(n *node, values []tablescan.Tuple) {
 func (q *Queue) Follow(ctx context.Context, b *Builder, emit Emit) error {
 	for _, n := range slices.Backward(q.plan.nodes) {
 		values := q.freshOf(n)
-		if err := q.followNode(ctx, b, n, values, emit); err != nil {
+		if err := q.followNode(ctx, b, n, q.withoutLarge(n, values), emit); err != nil {
 			return err
 		}
 		q.dropFresh(n, values)
 	}
 	return nil
+}
+
+// withoutLarge returns the fresh values of a node that are not those of large groups, and requests reads of the others.
+func (q *Queue) withoutLarge(n *node, values []tablescan.Tuple) []tablescan.Tuple {
+	if !n.isGrouped {
+		return values
+	}
+	return slices.DeleteFunc(slices.Clone(values), func(value tablescan.Tuple) bool {
+		return q.groups.noteChange(n, value, q.freshOrigin())
+	})
+}
+
+// refresh emits the documents with some keys for a piece of work, and returns the keys of those that wait for a summary.
+func (q *Queue) refresh(ctx context.Context, b *Builder, keys []tablescan.Tuple, o origin, emit Emit) ([]tablescan.Tuple, error) {
+	b.large, b.origin, b.deferred = &q.groups, o, nil
+	err := b.Refresh(ctx, keys, emit)
+	b.large = nil
+	return b.deferred, err
 }
 
 func (q *Queue) followNode(ctx context.Context, b *Builder, n *node, values []tablescan.Tuple, emit Emit) error {
@@ -216,8 +258,12 @@ func (q *Queue) followNode(ctx context.Context, b *Builder, n *node, values []ta
 	}
 	if n.parent == nil {
 		for keys := range slices.Chunk(values, batchRoots) {
-			if err := b.Refresh(ctx, keys, emit); err != nil {
+			deferred, err := q.refresh(ctx, b, keys, q.freshOrigin(), emit)
+			if err != nil {
 				return err
+			}
+			if t := q.addTask(n, deferred, q.freshOrigin()); t != nil {
+				t.awaitsGroups = true
 			}
 		}
 		return nil
@@ -293,33 +339,38 @@ func (q *Queue) Postpone() {
 	}
 }
 
-// addTask adds a task, unless an equal one has not begun. So a row that changes all the time has at most two.
-func (q *Queue) addTask(n *node, values []tablescan.Tuple, o origin) {
+// addTask adds a task, unless an equal one has not begun. So a row that changes all the time has at most two. It returns the
+// task that has the values, or nil if there are none.
+func (q *Queue) addTask(n *node, values []tablescan.Tuple, o origin) *Task {
 	if len(values) == 0 {
-		return
+		return nil
 	}
 
 	added := &Task{Node: n.index, Values: values, bytes: sizeOf(values)}
-	added.mark, added.SinceMillis = o.mark, o.sinceMillis
+	added.setOrigin(o)
 	for _, t := range q.tasks {
 		if t.Node != n.index || !slices.Equal(t.Values, values) {
 			continue
 		}
 		if !t.hasBegun {
-			t.mark, t.SinceMillis = min(t.mark, o.mark), earlier(t.SinceMillis, o.sinceMillis)
-			return
+			t.setOrigin(o.with(t.origin()))
+			return t
 		}
 		added.waitsFor = t
 	}
 	q.tasks, q.taskBytes = append(q.tasks, added), q.taskBytes+added.bytes
+	return added
 }
 
 // Advance runs one step of the first task that is ready, and moves that task to the back. A failed step is repeated later.
 func (q *Queue) Advance(ctx context.Context, b *Builder, emit Emit) error {
-	i := slices.IndexFunc(q.tasks, func(t *Task) bool { return t.waitsFor == nil || len(t.waitsFor.Values) == 0 })
+	i := slices.IndexFunc(q.tasks, (*Task).isReady)
 	t := q.tasks[i]
 	t.hasBegun, t.waitsFor = true, nil
 	err := q.step(ctx, b, t, emit)
+	if errors.Is(err, errAwaitsGroups) {
+		t.awaitsGroups, err = true, nil
+	}
 
 	if q.tasks = slices.Delete(q.tasks, i, i+1); len(t.Values) > 0 {
 		q.tasks = append(q.tasks, t)
@@ -329,17 +380,26 @@ func (q *Queue) Advance(ctx context.Context, b *Builder, emit Emit) error {
 	return err
 }
 
+var errAwaitsGroups = errors.New("the step has to be repeated after a read of large groups")
+
 func (q *Queue) step(ctx context.Context, b *Builder, t *Task, emit Emit) error {
 	n, values := q.plan.nodes[t.Node], t.Values[:min(len(t.Values), taskValues)]
 	if n.parent == nil {
-		err := b.Refresh(ctx, values, emit)
-		if err == nil {
-			t.Values = t.Values[len(values):]
+		deferred, err := q.refresh(ctx, b, values, t.origin(), emit)
+		if err != nil {
+			return err
+		} else if len(deferred) > 0 {
+			return errAwaitsGroups
 		}
-		return err
+		t.Values = t.Values[len(values):]
+		return nil
 	}
 
 	if t.next == nil {
+		for _, value := range values { // the backlog has to last until a large group among them is read again
+			q.groups.noteChange(n, value, t.origin())
+		}
+
 		query, err := b.nextParents(ctx, n, values, t.After)
 		if err != nil {
 			return err
@@ -352,6 +412,7 @@ func (q *Queue) step(ctx context.Context, b *Builder, t *Task, emit Emit) error 
 			return err
 		}
 		t.next, t.last = &Task{Node: n.parent.index, Values: parents}, query.Last
+		t.next.setOrigin(t.origin())
 	}
 
 	if err := q.step(ctx, b, t.next, emit); err != nil || len(t.next.Values) > 0 {
@@ -408,13 +469,30 @@ func (q *Queue) Backlog() (b Backlog) {
 	for _, t := range q.tasks {
 		b.Add(Backlog{t.documents(), t.SinceMillis})
 	}
+	for _, g := range q.groups.busy {
+		for _, r := range [...]*request{g.running, g.requested} {
+			if r != nil && r.isChanged { // the running one is the older
+				b.Add(Backlog{1, r.sinceMillis})
+				break
+			}
+		}
+	}
 	return b
 }
 
 // Tasks returns the tasks for an offset. It reports false if they are too many for that, or have hidden values.
+// A requested read of a group becomes a task for its documents, since a restart loses all summaries.
 func (q *Queue) Tasks() (_ []*Task, canBeStored bool) {
+	tasks, size := slices.Clip(q.tasks), q.taskBytes
+	for g, r := range q.groups.requests {
+		if g.summary != nil || r.isChanged { // otherwise all documents that need the read are in tasks
+			t := &Task{Node: g.node, Values: []tablescan.Tuple{g.value}, SinceMillis: r.sinceMillis}
+			tasks, size = append(tasks, t), size+sizeOf(t.Values)
+		}
+	}
+
 	isSecret := func(t *Task) bool { return q.plan.nodes[t.Node].isSecret }
-	return q.tasks, q.taskBytes <= maxStoredBytes && !slices.ContainsFunc(q.tasks, isSecret)
+	return tasks, size <= maxStoredBytes && !slices.ContainsFunc(tasks, isSecret)
 }
 
 // Restore adds the tasks that were stored with the plan's epoch. It reports false if one does not fit the plan.

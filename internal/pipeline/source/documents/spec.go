@@ -40,7 +40,7 @@ type Content struct {
 	Mapping map[string]map[string]string `json:"mapping,omitempty"` // by field
 }
 
-// Embedding describes a field with the rows of another table.
+// Embedding describes a field with the rows of another table, or with an aggregate of them.
 type Embedding struct {
 	Table string `json:"table"`
 	Content
@@ -52,6 +52,48 @@ type Embedding struct {
 	ThroughOn map[string]string `json:"through_on,omitempty"`
 
 	OrderBy []string `json:"order_by,omitempty"`
+
+	// With one of these, the field has an aggregate in the place of the rows. All but Count name a column.
+	Count bool   `json:"count,omitempty"`
+	Sum   string `json:"sum,omitempty"`
+	Min   string `json:"min,omitempty"`
+	Max   string `json:"max,omitempty"`
+	Avg   string `json:"avg,omitempty"`
+	List  string `json:"list,omitempty"`
+}
+
+// aggregates returns the column for each function that is set.
+func (e *Embedding) aggregates() map[function]string {
+	all := map[function]string{sumOf: e.Sum, minOf: e.Min, maxOf: e.Max, avgOf: e.Avg, listOf: e.List}
+	maps.DeleteFunc(all, func(_ function, column string) bool { return column == "" })
+	if e.Count {
+		all[countOf] = ""
+	}
+	return all
+}
+
+// aggregate returns the function of a checked field, and its column. The function is "" if the field has rows.
+func (e *Embedding) aggregate() (_ function, column string) {
+	for f, column := range e.aggregates() {
+		return f, column
+	}
+	return "", ""
+}
+
+func (e *Embedding) checkAggregate(path string) error {
+	switch functions := slices.Sorted(maps.Keys(e.aggregates())); {
+	case len(functions) == 0:
+		return nil
+	case len(functions) > 1:
+		return errorAt(path, "it has both %s and %s. Give each a field of its own", functions[0], functions[1])
+	case len(e.Columns)+len(e.Embed) > 0:
+		return errorAt(path, "with %s it has no rows, so remove columns and embed, or give the rows a field of their own", functions[0])
+	case len(e.Mapping) > 0:
+		return errorAt(path, "with %s it has no fields of its own. Name it in the mapping beside embed", functions[0])
+	case len(e.OrderBy) > 0 && e.List == "":
+		return errorAt(path, "%s has no order, so remove order_by", functions[0])
+	}
+	return nil
 }
 
 // Parse reads the value of replica.documents, and returns the specs in the order of their names.
@@ -114,6 +156,9 @@ func (s *Spec) checkContent(path string, c Content, depth int) error {
 			return errorAt(path, "through_on needs through, the name of the table in between")
 		case depth >= maxDepth || len(s.tables) >= maxNodes:
 			return errorAt(path, "a document may have %d tables, on %d levels. Embed fewer", maxNodes, maxDepth)
+		}
+		if err := e.checkAggregate(path); err != nil {
+			return err
 		}
 
 		if s.tables = append(s.tables, e.Table); e.Through != "" {

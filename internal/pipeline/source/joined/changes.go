@@ -31,12 +31,12 @@ func (s *Set) Note(c documents.Change) {
 
 // IsBusy reports whether the stream should not wait for long.
 func (s *Set) IsBusy() bool {
-	return slices.ContainsFunc(s.all, func(d *Document) bool { return d.Queue.Fresh() > 0 || d.Queue.HasTasks() })
+	return slices.ContainsFunc(s.all, func(d *Document) bool { return d.Queue.Fresh() > 0 || d.Queue.IsWaiting() })
 }
 
 // HasBacklog reports whether some documents may wait for more than a moment. See [Document.Backlog].
 func (s *Set) HasBacklog() bool {
-	return slices.ContainsFunc(s.all, func(d *Document) bool { return d.Queue.HasTasks() || len(d.pace.open) > 0 })
+	return slices.ContainsFunc(s.all, func(d *Document) bool { return d.Queue.IsWaiting() || len(d.pace.open) > 0 })
 }
 
 // Send does the work that is due. It is called between two transactions.
@@ -53,6 +53,11 @@ func (s *Set) Send(ctx context.Context, log Log) error {
 	if s.isFreshDue(now) {
 		s.freshSince = time.Time{}
 		if err := s.workOnAll(ctx, log, followFresh); err != nil {
+			return err
+		}
+	}
+	for _, d := range s.all {
+		if err := s.readGroups(ctx, log, d); err != nil {
 			return err
 		}
 	}
@@ -212,6 +217,7 @@ func (s *Set) noteFailure(d *Document, log Log, failure error) (err error) {
 func (s *Set) Leave() {
 	for _, d := range s.all {
 		s.Database.Close()
+		d.stopGroupRead()
 		d.Queue.Postpone()
 		d.retry.isReached = nil
 	}

@@ -10,5 +10,6 @@
 //   - It makes the plans again whenever a table or the catalog changes, and pauses or loads documents if need be (plans.go).
 //   - It queues the changes of the tables, and reads their documents between two transactions. So documents are sent in the order in
 //     which they were read (changes.go). Changes that come before that is possible are held (held.go).
+//     Only the rows of large groups are read on another goroutine, which sends nothing (groups.go).
 //   - It holds each barrier back until the documents of all changes before it are sent (barriers.go).
 package joined

@@ -83,8 +83,17 @@ type Database interface {
 	// Survey returns what the catalog says of all joined tables.
 	Survey(ctx context.Context) (map[tablestream.Name]Surveyed, error)
 
+	// NewReader returns a reader with a connection of its own, which may be used on any goroutine.
+	NewReader() Reader
+
 	// ForgetTables is called when the plans have changed. Close also ends the connection.
 	ForgetTables()
+	Close()
+}
+
+// Reader is a [documents.Reader] that has to be closed.
+type Reader interface {
+	documents.Reader
 	Close()
 }
 

@@ -56,6 +56,8 @@ type Document struct {
 
 	wasSent bool // targets may have the documents from an earlier plan
 	held    heldChanges
+
+	groupRead *groupRead // nil unless one runs
 }
 
 // storedDocument is what an offset has of a spec.

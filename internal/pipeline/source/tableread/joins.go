@@ -122,7 +122,7 @@ func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*
 
 // Read implements [documents.Reader].
 func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*rules.Row) error) error {
-	return j.withScan(ctx, q, func(opened *JoinedTable, scan JoinScan) error {
+	err := j.withScan(ctx, q, func(opened *JoinedTable, scan JoinScan) error {
 		return scan.Read(ctx, Chunk{After: q.After, Last: q.Last}, func(t *Layout, row *rules.Row) error {
 			if t != opened.Layout {
 				return tablescan.ErrChanged
@@ -130,6 +130,10 @@ func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*rul
 			return each(row)
 		})
 	})
+	if errors.Is(err, documents.ErrStopped) { // the rest of the result is still on its way
+		j.Close()
+	}
+	return err
 }
 
 // NextBound implements [documents.Reader].

@@ -484,3 +484,46 @@ func TestOtherChangesPassALargeFanOutThatOutlastsARestart(t *testing.T) {
 		t.Errorf("after a restart, %d documents have the new name, want %d without a resync", renamed, orders-2)
 	}
 }
+
+func TestTheLagCountsFromAChangeUntilItsLastDocumentIsWritten(t *testing.T) {
+	tier.In(t, tier.Chaos)
+	const orders = 50_000
+	for kind, age := range map[string]time.Duration{mariaDB: time.Hour, postgres: 0} { // only MariaDB can backdate a commit
+		t.Run(kind, func(t *testing.T) {
+			db := newDatabase(t, kind)
+			createStore(db)
+			db.exec(storeRows, fmt.Sprintf("INSERT INTO orders SELECT seq, 1, 'new' FROM "+
+				db.either("seq_4_to_%d", "generate_series(4, %d) seq; ANALYZE"), orders+2))
+			s := startServer(db)
+			copied := s.addSQLite("copy", "mirror")
+			s.file.Documents = map[string]api.Document{"orders": {Root: "orders", Embed: map[string]api.Embedding{"customer": {Table: "customers"}}}}
+			s.apply()
+			s.awaitBarrier()
+
+			lock, err := copied.Conn(t.Context())
+			must(t, err)
+			defer lock.Close()
+			_, err = lock.ExecContext(t.Context(), "BEGIN IMMEDIATE")
+			must(t, err)
+			committed, rename := time.Now().Add(-age).Truncate(time.Second), "UPDATE customers SET name = 'Lovelace' WHERE id = 1"
+			db.exec(db.either(fmt.Sprintf("SET STATEMENT timestamp = %d FOR %s", committed.Unix(), rename), rename))
+
+			status := s.await("all documents wait", func(status api.PipelineStatus) bool {
+				return stateOf(status, "orders", "copy").WaitingDocuments > orders*3/4 && lagOf(status, "orders") > age+time.Second
+			})
+			if state := stateOf(status, "orders", "copy"); state.WaitingDocuments > orders || lagOf(status, "orders") > time.Since(committed) {
+				t.Errorf("%v after the change, the status is %+v", time.Since(committed), state)
+			}
+			if printed := s.command("pipeline", "status", "shop"); !strings.Contains(printed, "documents wait to be rewritten") {
+				t.Errorf("the status is printed as\n%s", printed)
+			}
+
+			_, err = lock.ExecContext(t.Context(), "ROLLBACK")
+			must(t, err)
+			s.await("nothing waits", func(status api.PipelineStatus) bool {
+				return stateOf(status, "orders", "copy").WaitingDocuments == 0 && lagOf(status, "orders") == 0
+			})
+			expectRows(t, copied, "SELECT count(*) FROM orders WHERE customer LIKE '%Lovelace%'", fmt.Sprint(orders))
+		})
+	}
+}

@@ -84,6 +84,13 @@ var keyEntries = []keyEntry{
 	},
 	{name: "documents", top: peopleAsJoins + "}}}}", effect: selects("linked LIKE '%two%one%namesake%' FROM cards WHERE id = 1")},
 	{
+		name: "documents.count", effect: selects("n = 2 AND low < high AND total = 2 * mean AND texts LIKE '%one%two%' FROM cards WHERE id = 1"),
+		top: `documents: {cards: {root: people, columns: [id], embed: {n: {table: links, on: {id: person}, count: true},
+  low: {table: links, on: {id: person}, min: other}, high: {table: links, on: {id: person}, max: other},
+  total: {table: links, on: {id: person}, sum: other}, mean: {table: links, on: {id: person}, avg: other},
+  texts: {table: others, through: links, on: {id: person}, through_on: {other: id}, list: document}}}}`,
+	},
+	{
 		name: "search.documents", url: "SEARCH", effect: indexHas("whitespace", "777", "half_float", "dense_vector"),
 		top: peopleAsJoins + `, mapping: {document: {type: text, analyzer: whitespace}}}}, mapping: {id: {type: half_float}},
   index_settings: {max_result_window: 777}, vectors: {v: {model: m, text: 'string(row.id)'}}}}, ` + modelWithLimits,
