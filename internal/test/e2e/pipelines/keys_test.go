@@ -84,7 +84,7 @@ var keyEntries = []keyEntry{
 	},
 	{name: "documents", top: peopleAsJoins + "}}}}", effect: selects("linked LIKE '%two%one%namesake%' FROM cards WHERE id = 1")},
 	{
-		name: "documents.count", effect: selects("n = 2 AND low < high AND total = 2 * mean AND texts LIKE '%one%two%' FROM cards WHERE id = 1"),
+		name: "aggregates.documents", effect: selects("n = 2 AND low < high AND total = 2 * mean AND texts LIKE '%one%two%' FROM cards WHERE id = 1"),
 		top: `documents: {cards: {root: people, columns: [id], embed: {n: {table: links, on: {id: person}, count: true},
   low: {table: links, on: {id: person}, min: other}, high: {table: links, on: {id: person}, max: other},
   total: {table: links, on: {id: person}, sum: other}, mean: {table: links, on: {id: person}, avg: other},
