@@ -48,7 +48,7 @@ func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batc
 		*rows = w.followLeftOut(*rows, batches)
 		batches = slices.DeleteFunc(slices.Clone(batches), func(b *contract.Batch) bool { return len(b.Rows) == 0 })
 	}
-	if t.wantsRowsInVain(*rows) {
+	if t.wantsRowsWithoutSourceKey(*rows) {
 		return fmt.Errorf("%w: a row that it has left out has changed, and can't be read by its key", contract.ErrNeedsLoad)
 	}
 
@@ -60,19 +60,36 @@ func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batc
 		if len(refusal.Rows) == 0 {
 			return holdChanges(err)
 		}
-		if *rows = rows.With(leftOutRowsOf(t.encoder, refusal)); rows.AreTooMany() {
+		*rows = rows.With(leftOutRowsOf(t.encoder, refusal))
+		if rows.AreTooMany() {
 			return tooManyError{*rows}
 		}
-
-		var deletes *contract.Batch
-		if deletes, err = t.encoder.DeletesFor(refusal.Rows); err == nil {
-			err = t.write(ctx, next, []*contract.Batch{deletes})
-		}
+		err = t.deleteRefused(ctx, next, refusal)
 	}
 	if err == nil {
 		t.state.LeftOut = next.LeftOut
 	}
 	return err
+}
+
+// deleteRefused deletes the older versions of refused rows, and stores a state that has their keys.
+func (t *storedTable) deleteRefused(ctx context.Context, next tablestate.State, refusal *contract.RefusalError) error {
+	deletes, err := t.encoder.DeletesFor(refusal.Rows)
+	if err != nil {
+		return err
+	}
+
+	// After a kill between the deletes and the state, a patch could come again with a correction, and make a row that lacks values.
+	// So the keys of refused patches are stored first, with the former position.
+	if slices.ContainsFunc(refusal.Rows, func(r contract.RefusedRow) bool { return r.Batch.Op == contract.Patch }) {
+		guarded := t.stored
+		rows := guarded.LeftOut.In(t.encoder.IsStaged)
+		*rows = rows.With(leftOutRowsOf(t.encoder, refusal))
+		if err := t.write(ctx, guarded, nil); err != nil {
+			return err
+		}
+	}
+	return t.write(ctx, next, []*contract.Batch{deletes})
 }
 
 // followLeftOut returns the rows that stay left out after some batches. It removes the patches of such rows from the batches.
@@ -99,8 +116,8 @@ func (w *tableWriter) followLeftOut(rows tablestate.LeftOutRows, batches []*cont
 	return slices.DeleteFunc(rows, func(row tablestate.LeftOutRow) bool { return byKey[row.Key] == nil })
 }
 
-// wantsRowsInVain reports whether some rows are wanted, although the source would not know their keys.
-func (t *storedTable) wantsRowsInVain(rows tablestate.LeftOutRows) bool {
+// wantsRowsWithoutSourceKey reports whether some rows are wanted, although the source would not know their keys.
+func (t *storedTable) wantsRowsWithoutSourceKey(rows tablestate.LeftOutRows) bool {
 	return slices.ContainsFunc(rows, func(row tablestate.LeftOutRow) bool { return row.IsWanted }) && !t.encoder.HasSourceKey()
 }
 
@@ -126,8 +143,12 @@ func (w *tableWriter) findLeftOut(found map[string][]int64, wanted map[string]in
 	}
 }
 
-// awaitCorrections follows the failure of a table for some refused rows, or without any for another refusal in its load.
+// awaitCorrections is called when a refusal has failed a table. refused is nil if the refusal was not about the values of rows.
 func (t *storedTable) awaitCorrections(refused tablestate.LeftOutRows) {
+	if t.encoder == nil || !t.encoder.HasSourceKey() { // a change would not tell whether it corrects a refused row
+		refused = nil
+	}
+
 	remedy := "Remove the cause, and run penstock pipeline resync"
 	if len(refused) > 0 {
 		remedy = "Correct the rows in the source or edit the mapping, and the table is loaded again"
@@ -151,16 +172,13 @@ func (t *storedTable) watchForCorrections(r *tablestream.Record) {
 		return
 	}
 
-	isChanged, corrections := map[tablescan.Tuple]bool{}, 0
+	isChanged := map[tablescan.Tuple]bool{}
 	for c, err := range r.All() {
 		read := encoder.Row
 		switch {
 		case err != nil: // the load that follows gets past it
 			s.StopAwaiting()
 			return
-		case c.Op == tablestream.Delete && len(d.Key) == 0: // any of them may be that of a refused row
-			corrections++
-			continue
 		case c.Op == tablestream.Delete:
 			read = encoder.Key
 		}
@@ -170,7 +188,7 @@ func (t *storedTable) watchForCorrections(r *tablestream.Record) {
 	}
 
 	left := slices.DeleteFunc(slices.Clone(s.LeftOut.AwaitedKeys), func(key tablescan.Tuple) bool { return isChanged[key] })
-	s.LeftOut.AwaitedChanges -= corrections + len(s.LeftOut.AwaitedKeys) - len(left)
+	s.LeftOut.AwaitedChanges -= len(s.LeftOut.AwaitedKeys) - len(left)
 	if s.LeftOut.AwaitedKeys = left; s.LeftOut.AwaitedChanges <= 0 {
 		s.StopAwaiting()
 	}
@@ -312,12 +330,12 @@ type refusals struct {
 
 const refusalsFormat = 1
 
-// endLoad reports whether the load can't succeed, so that the writer need not write further rows.
-func (r *refusals) endLoad() bool { return r.Failure != "" || r.Rows.AreTooMany() }
+// failsLoad reports whether the load can't succeed, so that the writer need not write further rows.
+func (r *refusals) failsLoad() bool { return r.Failure != "" || r.Rows.AreTooMany() }
 
 // addBatch writes rows of a range, and notes those that the target refuses.
 func (s *rangeSession) addBatch(ctx context.Context, number int64, batch *contract.Batch) error {
-	if s.refusals.endLoad() {
+	if s.refusals.failsLoad() {
 		return nil
 	}
 
@@ -332,7 +350,7 @@ func (s *rangeSession) addBatch(ctx context.Context, number int64, batch *contra
 	}
 
 	for _, row := range leftOutRowsOf(s.table.encoder, refusal) {
-		if s.refusals.Rows = append(s.refusals.Rows, row); s.refusals.endLoad() {
+		if s.refusals.Rows = append(s.refusals.Rows, row); s.refusals.failsLoad() {
 			return nil
 		}
 	}

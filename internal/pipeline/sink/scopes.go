@@ -224,7 +224,7 @@ func (ld *loader) swapScope(ctx context.Context, f *contract.Scope) error {
 
 	next.EndLoad()
 	next.Staged = nil
-	if next.MergeLeftOut(); next.LeftOut.Live.AreTooMany() || ld.table.wantsRowsInVain(next.LeftOut.Live) {
+	if next.MergeLeftOut(); next.LeftOut.Live.AreTooMany() || ld.table.wantsRowsWithoutSourceKey(next.LeftOut.Live) {
 		return fmt.Errorf("%w: it has left out rows that the scope may have replaced", contract.ErrNeedsLoad)
 	}
 	return ld.table.change(ctx, next, next.Live, func(ctx context.Context, s *contract.Step) error {

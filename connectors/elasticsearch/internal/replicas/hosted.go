@@ -44,7 +44,7 @@ func adaptSettings(settings map[string]any, chosen []string, refusal error) bool
 		return false
 	}
 	zones, _ := strconv.Atoi(match[1])
-	replicas, _ := strconv.Atoi(fmt.Sprint(settings[replicasSetting])) // that a successor inherits, or 0
+	replicas, _ := strconv.Atoi(fmt.Sprint(settings[replicasSetting])) // the number that a successor inherits, or 0
 	wanted := (replicas/zones+1)*zones - 1
 
 	isNew := settings[replicasSetting] != wanted
