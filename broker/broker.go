@@ -60,6 +60,9 @@ type Config struct {
 	// disk space and memory, and gives space back sooner. The setting has no effect on what is stored.
 	IsSmall bool
 
+	// Lease makes the store of the lease the lasting place of the data directory; see [StateStore]. It may be nil.
+	Lease *Lease
+
 	rebuildIndex bool    // throw the index away and build it again
 	isInspected  bool    // a tool only looks at the broker's state
 	disk         disk.FS // for tests; nil: the operating system's file system
@@ -100,7 +103,8 @@ type Broker struct {
 	transitInterval time.Duration
 	seedsOffsets    bool
 
-	isForTool bool // it runs for Reindex, Repair, Restore or Topics, which don't know the user's settings
+	lease     *Lease // nil: the data directory lasts
+	isForTool bool   // it runs for Reindex, Repair, Restore or Topics, which don't know the user's settings
 
 	security        Security
 	access          *access.Store
@@ -168,6 +172,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	b := &Broker{
 		log:             log.With("component", "broker"),
 		backups:         backups{folders: cfg.BackupDirs, dataDir: cfg.DataDir},
+		lease:           cfg.Lease,
 		isForTool:       cfg.rebuildIndex || cfg.isInspected,
 		transitInterval: values.duration(transitCheckMs),
 		seedsOffsets:    values.isTrue(seedOffsets),
@@ -213,10 +218,15 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	}
 
 	options := storeOptions(cfg, values)
-	if options.Tier, err = tierOptions(cfg.DataDir, values); err != nil {
+	if cfg.Lease != nil {
+		options.Tier, err = leasedTierOptions(cfg.Lease, values)
+	} else {
+		options.Tier, err = tierOptions(cfg.DataDir, values)
+		options.Tier.IsReadOnly = b.isForTool
+	}
+	if err != nil {
 		return nil, err
 	}
-	options.Tier.IsReadOnly = b.isForTool
 	b.store, err = store.Open(cfg.DataDir, options, log, registerer)
 	if errors.Is(err, disk.ErrLocked) {
 		return nil, fmt.Errorf("%w; stop that process or choose another data-dir", err)
@@ -274,6 +284,9 @@ func storeOptions(cfg Config, values settings) store.Options {
 		if _, isSet := cfg.Settings[cleanerBackoffMs]; !isSet {
 			options.Maintenance.CompactionInterval = 2 * time.Second
 		}
+	}
+	if cfg.Lease != nil {
+		options.Directory.MaxFileBytes = leasedFileBytes
 	}
 	return options
 }
@@ -491,6 +504,7 @@ func (b *Broker) Close(ctx context.Context) error {
 		b.mu.Unlock()
 		return nil
 	}
+	wasRunning := b.phase == running
 	b.phase = closed
 	b.mu.Unlock()
 
@@ -504,6 +518,9 @@ func (b *Broker) Close(ctx context.Context) error {
 	b.backups.close()
 	b.messages.close()
 	b.transit.Close()
+	if wasRunning && b.lease != nil && !b.isForTool && b.lease.Check() == nil {
+		b.tidyUp(ctx)
+	}
 	b.txns.Close()
 	b.groups.Close()
 	b.shareGroups.Close()

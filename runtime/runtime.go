@@ -78,6 +78,9 @@ type Config struct {
 
 	// CheckLease returns an error while this worker may have lost its place in the group. It may be nil.
 	CheckLease func() error
+
+	// AwaitUpload returns when all that the broker has acknowledged would outlast this machine. It may be nil.
+	AwaitUpload func(context.Context) error
 }
 
 // Runtime runs connectors, and does for users what needs their plugins or their clients. It has the exported methods of its

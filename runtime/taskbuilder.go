@@ -218,6 +218,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		IsHurried:      func() bool { return polls || b.task.isHurried() },
 		ExactlyOnce:    b.rt.exactlyOnce(b.connectorConfig),
 		CheckLease:     b.rt.cfg.CheckLease,
+		AwaitUpload:    b.rt.cfg.AwaitUpload,
 		DrainTimeout:   b.rt.drainTimeout,
 		OnTopicUsed:    func(topic string) { trackTopic(topic, [16]byte{}, 0) },
 

@@ -63,6 +63,9 @@ type Options struct {
 	// connector's reference read it.
 	DataDir string
 
+	// RemoteState is set if DataDir is only a cache of an object store.
+	RemoteState *RemoteState
+
 	// ProgramDir is the folder of this program, or "". The files penstock-connector-* in it are plugins, too.
 	ProgramDir string
 
@@ -109,6 +112,17 @@ type Options struct {
 	// LogLevelRequested is called when somebody asked every worker of the group to change the level of a logger. It
 	// may be nil.
 	LogLevelRequested func(logger, level string)
+}
+
+// RemoteState is what a worker needs to know of a data directory that lasts only in an object store. Such a worker makes no key of
+// its own, stores no secret in clear, and keeps nothing that only its disk would have. The functions may be nil.
+type RemoteState struct {
+	// CheckLease returns an error while another process may take the store over. The worker and its plugins then stop writing within
+	// two session timeouts.
+	CheckLease func() error
+
+	// AwaitUpload returns when the store has all that the broker has acknowledged.
+	AwaitUpload func(context.Context) error
 }
 
 // Worker is a worker of a worker group. Most calls of the REST interface are answered by its herder.
@@ -356,6 +370,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		PipelinesReleased: w.opts.PipelinesReleased,
 		OnlyPlans:         w.opts.OnlyPlans,
 		DataDir:           w.opts.DataDir,
+		HasRemoteState:    w.opts.RemoteState != nil,
 		MaxBacklogBytes:   w.cfg.MaxBacklogBytes,
 		MaxBacklogWait:    w.cfg.MaxBacklogWait,
 		IsMaxBacklogSet:   w.cfg.Properties["pipeline.backlog.max.bytes"] != "",
@@ -393,6 +408,8 @@ func (w *Worker) checkLeaseOnceReady() error {
 	return member.Lease()
 }
 
+func (w *Worker) remoteState() *RemoteState { return cmp.Or(w.opts.RemoteState, &RemoteState{}) }
+
 func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
 	scheme := "http://"
 	if w.opts.IsHTTPS {
@@ -407,6 +424,7 @@ func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
 		RebalanceTimeout:  w.cfg.RebalanceTimeout,
 		MaxRebalanceDelay: w.cfg.MaxRebalanceDelay,
 		KeyIDs:            w.secrets.Keyring.KeyIDs(),
+		CheckStateLease:   w.remoteState().CheckLease,
 		View:              herder.NewView(topics.configs, topics.statuses),
 		Metrics:           w.groupMetrics,
 		BeforeJoin:        w.BeforeJoin,
@@ -431,6 +449,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 
 		IsTopicSettingOnlyStored: w.opts.IsTopicSettingOnlyStored,
 		CheckLease:               member.Lease,
+		AwaitUpload:              w.remoteState().AwaitUpload,
 		Schemas:                  w.schemas,
 		Tracer:                   w.tracer,
 		UserMemory:               budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},

@@ -145,6 +145,7 @@ func (r *reading) readPart(c Cursor, p *Part) {
 	if c.ReadCommitted {
 		end = p.LastStable
 	}
+	end = r.store.readableEnd(c, end)
 	isBudgetSpent := r.size() > 0 && r.size()+r.abortedBytes >= r.budget
 	if p.Err != nil || c.Offset >= end || isBudgetSpent {
 		return

@@ -40,6 +40,7 @@ type Store struct {
 
 	tier         *tiered.Tier                       // nil without tiered storage
 	remoteQueues func() map[queue.ID]LocalRetention // set by SetRemoteQueues
+	gate         *uploadGate                        // nil without a lease
 
 	health    health
 	lifecycle struct {
@@ -98,7 +99,10 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 		SnapshotOwners: s.machines.snapshotOwners,
 		RemoteQueues:   func() map[queue.ID]LocalRetention { return s.remoteQueues() },
 	}
-	if o.Tier.Store != nil {
+	if o.Tier.Lease != nil {
+		s.gate, o.Tier.BeforeCut = newUploadGate(), s.noteEnds
+	}
+	if o.Tier.Store != nil || o.Tier.Lease != nil {
 		s.tier = tiered.New(dir, o.Tier, logger, registerer)
 		data.Tier = s.tier
 	}
@@ -142,6 +146,10 @@ func (s *Store) Start(ctx context.Context) error {
 
 	if err := s.raiseNextOffsets(); err != nil {
 		return err
+	}
+	if s.gate != nil {
+		open := s.noteEnds()
+		open() // all has come from the object store
 	}
 	if s.tier != nil {
 		if err := s.tier.Start(); err != nil {

@@ -33,6 +33,9 @@ func (s *Store) TierHealth() error {
 	return s.tier.Health()
 }
 
+// Upload returns when tiered storage has all that is durable now, or with the error of one attempt.
+func (s *Store) Upload(ctx context.Context) error { return s.tier.Upload(ctx) }
+
 // prepareTier is called when the logs are recovered. It refuses to go on without tiered storage if records are only there,
 // and keeps earlier versions from opening a directory that may have evicted segments. The caller saves the meta file.
 func (s *Store) prepareTier() error {

@@ -97,27 +97,32 @@ func writeTieredGolden(t *testing.T) {
 
 	var content bytes.Buffer
 	archive := zip.NewWriter(&content)
-	add := func(name string, b []byte) {
-		w, err := archive.Create(name)
-		n.must(err)
-		_, err = w.Write(b)
-		n.must(err)
-	}
-	sizes, err := n.bucket.List(t.Context())
-	n.must(err)
-	for _, name := range slices.Sorted(maps.Keys(sizes)) {
-		b := make([]byte, sizes[name])
-		n.must(n.bucket.ReadAt(t.Context(), name, b, 0))
-		add("bucket/"+name, b)
-	}
+	n.addObjects(archive)
 	for _, dir := range []string{"/data", "/data/log", "/data/log/cold"} {
 		names, _ := n.disk().List(dir)
 		for _, name := range names {
 			if b, err := disk.ReadFile(n.disk(), filepath.Join(dir, name), 1<<20); err == nil && name != "place" {
-				add(filepath.Join(dir[1:], name), b)
+				n.addFile(archive, filepath.Join(dir[1:], name), b)
 			}
 		}
 	}
 	n.must(archive.Close())
 	n.must(os.WriteFile(tieredGoldenFile, content.Bytes(), 0o644))
+}
+
+func (n *tieredNode) addFile(archive *zip.Writer, name string, b []byte) {
+	w, err := archive.Create(name)
+	n.must(err)
+	_, err = w.Write(b)
+	n.must(err)
+}
+
+func (n *tieredNode) addObjects(archive *zip.Writer) {
+	sizes, err := n.bucket.List(n.t.Context())
+	n.must(err)
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		b := make([]byte, sizes[name])
+		n.must(n.bucket.ReadAt(n.t.Context(), name, b, 0))
+		n.addFile(archive, "bucket/"+name, b)
+	}
 }

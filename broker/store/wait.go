@@ -138,6 +138,11 @@ func (s *Store) Wait(ctx context.Context, minBytes int, at ...Cursor) error {
 	if s.tier != nil {
 		downloaded = s.tier.Changed()
 	}
+	uploaded, isHeldBack := s.gate.nextMove(), false
+	for i, c := range at {
+		end := s.readableEnd(c, ends[i])
+		ends[i], isHeldBack = end, isHeldBack || end < ends[i]
+	}
 	bytes, hasDownloads, err := s.readableBytes(at, ends, enough)
 	if err != nil {
 		return err
@@ -149,9 +154,13 @@ func (s *Store) Wait(ctx context.Context, minBytes int, at ...Cursor) error {
 	if !hasDownloads {
 		downloaded = nil
 	}
+	if !isHeldBack {
+		uploaded = nil
+	}
 	select {
 	case <-w.woken:
 	case <-downloaded:
+	case <-uploaded:
 	case <-ctx.Done():
 		return ctx.Err()
 	}

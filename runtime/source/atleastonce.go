@@ -165,7 +165,7 @@ func (t *Task) commitLoop(ctx, work context.Context, produceEnded <-chan struct{
 		case <-produceEnded:
 			produceEnded, isStopping = nil, true
 		case <-t.submitted.hasCommittable:
-			t.reportProduced(t.submitted.lastAcknowledgedBatch())
+			t.reportProduced(work, t.submitted.lastAcknowledgedBatch())
 			isDue = isStopping || time.Since(lastCommit) >= t.cfg.CommitInterval
 			if !isDue && t.cfg.IsHurried != nil && t.cfg.IsHurried() {
 				isDue = wait.Sleep(work, hurriedInterval-time.Since(lastCommit))
@@ -215,13 +215,16 @@ func (t *Task) commit(work context.Context) (hasCommitted bool, err error) {
 		t.logCommitted(work, c.positions)
 	}
 
-	t.acknowledgeToPlugin(c.lastBatch)
+	t.acknowledgeToPlugin(work, c.lastBatch)
 	return len(c.positions) > 0, nil
 }
 
 // acknowledgeToPlugin tells the plugin that all batches up to one are durable. 0 stands for none.
-func (t *Task) acknowledgeToPlugin(lastBatch uint64) {
+func (t *Task) acknowledgeToPlugin(work context.Context, lastBatch uint64) {
 	if lastBatch == 0 {
+		return
+	}
+	if !t.awaitUpload(work) {
 		return
 	}
 
@@ -229,6 +232,15 @@ func (t *Task) acknowledgeToPlugin(lastBatch uint64) {
 	if t.stopped.Err() != nil {
 		_ = t.stream.Stop() // first, since a connector may treat the acknowledgements of a stop differently
 	}
-	t.reportProduced(lastBatch)
+	t.reportProduced(work, lastBatch)
 	_ = t.stream.Ack(lastBatch)
+}
+
+// awaitUpload waits for Config.AwaitUpload. It returns false if the task is cut off first.
+func (t *Task) awaitUpload(work context.Context) bool {
+	if t.cfg.AwaitUpload == nil {
+		return true
+	}
+	defer t.waits.Begin("the object store to accept the records")()
+	return t.cfg.AwaitUpload(work) == nil
 }

@@ -370,7 +370,7 @@ func (l *exactlyOnceLoop) maxUncoveredTime() time.Duration {
 // commitAtBoundary commits after a batch if the boundary is there.
 func (l *exactlyOnceLoop) commitAtBoundary(work context.Context) error {
 	if !l.isOpen && l.offsets.isEmpty() { // the batch has ended with a commit, or has nothing to commit
-		l.acknowledgeToPlugin(l.lastBatch)
+		l.acknowledgeToPlugin(work, l.lastBatch)
 		return nil
 	}
 
@@ -401,7 +401,7 @@ func (l *exactlyOnceLoop) finishForStop(work context.Context) (canContinue bool,
 	if l.isOpen {
 		return false, nil
 	}
-	l.acknowledgeToPlugin(l.lastBatch)
+	l.acknowledgeToPlugin(work, l.lastBatch)
 	return true, nil
 }
 
@@ -453,6 +453,6 @@ func (l *exactlyOnceLoop) commit(work context.Context) error {
 	l.lastCommitAt = time.Now()
 	l.offsets.clear()
 	clear(l.topics)
-	l.acknowledgeToPlugin(l.lastBatch)
+	l.acknowledgeToPlugin(work, l.lastBatch)
 	return nil
 }

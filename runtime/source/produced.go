@@ -1,6 +1,7 @@
 package source
 
 import (
+	"context"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,9 +72,13 @@ func (t *Task) notingPlace(rows []connectapi.ProducedRow, i int, next promise) p
 }
 
 // reportProduced tells the plugin where the rows of all batches up to one were written, and ends their spans.
-func (t *Task) reportProduced(lastBatch uint64) {
+func (t *Task) reportProduced(work context.Context, lastBatch uint64) {
 	t.cfg.Trace.Acknowledged(lastBatch)
-	for _, batch := range t.produced.take(lastBatch) {
+	batches := t.produced.take(lastBatch)
+	if len(batches) == 0 || !t.awaitUpload(work) { // a connector may acknowledge these rows to its source
+		return
+	}
+	for _, batch := range batches {
 		_ = t.stream.SendProduced(batch.rows) // if the stream is broken, Recv returns why
 	}
 }

@@ -76,6 +76,10 @@ type Config struct {
 	// the task, too. Nil if that can't happen.
 	CheckLease func() error
 
+	// AwaitUpload returns when all that the broker has acknowledged would outlast this machine. Only then may the plugin tell its
+	// source to forget it. It may be nil.
+	AwaitUpload func(context.Context) error
+
 	// DrainTimeout returns how long the task may take to stop. Its argument is the context of Run, whose cause tells
 	// why the task has to stop.
 	DrainTimeout func(stopped context.Context) time.Duration

@@ -52,7 +52,7 @@ func (m *Member) sendHeartbeat(ctx context.Context, h heartbeat) error {
 	request.MemberID = h.memberID
 	request.Generation = h.generation
 
-	response, err := request.RequestWith(ctx, m.client)
+	response, err := request.RequestWith(ctx, checkedClient{m})
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}
@@ -60,6 +60,18 @@ func (m *Member) sendHeartbeat(ctx context.Context, h heartbeat) error {
 		return fmt.Errorf("heartbeat to group %s: %w", m.cfg.Group, err)
 	}
 	return nil
+}
+
+// checkedClient sends the requests that extend the lease, unless Config.CheckStateLease fails.
+type checkedClient struct{ member *Member }
+
+func (c checkedClient) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	if check := c.member.cfg.CheckStateLease; check != nil {
+		if err := check(); err != nil {
+			return nil, err
+		}
+	}
+	return c.member.client.Request(ctx, request)
 }
 
 // latestError is a channel of one error. A new error replaces one that nobody has received yet.

@@ -31,6 +31,10 @@ type Config struct {
 	// KeyIDs are the ids of the keys with which this worker can open sealed secrets.
 	KeyIDs []string
 
+	// CheckStateLease returns an error while another process may take this worker's place without the coordinator's knowledge. The
+	// member then sends no request, so its lease ends as if the coordinator were away. It may be nil.
+	CheckStateLease func() error
+
 	// BeforeJoin is called before the worker joins a rebalance. It reads the config topic to its end, waits until
 	// this worker has stopped all tasks that the topic has replaced or removed, and returns the config offset up
 	// to which that is so. If it fails, or ctx ends before that, it returns the last stable offset.
@@ -366,7 +370,7 @@ func (m *Member) join(ctx context.Context, configOffset int64) (*kmsg.JoinGroupR
 		request.RebalanceTimeoutMillis = int32(m.cfg.RebalanceTimeout.Milliseconds())
 
 		sent := time.Now()
-		response, err := request.RequestWith(ctx, m.client)
+		response, err := request.RequestWith(ctx, checkedClient{m})
 		if err == nil {
 			err = kerr.ErrorForCode(response.ErrorCode)
 		}
@@ -404,7 +408,7 @@ func (m *Member) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) (assi
 	}
 
 	sent := time.Now()
-	response, err := request.RequestWith(ctx, m.client)
+	response, err := request.RequestWith(ctx, checkedClient{m})
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}

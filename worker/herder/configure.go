@@ -161,6 +161,11 @@ func (c *configurator) checkSealed(config map[string]string) error {
 	if c.keyring() != nil || !providers.HasLiteralSecrets(config, c.runtime.KeysOf(config)) {
 		return nil
 	}
+	if c.refusesClearSecrets {
+		return errs.Errorf(errs.Invalid, "connector %s has a password or the secret of a hash, which must not go into the object store in "+
+			"clear. Set PENSTOCK_SECRETS_KEY or secrets.key.file to a key from openssl rand -base64 32, and keep that key. "+
+			"A password that is a reference, such as ${env:DB_PASSWORD}, needs no key", config["name"])
+	}
 	if c.secrets.Keyring != nil {
 		c.unsealedWarning.Do(func() {
 			c.log.Warn("secrets of connectors are stored in the config topic as they are, since another worker lacks the key of " +

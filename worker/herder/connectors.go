@@ -21,11 +21,13 @@ import (
 // configurator validates and stores the configurations that users send.
 type configurator struct {
 	alwaysSeals bool
-	configs     *topics.Config
-	runtime     *runtime.Runtime
-	secrets     providers.Resolver
-	userLimits  UserLimits
-	workerID    string
+
+	refusesClearSecrets bool // the config topic is in an object store
+	configs             *topics.Config
+	runtime             *runtime.Runtime
+	secrets             providers.Resolver
+	userLimits          UserLimits
+	workerID            string
 
 	log          *slog.Logger
 	membership   *membership

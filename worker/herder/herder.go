@@ -62,6 +62,7 @@ type Config struct {
 
 	PipelinesReleased <-chan struct{} // no task of a pipeline starts here until it is closed; nil: they start at once
 	OnlyPlans         bool            // see worker.Options
+	HasRemoteState    bool            // see worker.RemoteState
 	DataDir           string          // the same
 
 	// These bound the backlogs of pipelines on the bundled broker. With zero bytes, the defaults of both apply.

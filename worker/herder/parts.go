@@ -87,6 +87,7 @@ func (h *Herder) openAssignment(cfg Config, gate *taskGate) {
 	}
 
 	h.sessionKeys = sessionKeys{
+		isAlone:    cfg.HasRemoteState,
 		configs:    cfg.Configs,
 		signing:    cfg.Signing,
 		log:        h.log,
@@ -99,7 +100,10 @@ func (h *Herder) openAssignment(cfg Config, gate *taskGate) {
 // openWriters sets the parts that change something for users.
 func (h *Herder) openWriters(cfg Config, gate *taskGate) {
 	h.configurator = configurator{
-		alwaysSeals:  cfg.AlwaysSeals,
+		alwaysSeals: cfg.AlwaysSeals,
+
+		refusesClearSecrets: cfg.HasRemoteState,
+
 		configs:      cfg.Configs,
 		runtime:      cfg.Runtime,
 		secrets:      cfg.Secrets,

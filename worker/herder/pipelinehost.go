@@ -39,6 +39,8 @@ func (h *Herder) openPipelines(cfg Config) {
 
 		OnlyPlans: cfg.OnlyPlans,
 		DataDir:   cfg.DataDir,
+
+		HasRemoteState: cfg.HasRemoteState,
 	})
 }
 

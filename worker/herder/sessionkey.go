@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -24,6 +25,7 @@ const (
 type sessionKeys struct {
 	configs *topics.Config
 	signing peer.Signing
+	isAlone bool // no other worker can join, so there is no key, which the config topic would have in clear
 
 	log        *slog.Logger
 	loop       *eventLoop
@@ -61,6 +63,10 @@ func (k *sessionKeys) fenceAndRenewKey() {
 
 // writeSessionKeyIfDue writes a new key if one is needed. It returns when that has to be checked again.
 func (k *sessionKeys) writeSessionKeyIfDue(ctx context.Context, w *topics.ConfigWriter) (next time.Time, err error) {
+	if k.isAlone {
+		return time.Now().Add(24 * time.Hour), nil
+	}
+
 	signing := k.signing
 	key, _ := k.configs.SessionKey()
 	if expires := signing.Expires(key); time.Now().Before(expires) {
@@ -94,6 +100,9 @@ func (k *sessionKeys) Signer() peer.Signer {
 
 // verifySignature returns an error unless a request was signed by a worker of the group.
 func (k *sessionKeys) verifySignature(signed peer.SignedBody) error {
+	if k.isAlone { // a data directory that was moved still has its former key
+		return errs.Errorf(errs.Invalid, "this worker has no others, so it takes no calls of workers")
+	}
 	key, _ := k.configs.SessionKey()
 	return k.signing.Verify(key, signed)
 }

@@ -7,7 +7,10 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
@@ -75,12 +78,25 @@ func (b bucket) delete(ctx context.Context, name string) error {
 	return b.request(ctx, tierstore.OpDelete, name, 0, func(ctx context.Context) error { return b.store.Delete(ctx, name) })
 }
 
+// deleteAll deletes several objects at once.
+func (b bucket) deleteAll(ctx context.Context, names []string) error {
+	deletions, ctx := errgroup.WithContext(ctx)
+	deletions.SetLimit(2 * maxDownloads)
+	for _, name := range names {
+		deletions.Go(func() error { return b.delete(ctx, name) })
+	}
+	return deletions.Wait()
+}
+
 // listing is the content of a bucket. Objects with other names are left alone.
 type listing struct {
 	sizes       map[objectID]int64
 	ids         []objectID // in order
 	newestClaim uint32     // its epoch, 0 without one
 	claimSize   int64
+	claims      []uint32 // the epochs of all, in order
+	renewals    []string // the names of the objects of leases
+	isErased    bool     // see erasedName
 }
 
 func (b bucket) list(ctx context.Context) (listing, error) {
@@ -94,10 +110,16 @@ func (b bucket) list(ctx context.Context) (listing, error) {
 	for name, size := range sizes {
 		if id, ok := parseObjectName(name); ok {
 			l.sizes[id], l.ids = size, append(l.ids, id)
-		} else if epoch, ok := parseClaimName(name); ok && epoch > l.newestClaim {
-			l.newestClaim, l.claimSize = epoch, size
+		} else if epoch, ok := parseClaimName(name); ok {
+			if l.claims = append(l.claims, epoch); epoch > l.newestClaim {
+				l.newestClaim, l.claimSize = epoch, size
+			}
+		} else if strings.HasPrefix(name, renewalPrefix) {
+			l.renewals = append(l.renewals, name)
 		}
+		l.isErased = l.isErased || name == erasedName
 	}
+	slices.Sort(l.claims)
 	slices.SortFunc(l.ids, objectID.compare)
 	return l, err
 }

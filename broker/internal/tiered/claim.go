@@ -14,12 +14,15 @@ import (
 // claim is the content of the object by which a data directory takes a bucket over.
 type claim struct {
 	Format  int          `json:"format"`
-	Cluster datadir.UUID `json:"cluster_uuid"`
-	Token   string       `json:"token"` // random, for each start
+	Cluster datadir.UUID `json:"cluster_uuid,omitzero"`
+	Token   string       `json:"token"`            // random, for each start
+	Holder  *Holder      `json:"holder,omitempty"` // of a lease
 }
 
 const (
-	claimFormat     = 1
+	claimFormat       = 1
+	leasedClaimFormat = 2
+
 	claimNameFormat = "owner-%010d"
 	maxClaimBytes   = 4 << 10
 )
@@ -41,18 +44,29 @@ var (
 	errClaimLost  = errors.New("the object store has lost this broker's claim")
 )
 
-// readNewestClaim returns the newest claim of a listing, which must have one.
-func (b bucket) readNewestClaim(ctx context.Context, l *listing) (c claim, err error) {
-	name := claimName(l.newestClaim)
+// readClaim returns the newest claim of a listing, which must have one. A damaged claim has the format 0.
+func (b bucket) readClaim(ctx context.Context, l *listing) (c claim, err error) {
 	content := make([]byte, min(max(l.claimSize, 1), maxClaimBytes))
-	if err := b.readAt(ctx, name, content, 0); err != nil {
+	if err := b.readAt(ctx, claimName(l.newestClaim), content, 0); err != nil {
 		return c, err
 	}
-	if err := json.Unmarshal(content, &c); err != nil || c.Format != claimFormat {
-		return c, fmt.Errorf("%s is damaged, or was written by a newer version; `penstock restore --from` makes a new claim",
-			b.url(name))
+	if json.Unmarshal(content, &c) != nil {
+		c = claim{}
 	}
 	return c, nil
+}
+
+// readNewestClaim is readClaim for a broker without a lease.
+func (b bucket) readNewestClaim(ctx context.Context, l *listing) (claim, error) {
+	c, err := b.readClaim(ctx, l)
+	switch {
+	case err != nil || c.Format == claimFormat:
+		return c, err
+	case c.Format == leasedClaimFormat:
+		return c, fmt.Errorf("%s is the data directory of penstock sync: give broker.tier.url another prefix", b.store.URL())
+	}
+	return c, fmt.Errorf("%s is damaged, or was written by a newer version; `penstock restore --from` makes a new claim",
+		b.url(claimName(l.newestClaim)))
 }
 
 // nextEpoch returns the epoch of the claim that fences all writers so far.

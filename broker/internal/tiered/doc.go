@@ -27,6 +27,11 @@
 // Each start and each restore creates a claim with the next epoch, which is part of the names of its objects. A data
 // directory may claim only if the newest claim is its own (claim.go).
 //
+// # Leases
+//
+// A store can also be the only lasting place of a data directory. A run then acquires a [Lease] (lease.go, leasewatch.go), downloads
+// whole segments (download.go), and uploads as soon as a reader waits (leased.go). Decision 054 gives the reasons.
+//
 // # Invariants
 //
 //  1. An object is never overwritten. After a failed upload its name is given up, unless the object turns out to be there.

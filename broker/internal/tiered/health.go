@@ -17,6 +17,8 @@ type progress struct {
 	caughtUpAt   time.Time // the time of that cut, or of the start
 	hasCaughtUp  bool      // since the bucket was claimed
 
+	failingSince time.Time
+
 	failure error              // of the last upload
 	fenced  error              // nil unless another broker has taken over
 	damaged map[objectID]error // packs of evicted segments
@@ -39,6 +41,9 @@ func (t *Tier) noteOutcome(err error) {
 	t.mu.Lock()
 	before := t.progress.failure
 	t.progress.failure = err
+	if before == nil {
+		t.progress.failingSince = time.Now()
+	}
 	t.mu.Unlock()
 
 	switch {
@@ -90,6 +95,10 @@ func (t *Tier) UploadedEnd(store uint8) int64 {
 
 // Health returns why tiered storage does not do its work, or nil. A short outage is no reason yet.
 func (t *Tier) Health() error {
+	if l := t.options.Lease; l != nil {
+		return t.leasedHealth(l)
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := &t.progress

@@ -76,7 +76,7 @@ func (o *Options) findMerge(packs packSet, segmentEnd int64) packSet {
 
 		canGrow := n == len(packs) && packs[n-1].to < segmentEnd
 		switch {
-		case canGrow && n >= maxTrickle:
+		case canGrow && n >= o.maxTrickle:
 			return newestOf(packs)
 		case !canGrow && n > 1:
 			return packs[:n]

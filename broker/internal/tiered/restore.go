@@ -164,6 +164,12 @@ func (r Restore) load(ctx context.Context, b bucket) (*state, []error, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if l.newestClaim > 0 { // a damaged claim is no obstacle
+		if c, _ := b.readClaim(ctx, &l); c.Format == leasedClaimFormat {
+			return nil, nil, fmt.Errorf("%s is the data directory of penstock sync: use penstock move", b.store.URL())
+		}
+	}
+
 	s, damage, err := b.loadRestorePoint(ctx, &l)
 	if err != nil || r.AcceptsDamage {
 		return s, damage, err

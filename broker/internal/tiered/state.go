@@ -217,8 +217,10 @@ func (b bucket) loadRestorePoint(ctx context.Context, l *listing) (s *state, dam
 		return nil, nil, fmt.Errorf("%s holds no intact state of a broker: %w; put the object back, or restore a backup",
 			b.store.URL(), damage[0])
 	}
-	return nil, nil, fmt.Errorf("the first upload to %s is not complete", b.store.URL())
+	return nil, nil, fmt.Errorf("the first upload to %s is %w", b.store.URL(), errFirstUpload)
 }
+
+var errFirstUpload = errors.New("not complete")
 
 // addDamage appends the errors that are not there yet.
 func addDamage(damage []error, found ...error) []error {

@@ -124,7 +124,7 @@ func (t *Tier) keepSweeping(ctx context.Context) {
 
 // Sweep deletes the objects that have not been needed for Options.DeleteDelay. That also happens by itself after Start.
 func (t *Tier) Sweep(ctx context.Context) error {
-	for _, id := range t.dueForDeletion() {
+	for _, id := range t.dueForDeletion(time.Now()) {
 		if !t.mayDelete(id) {
 			continue
 		}
@@ -139,12 +139,12 @@ func (t *Tier) Sweep(ctx context.Context) error {
 	return nil
 }
 
-func (t *Tier) dueForDeletion() (due []objectID) {
+func (t *Tier) dueForDeletion(at time.Time) (due []objectID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	for id, d := range t.garbage.doomed {
-		if !time.Now().Before(d.due) {
+		if !at.Before(d.due) {
 			due = append(due, id)
 		}
 	}
@@ -152,6 +152,10 @@ func (t *Tier) dueForDeletion() (due []objectID) {
 }
 
 func (t *Tier) mayDelete(id objectID) bool {
+	if l := t.options.Lease; l != nil && l.Check() != nil { // see uploadWithLease
+		return false
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 

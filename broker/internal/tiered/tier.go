@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 
 	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/store/datadir"
@@ -23,6 +24,11 @@ import (
 type Options struct {
 	Store tierstore.Store // nil: there is no tiered storage
 
+	// Lease makes its store the only lasting place of the logs, and stands for Store. The directory must be its download, unless the
+	// store has no state. BeforeCut is then called before each upload, and its result when the store has all that was durable.
+	Lease     *Lease
+	BeforeCut func() (uploaded func())
+
 	// IsReadOnly is for tools: nothing is claimed, uploaded or evicted. Without a Store, evicted batches can't be read.
 	IsReadOnly bool
 
@@ -31,9 +37,18 @@ type Options struct {
 	PackBytes      int64         // how much of a log one object holds, or a single frame if that is larger; default 32 MiB
 	CacheBytes     int64         // for downloaded blocks; default 48 MiB
 	DeleteDelay    time.Duration // for how long an object stays that is not needed; default 10 min
+
+	maxChain, maxTrickle int
 }
 
 func (o *Options) setDefaults() {
+	o.maxChain, o.maxTrickle = maxChain, maxTrickle
+	if o.Lease != nil {
+		o.Store, o.maxChain, o.maxTrickle = o.Lease.bucket.store, leasedMaxChain, leasedMaxTrickle
+	}
+	if o.BeforeCut == nil {
+		o.BeforeCut = func() func() { return func() {} }
+	}
 	o.UploadInterval = cmp.Or(o.UploadInterval, 5*time.Second)
 	o.UploadBytes = cmp.Or(o.UploadBytes, 8<<20)
 	o.PackBytes = cmp.Or(o.PackBytes, 32<<20)
@@ -51,6 +66,8 @@ type Tier struct {
 
 	uploading wait.Mutex
 	uploader  uploader
+	hurried   wait.Signal
+	budget    *rate.Limiter // of hurried uploads
 
 	stop       context.CancelFunc // nil before Start
 	background sync.WaitGroup
@@ -73,6 +90,8 @@ func New(dir *datadir.Dir, o Options, logger *slog.Logger, registerer prometheus
 		bucket:      newBucket(o.Store),
 		logger:      logger,
 		uploading:   wait.NewMutex(),
+		hurried:     wait.NewSignal(),
+		budget:      newUploadBudget(),
 		lost:        map[objectID]bool{},
 		unmergeable: map[segmentID]bool{},
 		progress:    progress{caughtUpAt: time.Now(), damaged: map[objectID]error{}},
@@ -96,7 +115,12 @@ func (t *Tier) Start() (err error) {
 	if u.meta, err = json.Marshal(t.dir.Meta); err != nil {
 		return err
 	}
-	if u.runs, err = readRuns(t.dir); err != nil {
+	if l := t.options.Lease; l != nil {
+		u.claim, err = l.claim, u.connectWithLease(l)
+	} else {
+		u.runs, err = readRuns(t.dir)
+	}
+	if err != nil {
 		return err
 	}
 	if u.runs.Superseded == t.bucket.store.URL() {
@@ -118,12 +142,14 @@ const maxPollInterval = 100 * time.Millisecond
 
 func (t *Tier) keepUploading(ctx context.Context) {
 	backoff := wait.Backoff{First: min(t.options.UploadInterval, time.Second), Max: t.options.UploadInterval}
-	poll := min(t.options.UploadInterval, maxPollInterval)
+	if t.options.Lease != nil {
+		backoff.Max = hurriedInterval
+	}
 
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := t.Upload(ctx)
-		if errors.Is(err, errSuperseded) {
+		if errors.Is(err, errSuperseded) || errors.Is(err, ErrTakenOver) {
 			return
 		}
 		if err != nil {
@@ -132,8 +158,7 @@ func (t *Tier) keepUploading(ctx context.Context) {
 		}
 
 		backoff.Reset()
-		for time.Since(began) < t.options.UploadInterval && t.lagBytes() < t.options.UploadBytes && wait.Sleep(ctx, poll) {
-		}
+		t.awaitUploadTime(ctx, began)
 	}
 }
 
@@ -147,6 +172,10 @@ func (t *Tier) upload(ctx context.Context, isFinal bool) error {
 	defer t.uploading.Unlock()
 	if err := t.fencedError(); err != nil {
 		return err
+	}
+
+	if l := t.options.Lease; l != nil {
+		return t.uploadWithLease(ctx, l, isFinal)
 	}
 
 	err := t.uploader.upload(ctx, isFinal)
@@ -193,7 +222,11 @@ func (t *Tier) Close() {
 
 	ctx, cancel := context.WithTimeout(context.Background(), finalUploadTimeout)
 	defer cancel()
-	if err := t.upload(ctx, true); err != nil {
+	if t.options.Lease != nil {
+		if err := t.closeWithLease(ctx); err != nil {
+			t.logger.Warn("the object store lacks the end of this run; the next run does that work again", "error", err)
+		}
+	} else if err := t.upload(ctx, true); err != nil {
 		t.logger.Warn("the last data is not in tiered storage; the next start uploads it", "error", err)
 	}
 }

@@ -52,8 +52,12 @@ func (u *uploader) upload(ctx context.Context, isFinal bool) error {
 	}
 
 	for {
+		uploaded := u.tier.options.BeforeCut()
 		c := takeCut(u.tier.dir)
 		err := u.uploadCut(ctx, &c, isFinal)
+		if err == nil {
+			uploaded()
+		}
 		if errors.Is(err, commitlog.ErrGone) {
 			continue // a segment was deleted meanwhile, so only a later cut can be complete
 		}
@@ -110,7 +114,7 @@ func (u *uploader) spreadFor(next *commit, c *cut) time.Duration {
 		slowestPace = 16 << 20 // bytes a second
 		maxSpread   = 500 * time.Millisecond
 	)
-	if !next.isComplete || next.isFinal || len(next.added) == 0 {
+	if !next.isComplete || next.isFinal || len(next.added) == 0 || u.tier.options.Lease != nil {
 		return 0
 	}
 	atSlowestPace := time.Duration(next.added[0].span()) * time.Second / slowestPace
@@ -141,8 +145,8 @@ func (u *uploader) readPack(s stretch) (*pack, [][]byte, error) {
 func (u *uploader) isFullCommitDue() bool {
 	holdsGarbage, isChainBroken := u.tier.chainProblems()
 	isOld := time.Since(u.lastFullAt) >= u.tier.options.DeleteDelay
-	return u.lastFull == objectID{} || u.awaitsSecondFull() || u.chainLength >= maxChain || isChainBroken ||
-		isOld && holdsGarbage
+	return u.lastFull == objectID{} || u.awaitsSecondFull() || u.chainLength >= u.tier.options.maxChain ||
+		isChainBroken || isOld && holdsGarbage
 }
 
 // awaitsSecondFull reports whether the last commit is the first of a pair of full ones. Only full commits have the file
@@ -203,7 +207,7 @@ func (u *uploader) count(ctx context.Context) error {
 
 func (u *uploader) confirm(ctx context.Context) error {
 	err := u.bucket.confirmClaim(ctx, u.next.epoch, u.claim)
-	if errors.Is(err, errClaimLost) {
+	if errors.Is(err, errClaimLost) && u.tier.options.Lease == nil {
 		u.isConnected = false
 		u.tier.noteDisconnected()
 	}

@@ -1,16 +1,21 @@
 package tierstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"os"
 	"sort"
 	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/objstore/azure"
+	"github.com/penstockio/penstock/internal/objstore/gcs"
 	"github.com/penstockio/penstock/internal/objstore/s3"
 )
 
@@ -43,6 +48,46 @@ func openS3(c Config, l objstore.Location) (Store, error) {
 	return &bucketStore{bucket: bucket, location: l, transport: transport}, nil
 }
 
+// OpenWithParameters returns the store at a URL of any cloud, or at a file URL. The parameters endpoint and region say where the
+// bucket is, and the credentials are the machine's. Unlike those of [Open], its requests are repeated after a passing failure.
+func OpenWithParameters(text string) (Store, error) {
+	address, query, _ := strings.Cut(text, "?")
+	if strings.HasPrefix(address, "file:") {
+		return Open(Config{URL: text})
+	}
+	l, err := objstore.ParseLocation(address)
+	if err != nil {
+		return nil, err
+	}
+
+	// The errors quote no value, since someone may have put a secret there.
+	parameters, err := url.ParseQuery(query)
+	endpoint, region := parameters.Get("endpoint"), parameters.Get("region")
+	parameters.Del("endpoint")
+	parameters.Del("region")
+	if err != nil || len(parameters) > 0 {
+		return nil, errors.New("its only parameters are endpoint and region. The credentials come from the environment")
+	}
+
+	s := &bucketStore{location: l, transport: objstore.NewTransport()}
+	switch l.Cloud {
+	case objstore.GCS:
+		isInClear := strings.HasPrefix(endpoint, "http://") // an emulator, which must not get a token
+		s.bucket, err = gcs.New(l.Bucket, gcs.Options{Endpoint: endpoint, IsAnonymous: isInClear, Transport: s.transport})
+	case objstore.Azure:
+		s.bucket, err = azure.New(l, azure.Options{Endpoint: endpoint, Transport: s.transport})
+	default:
+		s.bucket, err = s3.New(l.Bucket, s3.Options{
+			Endpoint:       cmp.Or(endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL")),
+			Region:         cmp.Or(region, os.Getenv("AWS_REGION")),
+			Transport:      s.transport,
+			Attempts:       3,
+			SendsChecksums: true,
+		})
+	}
+	return s, err
+}
+
 func (s *bucketStore) URL() string { return s.location.String() }
 
 func (s *bucketStore) Close() { s.transport.CloseIdleConnections() }
@@ -57,18 +102,18 @@ func WithPace(ctx context.Context, spread time.Duration) context.Context {
 
 func (s *bucketStore) Create(ctx context.Context, name string, content [][]byte) error {
 	spread, _ := ctx.Value(paceKey{}).(time.Duration)
-	return explain(s.bucket.Put(ctx, s.location.Prefix()+name, join(content), objstore.PutOptions{IsNew: true, Spread: spread}))
+	return s.explain(s.bucket.Put(ctx, s.location.Prefix()+name, join(content), objstore.PutOptions{IsNew: true, Spread: spread}))
 }
 
 func (s *bucketStore) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
-	return explain(objstore.ReadAt(ctx, s.bucket, s.location.Prefix()+name, b, offset))
+	return s.explain(objstore.ReadAt(ctx, s.bucket, s.location.Prefix()+name, b, offset))
 }
 
 func (s *bucketStore) List(ctx context.Context) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	for object, err := range s.bucket.List(ctx, objstore.Query{Prefix: s.location.Prefix()}) {
 		if err != nil {
-			return nil, explain(err)
+			return nil, s.explain(err)
 		}
 		if !object.IsFolder {
 			sizes[strings.TrimPrefix(object.Name, s.location.Prefix())] = object.Size
@@ -78,12 +123,12 @@ func (s *bucketStore) List(ctx context.Context) (map[string]int64, error) {
 }
 
 func (s *bucketStore) Delete(ctx context.Context, name string) error {
-	return explain(s.bucket.Delete(ctx, s.location.Prefix()+name))
+	return s.explain(s.bucket.Delete(ctx, s.location.Prefix()+name))
 }
 
 // explain adds the remedy to a refusal.
-func explain(err error) error {
-	if errors.Is(err, objstore.ErrDenied) {
+func (s *bucketStore) explain(err error) error {
+	if errors.Is(err, objstore.ErrDenied) && s.location.Cloud == objstore.S3 {
 		return fmt.Errorf("%w; check the clock, the credentials, and that they allow s3:GetObject, s3:PutObject, "+
 			"s3:DeleteObject and s3:ListBucket", err)
 	}

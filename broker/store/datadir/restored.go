@@ -19,6 +19,12 @@ func (m Meta) WriteRestoredTo(o Options, dir string, backupTime time.Time) error
 	return m.write(o.Disk, dir)
 }
 
+// WriteContinued writes the meta file of a directory that lacks no record which anybody has read, so the leader epoch stays.
+func (m Meta) WriteContinued(o Options, dir string) error {
+	o.setDefaults()
+	return m.write(o.Disk, dir)
+}
+
 // AsNewCluster returns the meta file of another cluster with the same data.
 func (m Meta) AsNewCluster() Meta {
 	m.ClusterUUID, m.NodeUUID = newUUID(), newUUID()

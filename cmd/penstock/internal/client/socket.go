@@ -42,8 +42,11 @@ func (s *Session) RunAdministrative(command *cobra.Command, dataDir string, run 
 	if err != nil {
 		return err
 	}
-	if dir == "" {
+	if dir == "" || dataDir == "" && IsStoreURL(dir) {
 		return s.RunRemote(command, run)
+	}
+	if err := RefuseStoreURL(dir); err != nil {
+		return err
 	}
 
 	s.Worker = NewSocketClient(dir)
@@ -71,7 +74,7 @@ func (s *Session) ChooseSocket(given string) (dataDir string, err error) {
 		return "", err
 	}
 	dataDir = cmp.Or(os.Getenv(DataDirVariable), DefaultDataDir)
-	if info, _ := os.Stat(localsocket.Path(dataDir)); info == nil {
+	if info, _ := os.Stat(localsocket.Path(dataDir)); info == nil && !IsStoreURL(dataDir) {
 		return "", nil
 	}
 	return dataDir, nil

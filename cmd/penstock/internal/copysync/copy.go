@@ -7,15 +7,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/internal/pipeline/features"
@@ -125,7 +124,11 @@ func (r *copyRun) removeFolders() {
 }
 
 func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, args []string) error {
-	dataDir, remove, err := makeCopyFolder(command.Flag("data-dir").Value.String(), "penstock-copy-*")
+	parent := command.Flag("data-dir").Value.String()
+	if err := client.RefuseStoreURL(parent); err != nil {
+		return err
+	}
+	dataDir, remove, err := client.MakeTemporaryFolder(parent, "penstock-copy-*")
 	if err != nil {
 		return fmt.Errorf("making a temporary folder: %w", err)
 	}
@@ -168,39 +171,6 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 		return err
 	}
 	return r.printRows(ctx)
-}
-
-// makeCopyFolder returns a path in a new temporary folder, and removes those of copies that were killed. A copy locks its folder.
-func makeCopyFolder(parent, pattern string) (folder string, remove func(), err error) {
-	lock := func(folder string) (*os.File, error) {
-		f, err := os.Open(folder)
-		if err == nil {
-			err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		}
-		return f, err
-	}
-
-	if parent, err = filepath.Abs(cmp.Or(parent, os.TempDir())); err != nil {
-		return "", nil, err
-	}
-	earlier, _ := filepath.Glob(filepath.Join(parent, pattern, "state")) // a folder is locked before it gets this one
-	for _, state := range earlier {
-		f, err := lock(filepath.Dir(state))
-		if err == nil {
-			os.RemoveAll(filepath.Dir(state))
-		}
-		f.Close()
-	}
-
-	if err := os.MkdirAll(parent, 0o700); err != nil {
-		return "", nil, err
-	}
-	own, err := os.MkdirTemp(parent, pattern)
-	if err != nil {
-		return "", nil, err
-	}
-	f, _ := lock(own) // where locks do not work, no copy removes the folder of another
-	return filepath.Join(own, "state"), func() { os.RemoveAll(own); f.Close() }, nil
 }
 
 // asCopy returns the pipeline for the first step of a copy. It leaves out the keys that are only about later changes, with

@@ -194,7 +194,7 @@ func (r *copyRun) makeWorkFolder(near string) (string, error) {
 	for _, err := os.Stat(near); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(near) {
 		near = filepath.Dir(near)
 	}
-	folder, remove, err := makeCopyFolder(near, ".penstock-copy-*")
+	folder, remove, err := client.MakeTemporaryFolder(near, ".penstock-copy-*")
 	if err != nil {
 		return "", err
 	}

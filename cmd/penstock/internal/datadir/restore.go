@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/store/backup"
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/server"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -90,6 +91,9 @@ func (r *restoreTool) run(ctx context.Context, out io.Writer, log *slog.Logger) 
 	}
 	if r.dataDir == "" {
 		r.dataDir = s.Get("data-dir", server.DefaultDataDir)
+	}
+	if err := client.RefuseStoreURL(r.dataDir); err != nil {
+		return err
 	}
 
 	var keyring *providers.Keyring

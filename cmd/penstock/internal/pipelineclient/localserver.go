@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,7 +30,8 @@ type LocalServer interface {
 
 // PreparedServer is a server that has not started yet.
 type PreparedServer struct {
-	DataDir     string
+	DataDir     string // as the user has named it: a folder, or the URL of an object store
+	Folder      string // where the server has its files and its socket
 	RESTAddress string // "": it has none
 
 	// Expect may be called before Run with a pipeline that will be applied. The server then starts its plugins early.
@@ -43,11 +46,49 @@ type PreparedServer struct {
 	// RunOnCopy is like Run for a server that only makes plans. It copies the data directory into an empty folder, and uses that.
 	RunOnCopy func(ctx context.Context, folder string) error
 
+	// IsCopy is set once the server runs on a copy, and so changes nothing.
+	IsCopy bool
+
+	// Store is nil unless DataDir is the URL of an object store.
+	Store StateStore
+
 	// FreeSpace deletes the files that only deleted topics have used. The server must be healthy.
 	FreeSpace func(ctx context.Context) error
 
 	// Release lets its pipelines run. Until then a command can change one without its earlier form having sent anything.
 	Release func()
+}
+
+// StateStore is an object store with a data directory.
+type StateStore interface {
+	// LiveRun describes the run that uses the store, and is "" if none does. That can take 40 seconds to find out.
+	LiveRun(ctx context.Context) (string, error)
+
+	// EmptyAtEnd has the server empty the store when it has stopped.
+	EmptyAtEnd()
+}
+
+// WithServerOnCopy is like WithServer, but the server runs no pipeline. Any server writes to its data directory, so this one gets a
+// temporary copy.
+func (s *Session) WithServerOnCopy(ctx context.Context, server PreparedServer, run func(context.Context) error) error {
+	if !signal.Ignored(syscall.SIGHUP) { // a closed terminal must not leave the copy behind
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+
+	if server.Store == nil { // the server of a store has a temporary folder anyway
+		folder, err := os.MkdirTemp("", "penstock-plan-")
+		if err != nil {
+			return fmt.Errorf("making a temporary folder: %w. Set TMPDIR to a folder that you may write to", err)
+		}
+		defer os.RemoveAll(folder)
+		server.Folder = folder
+	}
+
+	server.IsCopy = true
+	server.Run = func(ctx context.Context) error { return server.RunOnCopy(ctx, server.Folder) }
+	return s.WithServer(ctx, server, run)
 }
 
 // WithServer starts a server, calls run when that is ready, and stops it. The context of run also ends if the server fails.
@@ -61,13 +102,16 @@ func (s *Session) WithServer(ctx context.Context, server PreparedServer, run fun
 		cancel()
 	}()
 
-	s.Worker, s.OwnServer = client.NewSocketClient(server.DataDir), &server
+	s.Worker, s.OwnServer = client.NewSocketClient(server.Folder), &server
 	s.Worker.HTTP.Timeout = s.Timeout
 	defer func() {
 		s.Worker.HTTP.CloseIdleConnections()
 		stopServer()
 		if serverErr := <-ended; serverErr != nil && errors.Is(err, context.Canceled) {
-			err = exit.Errorf(exit.Finding, "%w", serverErr)
+			if _, hasCode := errors.AsType[*exit.Error](serverErr); !hasCode {
+				serverErr = exit.Errorf(exit.Finding, "%w", serverErr)
+			}
+			err = serverErr
 		} else if serverErr != nil {
 			err = errors.Join(err, serverErr)
 		}
@@ -78,7 +122,7 @@ func (s *Session) WithServer(ctx context.Context, server PreparedServer, run fun
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if _, err := os.Stat(localsocket.Path(server.DataDir)); err != nil {
+	if _, err := os.Stat(localsocket.Path(server.Folder)); err != nil {
 		return fmt.Errorf("the data directory must be on a file system that can have a Unix socket: %w", err)
 	}
 	if err := s.awaitHealth(ctx); err != nil {
@@ -112,7 +156,11 @@ func (s *Session) TidyAfterDeletion(ctx context.Context) {
 
 	pipelines, pipelinesErr := s.Worker.Pipelines(ctx)
 	connectors, connectorsErr := s.Worker.Connectors(ctx)
-	if errors.Join(pipelinesErr, connectorsErr) == nil && len(pipelines)+len(connectors) == 0 {
+	switch {
+	case errors.Join(pipelinesErr, connectorsErr) != nil || len(pipelines)+len(connectors) > 0:
+	case s.OwnServer.Store != nil:
+		s.OwnServer.Store.EmptyAtEnd()
+	default:
 		s.Notef("No pipeline or connector is left in %s. Unless you keep something else there, such as topics or users, "+
 			"you can remove the folder.", s.OwnServer.DataDir)
 	}

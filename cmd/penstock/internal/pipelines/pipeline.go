@@ -56,7 +56,7 @@ func (s *session) printPipelineResult(result api.PipelineResult, err error) erro
 // catchUpIfOwn lets a pipeline catch up if this command has started its server, which would otherwise end before it has done
 // anything.
 func (s *session) catchUpIfOwn(ctx context.Context, name string) error {
-	if s.OwnServer == nil {
+	if s.OwnServer == nil || s.OwnServer.IsCopy {
 		return nil
 	}
 	_, err := s.CatchUp(ctx, name)
@@ -162,8 +162,10 @@ The name may be left out if there is only one pipeline.`,
 	listsAll := command.Flags().Bool("all", false, "list every table, also of a long list")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
-		if *checks && s.OwnServer != nil { // catching up would hide just that
-			return exit.Errorf(exit.Finding, "Penstock does not run in this data directory, so its targets get no changes. Start penstock sync")
+		if *checks {
+			if err := s.checkRuns(ctx); err != nil {
+				return err
+			}
 		}
 
 		limit := maxListedTables
@@ -186,6 +188,19 @@ The name may be left out if there is only one pipeline.`,
 		}
 		return nil
 	})
+}
+
+// checkRuns returns an error if the only server in the data directory is this command's own. Catching up would hide just that.
+func (s *session) checkRuns(ctx context.Context) error {
+	if s.OwnServer == nil {
+		return nil
+	}
+	if store := s.OwnServer.Store; store != nil {
+		if run, err := store.LiveRun(ctx); run != "" || err != nil {
+			return err
+		}
+	}
+	return exit.Errorf(exit.Finding, "Penstock does not run in this data directory, so its targets get no changes. Start penstock sync")
 }
 
 // showPipelines prints the tables of a pipeline, or a list if there is none or several, and returns what it has printed.

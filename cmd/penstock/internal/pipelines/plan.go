@@ -5,11 +5,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +46,7 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 	flags.BoolVar(&o.adopts, "adopt", false, "show what penstock sync --adopt would do")
 	flags.BoolVar(&o.reverses, "reverse", false, "check the way back that penstock cutover --reverse would start")
 	flags.StringVar(&o.dataDir, "data-dir", "",
-		"data `folder` of penstock sync or of a server, which is only read (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
+		"data `folder` or URL of penstock sync, or the folder of a server, which is only read (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
 	o.targets.AddTo(command)
 	o.targets.Selection.AddTo(command)
 	s.AddServerFlags(command)
@@ -93,30 +90,10 @@ func (s *session) withPlanningServer(
 			return err
 		}
 		if o.dataDir = server.DataDir; !pipelineclient.IsServed(ctx, o.dataDir) {
-			return s.withServerOnCopy(ctx, server, run)
+			return s.WithServerOnCopy(ctx, server, run)
 		}
 	}
 	return s.RunAdministrative(command, o.dataDir, func() error { return run(ctx) })
-}
-
-// withServerOnCopy is like WithServer, but the server only makes plans. Any server writes to its data directory, so this one
-// gets a temporary copy.
-func (s *session) withServerOnCopy(ctx context.Context, server pipelineclient.PreparedServer, run func(context.Context) error) error {
-	if !signal.Ignored(syscall.SIGHUP) { // a closed terminal must not leave the copy behind
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
-	}
-
-	folder, err := os.MkdirTemp("", "penstock-plan-")
-	if err != nil {
-		return fmt.Errorf("making a temporary folder: %w. Set TMPDIR to a folder that you may write to", err)
-	}
-	defer os.RemoveAll(folder)
-
-	server.DataDir = folder
-	server.Run = func(ctx context.Context) error { return server.RunOnCopy(ctx, folder) }
-	return s.WithServer(ctx, server, run)
 }
 
 // fileToPlan returns the file that sync would apply.

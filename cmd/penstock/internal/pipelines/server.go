@@ -15,7 +15,7 @@ import (
 // there, it starts a server for the time of the command.
 func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra.Command {
 	given := command.Flags().String("data-dir", "",
-		"data `folder` of penstock sync or of a server; if none runs there, this command "+
+		"data `folder` or URL of penstock sync, or the folder of a server; if none runs there, this command "+
 			"starts one (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+", if one runs there)")
 	s.AddServerFlags(command)
 	s.Server.AddFlags(command, false)
@@ -29,14 +29,19 @@ func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra
 			return s.RunAdministrative(command, *given, func() error { return run(ctx, args) })
 		}
 
-		if !client.IsFolder(dir) && command.Name() != "apply" && command.Name() != "preview" {
+		isInStore := client.IsStoreURL(dir)
+		if !isInStore && !client.IsFolder(dir) && command.Name() != "apply" && command.Name() != "preview" {
 			return exit.Errorf(exit.NotFound, "the data directory %s does not exist", dir)
 		}
 		server, err := s.Server.Prepare(command, false)
 		if err != nil {
 			return err
 		}
-		return s.WithServer(ctx, server, func(ctx context.Context) (err error) {
+		withServer := s.WithServer
+		if isInStore && slices.Contains([]string{"list", "status", "preview", "versions"}, command.Name()) { // they only read
+			withServer = s.WithServerOnCopy
+		}
+		return withServer(ctx, server, func(ctx context.Context) (err error) {
 			if slices.Contains([]string{"list", "status", "apply"}, command.Name()) { // they need no stored login
 				_, err = s.RestorePasswords(ctx)
 			} else {

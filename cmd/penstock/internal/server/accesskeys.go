@@ -11,8 +11,8 @@ import (
 // accessKeys seals the secrets of access keys with the keys that seal those of connectors. It touches the key file only
 // when it is first needed, so a broker without access keys needs none.
 type accessKeys struct {
-	file    string
-	isGiven bool // by secrets.key.file; otherwise the file is created if it is missing
+	file      string
+	mustExist bool // otherwise the file is created if it is missing
 
 	mu   sync.Mutex
 	ring *providers.Keyring
@@ -20,16 +20,16 @@ type accessKeys struct {
 
 func newAccessKeys(s *Settings) *accessKeys {
 	if file := s.Get("secrets.key.file", ""); file != "" {
-		return &accessKeys{file: file, isGiven: true}
+		return &accessKeys{file: file, mustExist: true}
 	}
-	return &accessKeys{file: filepath.Join(s.Get("data-dir", DefaultDataDir), "keys", "secrets.key")}
+	return &accessKeys{file: filepath.Join(s.Get("data-dir", DefaultDataDir), "keys", "secrets.key"), mustExist: s.remoteState != nil}
 }
 
 func (a *accessKeys) seal(user, secret string) (string, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	if a.ring == nil && !a.isGiven {
+	if a.ring == nil && !a.mustExist {
 		if err := providers.EnsureKeyFile(a.file); err != nil {
 			return "", fmt.Errorf("making the key for secrets: %w", err)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -81,6 +82,7 @@ func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient
 
 	prepared := pipelineclient.PreparedServer{
 		DataDir:       s.Get("data-dir", DefaultDataDir),
+		Folder:        s.Get("data-dir", DefaultDataDir),
 		Expect:        func(file api.Pipeline) { s.expectedPipeline = &file },
 		Started:       started,
 		StatusChanged: func() <-chan struct{} { return running.StatusChanged() },
@@ -100,7 +102,17 @@ func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient
 		return err
 	}
 	prepared.RunOnCopy = func(ctx context.Context, folder string) error { return runOnCopy(ctx, s, folder) }
-	return prepared, nil
+	if !client.IsStoreURL(prepared.DataDir) {
+		return prepared, nil
+	}
+
+	state, err := newRemoteState(s, command.ErrOrStderr())
+	if err != nil {
+		return prepared, err
+	}
+	state.holder.Name, state.holder.Address = describeProcess(command.CommandPath()), prepared.RESTAddress
+	state.isStandby, state.mayCreate = listens, slices.Contains([]string{"sync", "plan", "apply", "preview"}, command.Name())
+	return prepared, state.prepare(&prepared)
 }
 
 // addProvider configures a provider of secrets, unless there is one of that name.

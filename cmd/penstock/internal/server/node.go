@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
@@ -88,6 +89,9 @@ func newNode(s *Settings, p parts) (*node, error) {
 // runNode starts the parts of a node, and waits until ctx ends or one of them fails. Then it stops them: first the REST
 // interface, then the worker, then the broker.
 func runNode(ctx context.Context, s *Settings, p parts) (err error) {
+	if err := client.RefuseStoreURL(s.values["data-dir"]); err != nil {
+		return err
+	}
 	resolved, err := s.resolveReferences()
 	if err != nil {
 		return err
@@ -159,6 +163,9 @@ func (n *node) startBroker(ctx context.Context) error {
 	cfg, err := n.brokerConfig()
 	if err != nil {
 		return err
+	}
+	if state := n.settings.remoteState; state != nil {
+		cfg.Lease = state.lease
 	}
 	keys := newAccessKeys(n.settings)
 	cfg.OpenAccessKey, n.restConfig.SealAccessKey = keys.open, keys.seal
@@ -323,6 +330,9 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		options.BackupDirs = kafka.SplitList(properties["broker.backup.dirs"])
 		if folder := broker.TierFolder(properties["broker."+broker.TierURL]); folder != "" {
 			options.BackupDirs = append(options.BackupDirs, folder) // connectors must not reach it either
+		}
+		if state := n.settings.remoteState; state != nil {
+			options.RemoteState = state.forWorker(n.broker)
 		}
 		n.remindOfKey()
 		options.NewGroupConverters = newGroupConverters()

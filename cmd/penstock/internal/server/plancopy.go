@@ -22,7 +22,11 @@ func runOnCopy(ctx context.Context, s *Settings, folder string) error {
 	if err := copyDataDir(ctx, disk.OS{}, original, folder); err != nil {
 		return fmt.Errorf("copying the data directory %s: %w. A plan needs no copy while the pipeline runs", original, err)
 	}
+	return runWithoutEffects(ctx, s, folder)
+}
 
+// runWithoutEffects runs such a server in a folder that has the copy.
+func runWithoutEffects(ctx context.Context, s *Settings, folder string) error {
 	s.values["data-dir"], s.formerDataDir, s.onlyPlans = folder, "", true
 	maps.DeleteFunc(s.values, func(key, _ string) bool {
 		return key == "audit.dir" || strings.HasPrefix(key, "alerts.") || strings.HasPrefix(key, "broker.tier.")

@@ -40,6 +40,8 @@ type Settings struct {
 	expectedPipeline                       *api.Pipeline                        // see worker.Options
 	isForOnePipeline                       bool
 	onlyPlans                              bool // see runOnCopy
+
+	remoteState *remoteState // nil: the data directory is a folder that lasts
 }
 
 const (

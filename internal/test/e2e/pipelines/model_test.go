@@ -44,7 +44,8 @@ type model struct {
 	counter int
 	story   []string
 
-	rows int // that a new table gets besides a few random ones, so that its load has several ranges
+	rows   int    // that a new table gets besides a few random ones, so that its load has several ranges
+	spared string // a table that gets no random statement
 }
 
 func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
@@ -159,7 +160,7 @@ func (m *model) insert(t sourceTable) {
 }
 
 func (m *model) step() {
-	tables := slices.DeleteFunc(m.db.tables(), func(t sourceTable) bool { return strings.HasPrefix(t.name, bankPrefix) })
+	tables := slices.DeleteFunc(m.db.tables(), func(t sourceTable) bool { return strings.HasPrefix(t.name, bankPrefix) || t.name == m.spared })
 	t := pick(m, tables...)
 	c, some := pick(m, t.columns...), fmt.Sprintf("%s %s %s", t.columns[0].name, pick(m, "=", "<", ">"), m.value(t.columns[0].dataType))
 

@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ type pipeline struct {
 	targets []*target
 
 	variables []string // are added to the environment
+	stateURL  string   // "": the data directory is in the folder
 
 	running *exec.Cmd
 	output  *output
@@ -108,7 +110,7 @@ func (p *pipeline) useFile(db *database, text string) {
 }
 
 func (p *pipeline) command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, p.program, append(args, "--data-dir", filepath.Join(p.folder, "state"))...)
+	cmd := exec.CommandContext(ctx, p.program, append(args, "--data-dir", cmp.Or(p.stateURL, filepath.Join(p.folder, "state")))...)
 	cmd.Env = append(os.Environ(), "PENSTOCK_PLUGIN_PATH="+filepath.Join(p.folder, "plugins"), "XDG_CACHE_HOME="+p.folder)
 	cmd.Env = append(cmd.Env, p.variables...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -326,6 +327,9 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	if err := e.addModels(ctx, before, after); err != nil {
 		return before, err
 	}
+	if err := e.checkRemoteState(after); err != nil {
+		return before, err
+	}
 
 	after.Connectors = e.withLoads(after)
 	after.Retired = slices.DeleteFunc(slices.Concat(before.Retired, connectorsOf(before)), func(connector string) bool {
@@ -345,7 +349,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	in.Namespace = pipeline.NamespaceOf(file, before.Connectors)
 	in.Claims = pipeline.Claims(before.File, file, before.Connectors, time.Now())
 	if before.ID == "" {
-		in.ID, in.Secret = pipeline.NewID(), pipeline.NewSecret()
+		in.ID, in.Secret = pipeline.NewID(), e.newSecretFor(file)
 		return in, nil
 	}
 
@@ -363,7 +367,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	if err != nil {
 		return in, errs.Errorf(errs.Failed, "opening the secret of pipeline %s: %v", file.Name, err)
 	}
-	in.Secret = plain[tablestream.SecretKey]
+	in.Secret = cmp.Or(plain[tablestream.SecretKey], e.newSecretFor(file))
 	return in, nil
 }
 

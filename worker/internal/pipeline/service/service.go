@@ -111,6 +111,8 @@ type Config struct {
 
 	OnlyPlans bool   // see worker.Options
 	DataDir   string // may be empty
+
+	HasRemoteState bool // see worker.RemoteState
 }
 
 // environment is what all parts of a service share.
@@ -135,6 +137,7 @@ type environment struct {
 	hasBundledBroker bool
 	backlogLimits    pipeline.Limits
 	onlyPlans        bool
+	hasRemoteState   bool
 }
 
 // Service has the exported methods of its parts, which are safe for concurrent use. Only PipelineCollector may be called before
@@ -174,6 +177,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		hasBundledBroker: cfg.Info.BundledBroker != "",
 		backlogLimits:    cfg.Backlog,
 		onlyPlans:        cfg.OnlyPlans,
+		hasRemoteState:   cfg.HasRemoteState,
 	}
 	if cfg.Clients != nil {
 		env.watcher = cfg.Clients.Watcher()
