@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -216,4 +217,36 @@ func appendJSONNumber(dst []byte, text string) []byte {
 		return append(dst, '0')
 	}
 	return table.AppendFloat(dst, f, 64)
+}
+
+// hasRoundedNumber reports whether the canonical text of a JSON document stands for another number than the document has.
+func hasRoundedNumber(text []byte) bool {
+	const exactDigits = 15
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+		case '0' <= c && c <= '9':
+			start := i
+			for i < len(text) && strings.IndexByte("0123456789.eE+-", text[i]) >= 0 {
+				i++
+			}
+			if number := text[start:i]; len(number) > exactDigits && !bytes.Equal(digitsOf(number), digitsOf(appendJSONNumber(nil, string(number)))) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// digitsOf returns the significant digits of a number without a sign.
+func digitsOf(number []byte) []byte {
+	if exponent := bytes.IndexAny(number, "eE"); exponent >= 0 {
+		number = number[:exponent]
+	}
+	return bytes.Trim(bytes.ReplaceAll(number, []byte("."), nil), "0")
 }

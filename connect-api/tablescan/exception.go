@@ -14,5 +14,5 @@ type Exception struct {
 	Kind   ExceptionKind `json:"kind"`
 	Column string        `json:"column"`
 	Reason string        `json:"reason"`          // has no value of any row
-	Count  int64         `json:"count,omitempty"` // of the values that were replaced
+	Count  int64         `json:"count,omitempty"` // of the values that were replaced, or that lack a part; 0: all
 }

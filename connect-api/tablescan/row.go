@@ -144,6 +144,7 @@ type Encoder struct {
 	normalizers []Normalizer  // nil for a column that is not converted
 
 	replaced []Exception // for each column
+	rounded  []int64     // for each column, the values of JSON whose texts lack digits
 
 	limits   []table.Limits
 	hasForms []bool // for each column; nil if none has any
@@ -166,7 +167,7 @@ func NewEncoder(d *tablestream.Definition, limits []table.Limits) (*Encoder, err
 		return nil, fmt.Errorf("table %s has %d columns, and the request has limits for %d", d.Name, len(d.Columns), len(limits))
 	}
 
-	e := &Encoder{definition: d, replaced: make([]Exception, len(d.Columns))}
+	e := &Encoder{definition: d, replaced: make([]Exception, len(d.Columns)), rounded: make([]int64, len(d.Columns))}
 	e.useForms(limits)
 	for i, c := range d.Columns {
 		fitter, err := limits[i].NewFitter(d.Name.String(), c.Name, table.TypeOf(c.Schema.Schema), false)
@@ -237,6 +238,10 @@ func (e *Encoder) Exceptions() (exceptions []Exception) {
 		if e.replaced[i].Count > 0 {
 			exceptions = append(exceptions, e.replaced[i])
 		}
+		if count := e.rounded[i]; count > 0 {
+			const reason = "its JSON has numbers that are compared with only the digits of a 64-bit float"
+			exceptions = append(exceptions, Exception{Kind: LeftOut, Column: e.definition.Columns[i].Name, Reason: reason, Count: count})
+		}
 		if t.Kind == table.Geometry && e.limits[i].Forms == "" {
 			const reason = "its geometries are compared without their SRID"
 			exceptions = append(exceptions, Exception{Kind: LeftOut, Column: e.definition.Columns[i].Name, Reason: reason})
@@ -264,7 +269,11 @@ func (e *Encoder) readFitted() (*Row, error) {
 		case t.Kind == table.Float64 && t.Schema.Type() == connectapi.TypeFloat64:
 			e.row.Add(AppendFloat(e.row.data, t, in.Float64()))
 		default:
-			e.row.Add(AppendValue(e.row.data, t, presentValue(&in, t.Schema)))
+			v := presentValue(&in, t.Schema)
+			if t.Kind == table.JSON && hasRoundedNumber(v.Encoded()) {
+				e.rounded[i]++
+			}
+			e.row.Add(AppendValue(e.row.data, t, v))
 		}
 	}
 

@@ -68,6 +68,9 @@ type Header struct {
 	// Millis is when the source's database committed the record's first change, or when it was read, since 1970.
 	Millis int64 `json:"millis,omitempty"`
 
+	// SpanMillis is how much later than the first change the last one was committed. It may be negative.
+	SpanMillis int64 `json:"span_ms,omitempty"`
+
 	Barrier int64  `json:"barrier,omitempty"`  // of Describe or Drop: the number of a [Signal]
 	Reason  string `json:"reason,omitempty"`   // of Invalid or LoadBegin, for users
 	MovedTo string `json:"moved_to,omitempty"` // of Drop: the topic of the name that the table has now, if it is replicated

@@ -73,6 +73,9 @@ func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) e
 	if isAdopted { // it keeps the values that its former owner has written
 		next.Fidelity = t.table.formerFidelity
 	}
+	if isAdopted && next.Cause == tablestream.FirstLoadReason {
+		next.Cause = "the table was adopted"
+	}
 
 	// A write can't store the first state of a table. Alter can, and changes no column here.
 	if isPrepared {

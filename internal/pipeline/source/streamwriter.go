@@ -256,6 +256,9 @@ func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestrea
 	}
 	p := w.pendingFor(s, tablestream.Changes, room)
 	p.header.Generation = generation
+	if w.isInTransaction {
+		p.header.SpanMillis = w.millis - p.header.Millis
+	}
 	if earlier := len(p.header.Details); d != nil {
 		d.Position = c.Position
 		p.header.Details = p.header.Details.Append(d)

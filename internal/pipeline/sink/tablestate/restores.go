@@ -20,7 +20,8 @@ type Trace struct {
 
 	// LastChange is the checksum of the last change or truncation that the table has taken, including its position. A load, an
 	// Invalid or a Drop moves the table's Position and leaves the checksum, so no record matches until the next change.
-	LastChange uint32 `json:"last_change,omitempty"`
+	LastChange       uint32 `json:"last_change,omitempty"`
+	LastChangeMillis int64  `json:"last_change_ms,omitempty"` // when it was committed
 
 	// AlteredAt is at or after the position of the table's last schema change. A schema change does not move the table's Position.
 	AlteredAt tablestream.Position `json:"altered_at,omitzero"`
@@ -101,14 +102,21 @@ func checksumOfFills(d *tablestream.Definition) (sum uint32) {
 
 // NoteLastChange is called when the table has taken a record of changes, of which c is the last.
 func (s *State) NoteLastChange(r *tablestream.Record, c *tablestream.Change) {
-	s.LastChange = checksumOf(r.Run, c)
+	s.LastChange, s.LastChangeMillis = checksumOf(r.Run, c), r.Millis+r.SpanMillis
 }
 
 // NoteTruncation is like NoteLastChange for a record of the kind Truncate.
-func (s *State) NoteTruncation(r *tablestream.Record) { s.LastChange = checksumOfTruncation(r) }
+func (s *State) NoteTruncation(r *tablestream.Record) {
+	s.LastChange, s.LastChangeMillis = checksumOfTruncation(r), r.Millis
+}
 
 // isLastChangeIn reports whether a record repeats the table's last change: the same row, at the same place of the same log.
+// A restored database may make the same change at the same place again, but only later.
 func (s *State) isLastChangeIn(r *tablestream.Record) bool {
+	if r.Millis+min(r.SpanMillis, 0) > s.LastChangeMillis {
+		return false
+	}
+
 	switch r.Kind {
 	case tablestream.Truncate:
 		return r.Position == s.Position && checksumOfTruncation(r) == s.LastChange

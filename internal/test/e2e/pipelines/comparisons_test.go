@@ -525,3 +525,21 @@ func TestManySmallTablesAreComparedUnderWrites(t *testing.T) {
 		t.Errorf("sync --once has exited with %d, and has compared only %v", code, slices.Sorted(maps.Keys(compared)))
 	}
 }
+
+func TestAChangeInTheLastDigitOfALongJSONNumberIsNotLost(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE docs (id INT PRIMARY KEY, body JSONB)",
+		`INSERT INTO docs SELECT seq, '{"i": 12345678901234567890123}' FROM `+db.series(100))
+	p := newPipeline(db, iceberg)
+	p.once()
+
+	db.exec(`UPDATE docs SET body = '{"i": 12345678901234567890124}' WHERE id = 7`)
+	db.loseLog()
+	p.once()
+
+	_, rows := p.targets[0].read(db.tables()[0])
+	if i := slices.IndexFunc(rows, func(r row) bool { return r["id"] == "7" }); !strings.Contains(rows[i]["body"], "124") {
+		t.Errorf("the lake has %v", rows[i])
+	}
+}

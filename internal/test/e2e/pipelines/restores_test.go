@@ -225,7 +225,7 @@ func TestARestoreTogetherWithTheSourceSkipsNoChange(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	server := startOwnMariaDB(t, 1)
 	r := newRestorable(newDatabaseAt(t, mariaDB, server.Port, newName()))
-	r.db.exec("UPDATE quiet SET pin = 'kept'")
+	r.db.exec("UPDATE quiet SET pin = 'kept'", "CREATE TABLE jobs (id INT PRIMARY KEY, v INT)", "INSERT INTO jobs VALUES (1, 0), (2, 0), (3, 0)")
 	r.addWholeTransactions()
 	copyServer := func(from, to string) {
 		server.Stop()
@@ -236,12 +236,14 @@ func TestARestoreTogetherWithTheSourceSkipsNoChange(t *testing.T) {
 	}
 	r.copyFolder("state", "backup")
 	copyServer("data", "snapshot")
+	r.db.exec("SET TIMESTAMP = 1700000000; UPDATE jobs SET v = 1 WHERE id = 1; UPDATE jobs SET v = 9 WHERE id = 3; SET TIMESTAMP = DEFAULT")
 	r.update(2)
 	r.db.exec("ALTER TABLE quiet DROP pin")
 	r.once()
 
 	r.copyFolder("backup", "state")
 	copyServer("snapshot", "data")
+	r.db.exec("UPDATE jobs SET v = 1 WHERE id = 2; UPDATE jobs SET v = 9 WHERE id = 3") // the same last change, at the same place
 	r.update(3)
 	r.catchUp()
 

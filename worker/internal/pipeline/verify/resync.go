@@ -251,6 +251,12 @@ func (r *resyncing) runRounds(ctx context.Context, each func(context.Context, *s
 
 		end := time.Now().Add(cmp.Or(r.options.roundTime, usualRoundTime))
 		err := r.scan.runWhile(ctx, func() bool { return time.Now().Before(end) }, func(scanned *scannedRange) error {
+			for _, e := range scanned.exceptions {
+				if e.Kind == tablescan.LeftOut && e.Count > 0 {
+					return giveUp(fmt.Sprintf("a change of column %s could go unnoticed: %s", e.Column, e.Reason))
+				}
+			}
+
 			differing, err := r.countUnsettled(ctx, scanned)
 			if err != nil {
 				return err
