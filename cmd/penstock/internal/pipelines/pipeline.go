@@ -224,6 +224,9 @@ func (s *session) showPipelines(ctx context.Context, args []string, limit int) (
 	if err != nil {
 		return nil, err
 	}
+	if s.OwnServer != nil && s.OwnServer.IsCopy && len(status.Tables) == 0 {
+		s.Notef("Only a running pipeline reports its tables. To let this one catch up: penstock pipeline wait %s", status.Name)
+	}
 	if s.Format == client.NameFormat {
 		return []api.PipelineStatus{status}, s.Print(status, namesTable(status))
 	}

@@ -210,7 +210,7 @@ func describeException(e api.Exception) string {
 	switch column, reason := client.OneLine(e.Column), client.OneLine(e.Reason); {
 	case e.Kind == api.ExceptionLeftOut:
 		return fmt.Sprintf("* column %s: %s", column, reason)
-	case e.Count > 0 && e.Kind == api.ExceptionReplaced:
+	case e.Count > 0:
 		return fmt.Sprintf("* column %s: values were replaced in %d of the rows: %s", column, e.Count, reason)
 	default:
 		return "* values were replaced: " + reason

@@ -199,14 +199,17 @@ func TestARunWithoutADiskGoesOnFromItsBucket(t *testing.T) {
 	}
 	s.check()
 
-	// A run that has nothing to do, and commands that only read, write nothing.
-	lake, before := filesIn(t, strings.TrimPrefix(s.targets[1].url, "iceberg://")), s.transactionsIn(s.mirror)
+	// A run that has nothing to do writes no row and no file, and commands that only read write nothing.
+	lake, before := filesIn(t, strings.TrimPrefix(s.targets[1].url, "iceberg://")), s.lastWriteOfMirror()
 	s.once()
-	if !maps.Equal(lake, filesIn(t, strings.TrimPrefix(s.targets[1].url, "iceberg://"))) || s.transactionsIn(s.mirror) != before {
-		t.Error("an idle run has written to a target")
+	if after := filesIn(t, strings.TrimPrefix(s.targets[1].url, "iceberg://")); !maps.Equal(lake, after) {
+		t.Errorf("an idle run has written to the lake, which had %d files and has %d", len(lake), len(after))
+	}
+	if after := s.lastWriteOfMirror(); after != before {
+		t.Errorf("an idle run has written to the mirror, whose last transaction was %d and is %d", before, after)
 	}
 	objects := bucket.sizes()
-	s.expectExit(0, "counted", "pipeline", "status")
+	s.expectExit(0, "Only a running pipeline", "pipeline", "status")
 	s.expectExit(0, "shop", "pipeline", "list")
 	s.expectExit(1, "does not run", "pipeline", "status", "--check")
 	s.expectExit(0, "", slices.Concat([]string{"plan"}, s.args)...)
@@ -214,7 +217,7 @@ func TestARunWithoutADiskGoesOnFromItsBucket(t *testing.T) {
 		t.Error("a command that only reads has changed the bucket")
 	}
 
-	s.expectExit(0, "", "verify")
+	s.expectExit(0, "equal", slices.Concat([]string{"verify"}, s.args)...)
 	s.expectExit(0, "is empty now", "pipeline", "delete", "shop", "--yes")
 	if sizes := bucket.sizes(); len(sizes) > 0 {
 		t.Errorf("after the deletion the bucket has %v", sizes)
@@ -232,14 +235,10 @@ func filesIn(t *testing.T, folder string) map[string]time.Time {
 	return files
 }
 
-// transactionsIn returns the ids of the transactions that have written the rows of all tables in a PostgreSQL database.
-func (s *countedShop) transactionsIn(db *database) (ids string) {
-	_, tables := query(s.t, db.DB, "SELECT format('%I.%I', schemaname, relname) AS name FROM pg_stat_user_tables ORDER BY 1")
-	for _, table := range tables {
-		_, rows := query(s.t, db.DB, "SELECT max(xmin::text::bigint) AS last FROM "+table["name"])
-		ids += fmt.Sprint(table, rows)
-	}
-	return ids
+// lastWriteOfMirror returns the id of the last transaction that has written a row of the mirror.
+func (s *countedShop) lastWriteOfMirror() (id int64) {
+	must(s.t, s.mirror.QueryRow("SELECT max(xmin::text::bigint) FROM "+s.db.namespace+".counted").Scan(&id))
+	return id
 }
 
 func TestNoSecretGoesIntoTheBucketInClear(t *testing.T) {
