@@ -40,6 +40,8 @@ type pipeline struct {
 	resumes    *tablestream.Resumption // for the next record
 	restoredAt int64                   // the offset at which each topic begins its second history; 0 if it has none
 
+	commitTimes map[uint64]int64 // by position
+
 	mu     sync.Mutex
 	status connectapi.StatusReport
 }
@@ -105,12 +107,26 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	must(p.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()
+	if h.Kind == tablestream.Changes {
+		h.Millis = p.commitMillis()
+	}
 	h.Run, h.Resumes, p.resumes = p.sourceRun, p.resumes, nil
 	if c := p.nextCommit; c != nil {
 		topic, h.Commit, c.Position = tablestream.TopicOf("p", d.Name), c.Number, h.Position
 		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position, LosesChanges: h.LosesChanges()})
 	}
 	p.topics[topic] = append(p.topics[topic], (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil))
+}
+
+// commitMillis returns the time of the log's present position, which stays when the log is read again.
+func (p *pipeline) commitMillis() int64 {
+	if p.commitTimes == nil {
+		p.commitTimes = map[uint64]int64{}
+	}
+	if p.commitTimes[p.position] == 0 {
+		p.commitTimes[p.position] = time.Now().UnixMilli()
+	}
+	return p.commitTimes[p.position]
 }
 
 func (p *pipeline) insert(topic string, id int64) {

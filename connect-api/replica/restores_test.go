@@ -44,6 +44,10 @@ func TestAfterARestoreATableSkipsOnlyWhatItProvablyHas(t *testing.T) {
 		"the same log":    {[]int64{3, 4}, func(p *pipeline) { p.insertAll(3, 4, 5) }, "r1 c2 c3 c4 c5 c9"},
 		"other rows":      {[]int64{3, 4}, func(p *pipeline) { p.insertAll(5, 6, 7) }, "r1 c2 c3 c4 c7 c9 t* r8"},
 		"a shorter log":   {[]int64{3, 4, 5}, func(*pipeline) {}, "r1 c2 c3 c4 c5 c9 t* r8"},
+		"the same last row, committed later": {[]int64{3, 4}, func(p *pipeline) {
+			p.commitTimes = nil
+			p.insertAll(5, 4)
+		}, "r1 c2 c3 c4 c9 t* r8"},
 		"another log": {[]int64{3}, func(p *pipeline) {
 			p.sourceRun.Log = "other"
 			p.insertAll(3)

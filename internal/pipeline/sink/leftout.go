@@ -60,6 +60,10 @@ func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batc
 		if len(refusal.Rows) == 0 {
 			return holdChanges(err)
 		}
+		if next.IsFeeding() && t.feed != nil && t.feed.projection != nil {
+			// Those values are meant for the new table, such as hashes in the place of numbers. So the older versions stay.
+			return t.write(ctx, t.state, nil)
+		}
 		*rows = rows.With(leftOutRowsOf(t.encoder, refusal))
 		if rows.AreTooMany() {
 			return tooManyError{*rows}

@@ -118,6 +118,10 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 	if s.failures = s.followFailures(f); s.config != f.Config { // the edit may have removed an obstacle
 		s.config, s.tables = f.Config, maps.Clone(s.tables)
 		maps.DeleteFunc(s.tables, func(_ Key, t tableState) bool { return t.hasFailed })
+		for key, t := range s.tables { // the load for an edit is no repeat of the one before
+			t.loadDelay, t.nextLoad = 0, time.Time{}
+			s.tables[key] = t
+		}
 	}
 
 	p := plan{now: now, loads: map[string][]string{}, reasons: map[string]string{}, next: map[Key]tableState{}}

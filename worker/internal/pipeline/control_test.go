@@ -249,6 +249,18 @@ func TestLoadsThatDoNotHelpBackOffAndFailTheirTable(t *testing.T) {
 	}
 }
 
+func TestALoadAfterAnEditIsNotDelayed(t *testing.T) {
+	w, key := newWorld(t, "a", "b"), Key{"all", topicOf("a")}
+	w.isBroken[key] = true
+	w.run(10 * time.Second)
+	before := len(w.loads[key])
+
+	w.flow.Config = "edited"
+	if w.run(time.Second); len(w.loads[key]) == before {
+		t.Errorf("after %d loads, the next one has waited", before)
+	}
+}
+
 func TestOneSignalLoadsAllTablesOfTheSameTargets(t *testing.T) {
 	w := newWorld(t, "a1", "a2", "b1", "b2")
 	for _, key := range w.keys() {

@@ -431,6 +431,32 @@ func refuseDocumentsAndTakeBack(t *testing.T, index *gatedSearch) {
 	}
 }
 
+func TestTheLiveIndexKeepsADocumentWhoseNewMaskItRefuses(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, index := newDatabase(t, mariaDB), newGatedSearch(t, elasticsearch, testenv.SharedElasticsearch(t))
+	db.exec("CREATE TABLE orders (id INT PRIMARY KEY, zip VARCHAR(20), v INT)",
+		"INSERT INTO orders SELECT seq, '10115', 0 FROM "+db.series(100), "UPDATE orders SET zip = NULL WHERE id = 2")
+	p := newPipelineOf(t, db.url, mySQL, index.target)
+	p.useFile(db, p.fileWith("tables: [{match: orders, "+strictZip+"}]"))
+	p.start()
+	p.awaitStreaming()
+
+	index.holdAfter(0)
+	p.useFile(db, p.fileWith("tables: [{match: orders, mask: {zip: hash}}]"))
+	p.expect(0, slices.Concat([]string{"pipeline", "apply"}, p.args))
+	index.awaitStaging("orders")
+	db.exec("UPDATE orders SET v = 7 WHERE id = 1")
+	db.exec("UPDATE orders SET v = 7 WHERE id = 2")
+	index.awaitDocument("orders", 2, `"v":7`)
+	db.exec("UPDATE orders SET v = 8 WHERE id = 2") // it is written after all steps of the batch before
+	index.awaitDocument("orders", 2, `"v":8`)
+	index.awaitDocument("orders", 1, `"v":0`)
+
+	index.release()
+	p.awaitAll()
+	index.awaitDocument("orders", 1, `"v":7`)
+}
+
 func TestAFirstIndexGetsItsShardsByTheEstimateOfTheSource(t *testing.T) {
 	tier.In(t, tier.Full)
 	for _, kind := range []string{postgres, mySQL} {
