@@ -61,7 +61,7 @@ func (s *Set) readGroups(ctx context.Context, log Log, d *Document) error {
 func (d *Document) stopGroupRead() {
 	if d.groupRead != nil {
 		d.groupRead.cancel()
-		<-d.groupRead.done
+		<-d.groupRead.done //nolint:errcheck // its groups are read again
 		d.endGroupRead()
 	}
 }

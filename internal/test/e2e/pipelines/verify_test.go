@@ -295,11 +295,13 @@ func TestVerifyEndsWhenItsTableResyncsOrTheSourceGoesAway(t *testing.T) {
 	must(t, reader.Rollback())
 	s.catchUp()
 
+	// A verification goes on for as long as one of its readers has a connection.
 	started = s.startVerification(slowly)
 	const others = " FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
-	testenv.Eventually(t, patience, "the source is being read", func() bool {
-		_, rows := query(t, db.DB, "SELECT pg_terminate_backend(pid)"+others+` AND query LIKE '%FROM ONLY "public"."t"%ORDER BY "id"'`)
-		return len(rows) > 0
+	testenv.Eventually(t, patience, "the last reader has lost its connection", func() bool {
+		query(t, db.DB, "SELECT pg_terminate_backend(pid)"+others+` AND query LIKE '%FROM ONLY "public"."t"%ORDER BY "id"'`)
+		report, err := s.Client().Verification(t.Context(), s.file.Name, started.ID)
+		return err == nil && report.State != api.VerificationRunning
 	})
 	report := s.awaitVerification(s.Client(), started)
 	expectSummary(t, report, "t", "copy", "unreachable")
