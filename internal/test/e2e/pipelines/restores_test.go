@@ -226,6 +226,7 @@ func TestARestoreTogetherWithTheSourceSkipsNoChange(t *testing.T) {
 	server := startOwnMariaDB(t, 1)
 	r := newRestorable(newDatabaseAt(t, mariaDB, server.Port, newName()))
 	r.db.exec("UPDATE quiet SET pin = 'kept'", "CREATE TABLE jobs (id INT PRIMARY KEY, v INT)", "INSERT INTO jobs VALUES (1, 0), (2, 0), (3, 0)")
+	r.editFile("  - {match: t}", "  - {match: t}\n  - {match: jobs}")
 	r.addWholeTransactions()
 	copyServer := func(from, to string) {
 		server.Stop()

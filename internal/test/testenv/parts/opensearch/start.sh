@@ -34,6 +34,7 @@ cp -r "$SERVER/config" "$DIR/config"
 sed -i '/-Xlog:gc/d; /HeapDump/d; /ErrorFile/d' "$DIR/config/jvm.options"
 cat > "$DIR/config/opensearch.yml" << END
 discovery.type: single-node
+node.attr.zone: a
 http.host: 127.0.0.1
 http.port: $PORT
 transport.host: 127.0.0.1
