@@ -222,20 +222,28 @@ func appendJSONNumber(dst []byte, text string) []byte {
 // hasRoundedNumber reports whether the canonical text of a JSON document stands for another number than the document has.
 func hasRoundedNumber(text []byte) bool {
 	const exactDigits = 15
+
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
-		case c == '"':
+		case c == '"': // digits in a string are no number
 			for i++; i < len(text) && text[i] != '"'; i++ {
 				if text[i] == '\\' {
 					i++
 				}
 			}
+
 		case '0' <= c && c <= '9':
 			start := i
 			for i < len(text) && strings.IndexByte("0123456789.eE+-", text[i]) >= 0 {
 				i++
 			}
-			if number := text[start:i]; len(number) > exactDigits && !bytes.Equal(digitsOf(number), digitsOf(appendJSONNumber(nil, string(number)))) {
+			number := text[start:i]
+			if len(number) <= exactDigits {
+				continue
+			}
+
+			canonical := appendJSONNumber(nil, string(number))
+			if !bytes.Equal(digitsOf(number), digitsOf(canonical)) {
 				return true
 			}
 		}

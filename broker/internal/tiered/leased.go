@@ -23,7 +23,7 @@ func newUploadBudget() *rate.Limiter {
 	return rate.NewLimiter(rate.Every(hurriedInterval), hurriedBurst)
 }
 
-// Hurry says that somebody waits for the next upload. It never blocks.
+// Hurry starts the next upload early, because a reader waits for it. It never blocks.
 func (t *Tier) Hurry() { t.hurried.Set() }
 
 // awaitUploadTime returns when the next upload is due. The last one has begun at a time.

@@ -99,7 +99,8 @@ func (w *leaseWatch) judge(l *listing) (hasLapsed bool, err error) {
 	return hasLapsed, err
 }
 
-// note takes the renewals of a listing that has just returned. hasNew says that one has appeared since the listing before.
+// note records when each renewal of a fresh listing was first seen. It reports whether all renewals have lapsed, and whether a
+// renewal has appeared since the listing before.
 func (w *leaseWatch) note(renewals []string) (hasLapsed, hasNew bool) {
 	now, known := time.Now(), make(map[string]time.Time, len(renewals))
 	hasLapsed = true

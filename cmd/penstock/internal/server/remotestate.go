@@ -197,7 +197,7 @@ func unlessEnded(ctx context.Context, err error) error {
 	return err
 }
 
-// watch tells the user when the store is away, and when it is back. It returns an error if the server has to stop.
+// watch prints a note when uploads begin to fail, and when they work again. It returns an error if the server has to stop.
 func (r *remoteState) watch(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()

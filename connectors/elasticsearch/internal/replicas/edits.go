@@ -146,7 +146,7 @@ func changedSettings(from, to *replica.Table) object {
 	return changed
 }
 
-// alterInPlace gives an index the fields and the settings after a step. If the server refuses the step, the index stays as it was.
+// alterInPlace updates the settings and the mapping of an index. If the server refuses the step, the index stays as it was.
 func (t *Target) alterInPlace(ctx context.Context, s *replica.Step, index string) error {
 	if err := t.changeSettings(ctx, s.From, s.Table, index); err != nil {
 		return blameUser(s.Table, err)
@@ -161,7 +161,7 @@ func (t *Target) alterInPlace(ctx context.Context, s *replica.Step, index string
 	return err
 }
 
-// changeSettings takes an index from the user's settings of one table to those of another.
+// changeSettings updates those of the user's settings of an index that differ between two versions of its table.
 func (t *Target) changeSettings(ctx context.Context, from, to *replica.Table, index string) error {
 	changed := changedSettings(from, to)
 	if len(changed) == 0 {

@@ -123,7 +123,7 @@ func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present
 	return cluster.Index{Mappings: mappings, Settings: settings}, err
 }
 
-// sizeShards gives an index that would have one shard a shard for each 30 GB. Any other number is somebody's choice, and stays.
+// sizeShards sets the number of shards to one for each 30 GB, if it is 1. Any other number is somebody's choice, and stays.
 func sizeShards(settings map[string]any, bytes int64) {
 	const shardBytes, maxShards = 30_000_000_000, 1024 // the server allows no more
 

@@ -269,12 +269,17 @@ func TestNoSecretGoesIntoTheBucketInClear(t *testing.T) {
 	p.variables = append(p.variables, stateKey)
 	use(password, hashed)
 	p.once()
-	objects := bucket.sizes()
+	objects, hasUser := bucket.sizes(), false
 	for name := range objects {
 		content, _, err := objstore.ReadAll(t.Context(), bucket.client, name)
-		if must(t, err); bytes.Contains(content, []byte(password)) {
+		must(t, err)
+		if bytes.Contains(content, []byte(password)) {
 			t.Errorf("%s has the password", name)
 		}
+		hasUser = hasUser || bytes.Contains(content, []byte(user))
+	}
+	if !hasUser {
+		t.Error("no object shows the user's name, so this test would not see the password beside it either")
 	}
 
 	withKey := p.variables
