@@ -4,7 +4,7 @@
 //   - table.go opens a table on both sides, and waits for barriers.
 //   - cutter.go divides a table into ranges, and scan.go reads both sides of those with several readers.
 //   - readers.go lets a scan go on with the connections that it gets, and limiter.go limits its reads of the source.
-//   - digests.go finds the suspects: the keys whose rows have other hashes in the two scans of a range.
+//   - digests.go finds the suspects: the keys whose rows have other hashes in the two scans of a range. suspects.go sorts them.
 //   - recheck.go decides which suspects really differ.
 //   - verify.go turns that into a verdict, and repairs.
 //   - many.go verifies small tables concurrently.

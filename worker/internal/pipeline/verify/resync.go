@@ -294,12 +294,12 @@ func (r *resyncing) judgeRange(ctx context.Context, scanned *scannedRange, diffe
 func (r *resyncing) repairRange(ctx context.Context, scanned *scannedRange, differing unsettled) error {
 	// The extra rows go first, since a target may take one of their keys for that of a missing row, as when only the case differs.
 	if differing.extra > 0 {
-		if err := forBatches(scanned, suspect.isExtra, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
+		if err := scanned.forBatches(suspect.isExtra, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
 			return err
 		}
 	}
 	if differing.others > 0 {
-		if err := forBatches(scanned, suspect.isInSource, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
+		if err := scanned.forBatches(suspect.isInSource, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
 			return err
 		}
 	}
@@ -345,30 +345,6 @@ func (r *resyncing) reportRows(ctx context.Context, rows int64) (err error) {
 	return err
 }
 
-// forBatches calls each with those suspects that are wanted, in batches that fit into a request.
-func forBatches(scanned *scannedRange, isWanted func(suspect) bool, each func([]suspect) error) error {
-	var batch []suspect
-	err := findSuspects(scanned.source, scanned.target, func(s suspect) error {
-		if !isWanted(s) {
-			return nil
-		}
-		if batch = append(batch, s); len(batch) < tablescan.MaxValues {
-			return nil
-		}
-		defer func() { batch = nil }()
-		return each(batch)
-	})
-	if err != nil || len(batch) == 0 {
-		return err
-	}
-	return each(batch)
-}
-
-// isExtra reports whether only the scan of the target has found the key.
-func (s suspect) isExtra() bool { return s.sourceRows == 0 }
-
-func (s suspect) isInSource() bool { return !s.isExtra() }
-
 // unsettled counts the suspects of a range that no change has settled.
 type unsettled struct {
 	extra  int64 // rows that only the target has
@@ -378,7 +354,7 @@ type unsettled struct {
 func (u unsettled) all() int64 { return u.extra + u.others }
 
 func (r *resyncing) countUnsettled(ctx context.Context, scanned *scannedRange) (count unsettled, err error) {
-	err = forBatches(scanned, func(suspect) bool { return true }, func(suspects []suspect) error {
+	err = scanned.forBatches(anySuspect, func(suspects []suspect) error {
 		if slices.ContainsFunc(suspects, func(s suspect) bool { return s.targetRows > 1 }) { // a change would replace only one
 			return giveUp("it has several rows with the same key")
 		}
@@ -424,14 +400,18 @@ func keysOf(suspects []suspect) []tablescan.Tuple {
 // A database may compare a key in a way that makes a lookup miss its row. So if the source's scan has found a row and the lookup
 // does not, the row is not deleted. The source reads all its rows for such keys instead.
 func (r *resyncing) repair(ctx context.Context, suspects []suspect) error {
-	suspects, err := r.withoutSettled(ctx, suspects) // on a busy table, settled keys would fill the sample
-	if err != nil || len(suspects) == 0 {
-		return err
+	if room := r.batchSize() - len(r.sample); room > 0 {
+		left, err := r.withoutSettled(ctx, suspects) // on a busy table, settled keys would fill the sample
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		suspects = left
+		r.sample = append(r.sample, keysOf(left[:min(len(left), room)])...)
 	}
 
-	keys, wereFound := keysOf(suspects), suspects[0].isInSource()
-	r.sample = append(r.sample, keys[:min(len(keys), r.batchSize()-len(r.sample))]...)
-	if keys, err = r.sendRepair(ctx, comparisons.Keys{Keys: keys, Existing: wereFound}); err != nil || len(keys) == 0 {
+	wereFound := suspects[0].isInSource()
+	keys, err := r.sendRepair(ctx, comparisons.Keys{Keys: keysOf(suspects), Existing: wereFound})
+	if err != nil || len(keys) == 0 {
 		return err
 	}
 

@@ -28,6 +28,9 @@ type scannedRange struct {
 	keys           tablescan.Range
 	source, target *digests
 	exceptions     []tablescan.Exception
+
+	suspects       []suspect // sorted by key; see suspects.go
+	hasAllSuspects bool
 }
 
 func newScannedRange(keys tablescan.Range) *scannedRange {

@@ -186,7 +186,7 @@ func (f *findings) compare(ctx context.Context, rowsPerSecond int) error {
 		defer func() { suspects = nil }()
 		return f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
 	}
-	err = f.scan(ctx, rowsPerSecond, func(r *scannedRange) error { return findSuspects(r.source, r.target, collect) })
+	err = f.scan(ctx, rowsPerSecond, func(r *scannedRange) error { return r.forSuspects(collect) })
 	if err == nil {
 		err = f.recheckSuspects(ctx, suspects, sinceScan.Source, f.add)
 	}
