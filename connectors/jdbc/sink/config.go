@@ -6,8 +6,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget"
 )
 
 // Config is the configuration of the connector. The keys are those of Confluent's, unless their text says otherwise.
@@ -66,8 +66,8 @@ type Config struct {
 // replicaConfig is embedded beside another type with the name Config.
 type replicaConfig = replica.Config
 
-func (c Config) forReplicas() replicas.Config {
-	return replicas.Config{
+func (c Config) forReplicas() sqltarget.Config {
+	return sqltarget.Config{
 		Connection:  c.Config,
 		Replica:     c.replicaConfig,
 		Consistency: c.Consistency,

@@ -6,7 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget"
 )
 
 // The class names of the Java connectors. Some defaults depend on which of them a configuration has.
@@ -32,7 +32,7 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 	Open:     open,
 	Validate: validate,
 	OpenScanner: func(_ context.Context, cfg Config) (connectapi.Scanner, error) {
-		return replicas.OpenSession(cfg.forReplicas())
+		return sqltarget.OpenSession(cfg.forReplicas())
 	},
 }}
 

@@ -11,7 +11,7 @@
 //  4. The batch is written in one transaction (write.go). If the database refuses a row, the transaction is made again, and
 //     the changes are halved until that row is alone. With exactly_once the transaction also moves the offsets.
 //
-// With replica.enabled, the connector is the target of a pipeline, and leaves all work to ../internal/replicas. Otherwise it
+// With replica.enabled, the connector is the target of a pipeline, and leaves all work to ../internal/sqltarget. Otherwise it
 // uses these packages under internal and ../internal:
 //
 //	naming      the names of tables and columns

@@ -12,8 +12,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/shards"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/watch"
@@ -69,7 +69,7 @@ type task struct {
 // open starts a task. It does not connect, so that a database that is away is waited for like at any other time.
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
 	if cfg.IsEnabled {
-		target, err := replicas.New(cfg.forReplicas())
+		target, err := sqltarget.New(cfg.forReplicas())
 		if err != nil {
 			return nil, err
 		}

@@ -8,8 +8,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/replicas"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/naming"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
@@ -29,7 +29,7 @@ func validate(ctx context.Context, cfg Config) error {
 	defer cancel()
 
 	if cfg.IsEnabled {
-		return replicas.Validate(ctx, cfg.forReplicas())
+		return sqltarget.Validate(ctx, cfg.forReplicas())
 	}
 
 	s, settingsErr := newSettings(cfg)

@@ -1,0 +1,203 @@
+package sqltarget
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"regexp"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+)
+
+// A file does not declare types, so a table that a copy from files replaces keeps its own where the new values fit. That is
+// only known when all rows are staged. The values of each column with another type are then checked as for a prepared table,
+// and the staging table gets the old types. The swap finds nothing to change in those columns.
+
+// keptType is a column of a staging table that may get the type which its table has.
+type keptType struct {
+	index   int // in the table's Columns
+	was, is *cells.Column
+}
+
+// keepTypes alters the staging table, and updates its descriptions.
+func (k *constraintKeeper) keepTypes(ctx context.Context) error {
+	if k.Existing != pollspec.KeepTypes {
+		return nil
+	}
+
+	kept, err := k.fittingTypes(ctx, k.otherTypes())
+	if err != nil || len(kept) == 0 {
+		return err
+	}
+
+	// The server refuses what the check knows nothing about, such as a wrong label of an enum.
+	isRefused, err := k.retype(ctx, kept)
+	for i := 0; isRefused && err == nil && i < len(kept); i++ {
+		_, err = k.retype(ctx, kept[i:i+1])
+	}
+	if err == nil {
+		k.staged, err = k.Describe(ctx, k.tx, k.NameOf(k.table))
+	}
+	return err
+}
+
+// otherTypes returns the columns whose old types differ, and are meant for their kind of values.
+func (k *constraintKeeper) otherTypes() (others []keptType) {
+	d := k.DB.Dialect
+	for i, c := range k.table.Columns {
+		old, is := k.present.Description.Column(c.Name), k.staged.Columns[c.Name]
+		if c.Role != "" || isConverted(c) || old == nil || is == nil || strings.EqualFold(old.Declaration, is.Declaration) {
+			continue
+		}
+
+		was := cells.NewColumn(d, *old)
+		was.IsPrepared, was.HasRawCells, was.MoneyScale = true, true, k.present.Columns[old.Name].MoneyScale
+		isText := c.Type.Kind == table.String
+		isOfFloats := c.Type.Kind.IsNumber() && was.Kind == table.Float64
+		if isText && !was.IsBinary(d) && was.Kind != table.Bits || isOfFloats || kindOf(d, was) != pollspec.TextColumn && k.holds(was, c) {
+			others = append(others, keptType{i, was, is})
+		}
+	}
+	return others
+}
+
+// fittingTypes reads the staged rows, and returns those columns whose old types would change no value.
+func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptType) (fitting []keptType, _ error) {
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+
+	var selected []string
+	var encoders []*cells.Encoder
+	for _, c := range candidates {
+		selected = append(selected, k.asText(k.DB.Dialect.Quote(c.is.Name)))
+		encoders = append(encoders, cells.NewEncoder(k.DB, cells.NewField(c.is.Name, connectapi.StringSchema), c.was))
+	}
+
+	var cell []byte
+	err := eachText(ctx, k.tx, "SELECT "+strings.Join(selected, ", ")+" FROM "+k.Quoted(k.table), func(i int, text []byte) {
+		if encoders[i] == nil {
+			return
+		}
+		var misfit error
+		cell, misfit = encoders[i].Append(cell[:0], connectapi.NewValue(connectapi.StringSchema, text))
+		if misfit != nil || k.losesOffset(candidates[i].was, text) {
+			encoders[i] = nil
+		}
+	})
+
+	for i, c := range candidates {
+		if encoders[i] != nil {
+			fitting = append(fitting, c)
+		}
+	}
+	return fitting, err
+}
+
+// nonzeroOffset matches a time of day that is not in UTC.
+var nonzeroOffset = regexp.MustCompile(`\d[Tt ]\d[\d:.,]*\s*[+-][0:]*[1-9]`)
+
+// losesOffset reports whether PostgreSQL's cast to a column's type would ignore the offset in a text.
+func (k *constraintKeeper) losesOffset(c *cells.Column, text []byte) bool {
+	lacksZone := c.Kind == table.Timestamp || c.Kind == table.Date
+	return lacksZone && k.DB.Dialect == sqldb.PostgreSQL && nonzeroOffset.Match(text)
+}
+
+// asText returns an expression for the text of another.
+func (r *Target) asText(expression string) string {
+	if r.DB.Dialect.IsMySQL() {
+		return "CONCAT(" + expression + ")"
+	}
+	return "CAST(" + expression + " AS TEXT)"
+}
+
+// eachText calls use with each value of a query's result that is not null.
+func eachText(ctx context.Context, q sqldb.Querier, query string, use func(column int, text []byte)) error {
+	rows, err := q.QueryContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }()
+
+	names, err := rows.Columns()
+	texts, targets := make([]sql.NullString, len(names)), make([]any, len(names))
+	for i := range texts {
+		targets[i] = &texts[i]
+	}
+
+	for err == nil && rows.Next() {
+		err = rows.Scan(targets...)
+		for i, text := range texts {
+			if text.Valid {
+				use(i, []byte(text.String))
+			}
+		}
+	}
+	return errors.Join(err, rows.Err())
+}
+
+// retype gives some columns their old types, unless the server refuses that.
+func (k *constraintKeeper) retype(ctx context.Context, kept []keptType) (isRefused bool, _ error) {
+	d, retyped := k.DB.Dialect, *k
+	retyped.table = k.withKey(k.table, nil)
+	collations, err := catalog.Collations(ctx, k.tx, d, k.present.Name)
+	if err != nil {
+		return false, err
+	}
+
+	var clauses []string
+	for _, c := range kept {
+		column, name := &retyped.table.Columns[c.index], d.Quote(c.is.Name)
+		if column.Native = c.was.Declaration; collations[c.was.Name] != "" {
+			column.Native += " COLLATE " + collations[c.was.Name]
+		}
+		column.Conversion.To = column.Native
+
+		switch {
+		case d.IsMySQL():
+			clauses = append(clauses, "MODIFY "+k.DefineColumn(retyped.table, column))
+		case c.was.Kind == table.Bool: // there is no cast from bigint
+			clauses = append(clauses, "ALTER "+name+" TYPE boolean USING "+name+"::text::boolean")
+		default: // a cast to the whole declaration would cut the texts in an array
+			clauses = append(clauses, "ALTER "+name+" TYPE "+column.Native+" USING "+name+"::"+unlimitedType(c.was))
+		}
+	}
+
+	var refusal error
+	alter := func() error {
+		return k.tx.ExecAll(ctx, "ALTER TABLE "+k.Quoted(k.table)+" "+strings.Join(clauses, ", "))
+	}
+	switch {
+	case d == sqldb.SQLite:
+		err = retyped.rebuild(ctx, nil, nil)
+	case d == sqldb.PostgreSQL:
+		refusal, err = store.TrySavepoint(ctx, k.tx, alter)
+	default:
+		if refusal = alter(); refusal != nil && store.IsTransient(ctx, refusal) {
+			err = refusal
+		}
+	}
+
+	if refusal == nil {
+		k.table = retyped.table
+	}
+	return refusal != nil, err
+}
+
+// unlimitedType returns the type of a column in PostgreSQL, without a limit on the length of its texts.
+func unlimitedType(c *cells.Column) string {
+	switch {
+	case !strings.HasPrefix(c.Type, "character"):
+		return c.Declaration
+	case c.Kind == table.Array:
+		return "text[]"
+	}
+	return "text"
+}

@@ -1,0 +1,269 @@
+package sqltarget
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+)
+
+// A table that a user has prepared keeps its types and constraints. The sink only renames its columns, and adds those that it lacks.
+// Each step reads the table's definition from the catalog, so the user may alter it at any time. Its staging table has the same
+// types and no constraints, and a swap copies the rows.
+
+// Survey implements [replica.Adopter].
+func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.Survey, err error) {
+	description, err := r.DB.Describe(ctx, r.DB, r.SQLName(name))
+	if description == nil || description.IsView {
+		return found, r.Explain(err)
+	}
+
+	for _, c := range description.Columns {
+		found.Columns = append(found.Columns, c.Name)
+	}
+	found.HasRows, err = store.HasRows(ctx, r.DB, "FROM "+r.DB.Dialect.QuoteTable(description.Name))
+	return found, r.Explain(err)
+}
+
+// fitting says which column of a prepared table holds each column of its replica.
+type fitting struct {
+	target  *Target
+	table   *replica.Table // as it is to be
+	present *catalog.Table
+
+	columns []*cells.Column      // for each of the table's; nil: it has to be added
+	renames []replica.Alteration // of those columns
+}
+
+// fit matches the columns of a step with those of its prepared table. It returns an error if they do not fit.
+func (r *Target) fit(ctx context.Context, tx *batches.Transaction, s *replica.Step) (*fitting, error) {
+	live := *s.Table
+	live.IsStaged = false
+	present, err := r.Describe(ctx, tx, r.NameOf(&live))
+	if err != nil {
+		return nil, err
+	}
+	uniqueKeys, err := catalog.UniqueKeys(ctx, tx, r.DB.Dialect, present.Name)
+	if err != nil {
+		return nil, err
+	}
+
+	f := &fitting{target: r, table: &live, present: present, columns: make([]*cells.Column, len(live.Columns))}
+	f.matchColumns(s)
+	return f, replica.Misfit(slices.Concat(f.checkColumns(), f.checkKey(uniqueKeys)))
+}
+
+// matchColumns goes by former names first, then by exact names, and then by names in another case.
+func (f *fitting) matchColumns(s *replica.Step) {
+	claim := func(i int, c *sqldb.Column) bool {
+		isFree := c != nil && f.columns[i] == nil && !slices.Contains(f.columns, f.present.Columns[c.Name])
+		if isFree {
+			f.columns[i] = f.present.Columns[c.Name]
+		}
+		return isFree
+	}
+
+	if s.From != nil {
+		for _, a := range s.Alterations() {
+			if a.From == nil || a.To == nil || a.From.Name == a.To.Name {
+				continue
+			}
+			i := slices.IndexFunc(f.table.Columns, func(c replica.Column) bool { return c.ID == a.To.ID })
+			if claim(i, f.present.Description.Column(a.From.Name)) && f.columns[i].Name != a.To.Name {
+				f.renames = append(f.renames, replica.Alteration{From: &replica.Column{Name: f.columns[i].Name}, To: a.To})
+			}
+		}
+	}
+	for i, c := range f.table.Columns {
+		if exact := f.present.Columns[c.Name]; exact != nil {
+			claim(i, &exact.Column)
+		}
+	}
+	for i, c := range f.table.Columns {
+		claim(i, f.present.Description.Column(c.Name))
+	}
+}
+
+// checkColumns returns what is wrong with the types of the columns, and with those that allow no null.
+func (f *fitting) checkColumns() (problems []string) {
+	isHistory := f.table.ColumnWith(replica.RoleOp) != nil
+	for i, c := range f.table.Columns {
+		switch present := f.columns[i]; {
+		case present == nil && c.IsKey && c.Role == "":
+			problems = append(problems, fmt.Sprintf("it lacks the column %s of the key", c.Name))
+		case present == nil && c.Role == "" && f.table.IsFallback:
+			problems = append(problems, "it lacks the column "+c.Name)
+		case present == nil:
+		case !f.target.holdsIn(f.table, present, c):
+			problems = append(problems, fmt.Sprintf("column %s has the type %s, and the source has %s", present.Name, present.Declaration, c.Type))
+		case c.IsKey && present.IsGenerated:
+			problems = append(problems, fmt.Sprintf("column %s of the key is generated", present.Name))
+		case isHistory && !present.IsNullable && (c.Role == "" || c.Role == replica.RoleUnavailable):
+			problems = append(problems, fmt.Sprintf("column %s is NOT NULL, but the events of a history may lack values", present.Name))
+		}
+	}
+
+	for _, c := range f.present.Description.Columns {
+		hasName := func(a replica.Alteration) bool { return strings.EqualFold(a.To.Name, c.Name) }
+		switch {
+		case slices.Contains(f.columns, f.present.Columns[c.Name]):
+		case slices.ContainsFunc(f.renames, hasName):
+			problems = append(problems, fmt.Sprintf("the source has renamed a column to %s, which the table has already", c.Name))
+		case !c.IsNullable && !c.HasDefault && !c.IsAutoIncrement && !c.IsGenerated:
+			problems = append(problems, fmt.Sprintf("column %s is NOT NULL without a default, and the source has no such column", c.Name))
+		}
+	}
+	return problems
+}
+
+// checkKey returns what is wrong with the unique indexes, which are given with the names of their columns.
+func (f *fitting) checkKey(uniqueKeys map[string][]string) (problems []string) {
+	var key []string
+	for _, i := range f.table.Key {
+		if f.columns[i] != nil { // otherwise it is added with an index
+			key = append(key, f.columns[i].Name)
+		}
+	}
+
+	hasKey := len(key) < len(f.table.Key)
+	for _, index := range slices.Sorted(maps.Keys(uniqueKeys)) {
+		columns := uniqueKeys[index]
+		isOfUser := func(name string) bool { return !slices.Contains(f.columns, f.present.Columns[name]) }
+		switch {
+		case slices.Equal(slices.Sorted(slices.Values(columns)), slices.Sorted(slices.Values(key))):
+			hasKey = true
+		case f.table.ColumnWith(replica.RoleOp) != nil && !slices.ContainsFunc(columns, isOfUser):
+			problems = append(problems, fmt.Sprintf("(%s) is unique, but a history has a row for each change", strings.Join(columns, ", ")))
+		}
+	}
+
+	if !hasKey {
+		problems = append(problems, fmt.Sprintf("it has no primary key or unique index on exactly (%s)", strings.Join(key, ", ")))
+	}
+	return problems
+}
+
+// statements returns those that rename columns, and add the missing ones.
+func (f *fitting) statements() []string {
+	r, quote := f.target, f.target.DB.Dialect.Quote
+	var clauses, indexes []string
+	for i := range f.table.Columns {
+		c := &f.table.Columns[i]
+		if f.columns[i] != nil || lacksColumn(f.table, *c) {
+			continue
+		}
+
+		clauses = append(clauses, "ADD COLUMN "+quote(c.Name)+" "+c.Native)
+		kind, isIndexed := map[replica.Role]string{replica.RoleID: "UNIQUE INDEX ", replica.RoleHash: "INDEX "}[c.Role]
+		switch {
+		case isIndexed && r.DB.Dialect.IsMySQL():
+			clauses = append(clauses, "ADD "+kind+store.NewIndexName()+" ("+quote(c.Name)+")")
+		case isIndexed:
+			indexes = append(indexes, "CREATE "+kind+store.NewIndexName()+" ON "+r.Quoted(f.table)+" ("+quote(c.Name)+")")
+		}
+	}
+
+	alter := "ALTER TABLE " + r.Quoted(f.table) + " "
+	if !r.DB.Dialect.IsMySQL() {
+		for i := range clauses {
+			clauses[i] = alter + clauses[i]
+		}
+		return slices.Concat(r.renameColumns(f.table, f.renames), clauses, indexes)
+	}
+
+	for _, a := range f.renames {
+		clauses = append(clauses, "RENAME COLUMN "+quote(a.From.Name)+" TO "+quote(a.To.Name))
+	}
+	if len(clauses) == 0 {
+		return nil
+	}
+	return []string{alter + strings.Join(clauses, ", ")}
+}
+
+// stagingTable returns a staging table whose columns have the types of the prepared ones.
+func (f *fitting) stagingTable(ctx context.Context, tx *batches.Transaction) (*replica.Table, error) {
+	collations, err := catalog.Collations(ctx, tx, f.target.DB.Dialect, f.present.Name)
+	staged := *f.table
+	staged.IsStaged, staged.Columns = true, slices.Clone(staged.Columns)
+
+	for i, present := range f.columns {
+		if present != nil {
+			staged.Columns[i].Native = f.target.typeLike(present, collations)
+		}
+	}
+	return &staged, err
+}
+
+// typeLike returns the type for a column that holds the values of a prepared one.
+func (r *Target) typeLike(c *cells.Column, collations map[string]string) string {
+	mayLackLabels := r.DB.Dialect.IsMySQL() && strings.Contains(c.Declaration, "?") // the catalog prints that for an emoji
+	switch {
+	case mayLackLabels && c.Type == "enum":
+		return "VARCHAR(255) COLLATE " + collations[c.Name]
+	case mayLackLabels && c.Type == "set":
+		return "TEXT COLLATE " + collations[c.Name]
+	case collations[c.Name] != "":
+		return c.Declaration + " COLLATE " + collations[c.Name]
+	case r.IsMySQLTimestamp(c) && !c.IsNullable:
+		return c.Declaration + " NOT NULL DEFAULT '2000-01-01'" // the default is never used, but some servers need one
+	case r.IsMySQLTimestamp(c):
+		return c.Declaration + " NULL"
+	}
+	return c.Declaration
+}
+
+// alterPrepared follows a schema change. A column that the source has dropped stays, since its constraints would go with it.
+func (r *Target) alterPrepared(ctx context.Context, tx *batches.Transaction, s *replica.Step) error {
+	f, err := r.fit(ctx, tx, s)
+	if err != nil {
+		return err
+	}
+
+	isMirror := s.Table.ColumnWith(replica.RoleOp) == nil && s.Table.ColumnWith(replica.RoleDeleted) == nil
+	for i, c := range s.Table.Columns {
+		isNew := !slices.ContainsFunc(s.From.Columns, func(was replica.Column) bool { return was.ID == c.ID })
+		if !isMirror || !isNew || f.columns[i] == nil {
+			continue
+		}
+		if s.Table.IsFallback {
+			if err := f.fillOldColumn(ctx, tx, s, i); err != nil {
+				return err
+			}
+			continue
+		}
+
+		hasValues, err := store.HasRows(ctx, tx, "FROM "+r.Quoted(s.Table)+" WHERE "+r.DB.Dialect.Quote(f.columns[i].Name)+" IS NOT NULL")
+		if hasValues {
+			err = fmt.Errorf("%w: it has other values in the new column %s", replica.ErrNeedsLoad, c.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return tx.ExecAll(ctx, f.statements()...)
+}
+
+// swapPrepared gives a prepared table the rows of its staging table.
+func (s swap) swapPrepared(ctx context.Context) error {
+	f, err := s.fit(ctx, s.tx, s.Step)
+	if err != nil {
+		return err
+	}
+	if err := s.tx.ExecAll(ctx, f.statements()...); err != nil {
+		return err
+	}
+
+	references, err := s.findReferences(ctx, s.tx, s.Table)
+	if err != nil {
+		return err
+	}
+	return s.copyRows(ctx, references)
+}
