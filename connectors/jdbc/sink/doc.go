@@ -20,7 +20,6 @@
 //	statements  the SQL that changes rows
 //	batches     the changes of a transaction, and how they are written
 //	offsets     the table of exactly_once
-//	watch       warnings of losses that no statement shows
 //
 // # Invariants
 //

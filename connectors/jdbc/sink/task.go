@@ -16,7 +16,6 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
 	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
-	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/watch"
 )
 
 const (
@@ -38,7 +37,7 @@ type task struct {
 	keys     keyReader
 	batch    *batches.Batch
 	offsets  *offsets.Store
-	watcher  *watch.Watcher
+	watcher  *watcher
 	columns  shards.ColumnWatcher
 
 	shortNames   map[sqldb.TableName]sqldb.TableName // by the name that is too long
@@ -109,7 +108,7 @@ func openTask(ctx context.Context, cfg Config, host connectapi.SinkContext) (*ta
 		IsTransactional: true,
 	}
 	sinkTask, err := table.Open(ctx, host, options, func(toolkit *table.Task) (table.Writer, error) {
-		t.Task, t.watcher = toolkit, watch.New(toolkit.Status)
+		t.Task, t.watcher = toolkit, newWatcher(toolkit.Status)
 		t.batch = batches.New(db, batches.Options{
 			Reader:          t.Reader,
 			Status:          t.Status,
@@ -309,7 +308,7 @@ func (t *task) fill(ctx context.Context, c *batches.Change, e event) error {
 	origin := e.Record.Original
 	t.watcher.NoteTable(target, origin.Topic)
 	if wasMissing {
-		t.watcher.CheckCreatedTable(target, watch.Creation{
+		t.watcher.CheckCreatedTable(target, creation{
 			Topic:       origin.Topic,
 			WasRead:     t.offsets.WasRead(origin.TopicPartition()),
 			HasOneTable: e.Record.Topic == origin.Topic && !t.settings.names.NeedsSource(e.Record.Topic),

@@ -6,7 +6,6 @@
 // A [Target] has these parts, each of which knows only those before it:
 //
 //	store         connections, names, stored states, and the meaning of errors
-//	transactions  whole transactions
 //	fullschema    the types, indexes and constraints of the source
 //	objects       its views, routines, triggers and large objects
 //	cutover       the hand-over of the tables to an application

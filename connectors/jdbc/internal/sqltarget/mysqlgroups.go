@@ -8,7 +8,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/transactions"
 )
 
 // MySQL has no batches of statements with parameters, and whole transactions have one connection. A group still brings the write of
@@ -38,7 +37,7 @@ func (r *Target) writeGroupInMySQL(ctx context.Context, tx *batches.Transaction,
 		return r.Explain(err)
 	}
 	if failed, err := r.writeAllInMySQL(ctx, tx, group); err != nil {
-		transactions.KeptStatementsOf(ctx).Clear()
+		store.KeptStatementsOf(ctx).Clear()
 		if store.IsTransient(ctx, err) || tx.ExecAll(ctx, "ROLLBACK TO "+savepoint) != nil {
 			failed = cmp.Or(failed, group[0])
 			failed.Err = r.ExplainLock(ctx, failed.Step.Table, store.ToWrite, r.Explain(err))
@@ -66,7 +65,7 @@ func (r *Target) writeAllInMySQL(
 		rest = rest[count:]
 	}
 
-	tx.Kept = transactions.KeptStatementsOf(ctx)
+	tx.Kept = store.KeptStatementsOf(ctx)
 	defer func() { tx.Kept = nil }()
 	for _, call := range group {
 		if err := r.writeBatches(ctx, tx, call.Step.Table, call.Batches); err != nil {

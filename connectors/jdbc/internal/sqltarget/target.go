@@ -19,7 +19,6 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/cutover"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/transactions"
 )
 
 // Config has the settings of the connector that concern replicas.
@@ -28,7 +27,7 @@ type Config = store.Config
 // Target keeps replicas in a database. Its parts implement the optional interfaces of a [replica.Target].
 type Target struct {
 	*store.Store
-	*transactions.Transactor
+	*store.Transactor
 	*cutover.Finisher
 	replica.Furnisher // the methods of full that package replica calls
 
@@ -73,7 +72,7 @@ func New(cfg Config) (*Target, error) {
 	full := fullschema.NewManager(s)
 	r := &Target{
 		Store:             s,
-		Transactor:        &transactions.Transactor{Store: s},
+		Transactor:        &store.Transactor{Store: s},
 		Finisher:          cutover.NewFinisher(s, full),
 		Furnisher:         full,
 		full:              full,

@@ -1,4 +1,4 @@
-package watch
+package sink
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -13,8 +13,9 @@ const maxWatchedTables = 10_000
 
 const codeKeysMerged = "keys-merged" // the worker has it too, for what transforms merge
 
-// Watcher compares what a task writes with what it has written before.
-type Watcher struct {
+// watcher warns of data that is lost although each statement succeeds: a table that was dropped, topics whose keys
+// overwrite each other in one table, and truncations that are out of order. It knows only what one task has written.
+type watcher struct {
 	status *connectapi.Status
 
 	timelines   map[sqldb.TableName]*timeline
@@ -25,9 +26,9 @@ type Watcher struct {
 	firstTables   map[string]sqldb.TableName // by the topic that was consumed
 }
 
-// New returns a watcher that reports to a status.
-func New(status *connectapi.Status) *Watcher {
-	return &Watcher{
+// newWatcher returns a watcher that reports to a status.
+func newWatcher(status *connectapi.Status) *watcher {
+	return &watcher{
 		status:        status,
 		timelines:     map[sqldb.TableName]*timeline{},
 		firstTopics:   map[sqldb.TableName]string{},
@@ -38,7 +39,7 @@ func New(status *connectapi.Status) *Watcher {
 
 // CheckMerging is called for change events whose key does not tell their topic. It warns if the table gets those of a second one.
 // Topics that a transform merges are one topic here; the worker warns of those.
-func (w *Watcher) CheckMerging(target *catalog.Table, topic string) {
+func (w *watcher) CheckMerging(target *catalog.Table, topic string) {
 	switch other, isKnown := w.firstTopics[target.Name]; {
 	case !isKnown && len(w.firstTopics) < maxWatchedTables:
 		w.firstTopics[target.Name] = topic
@@ -52,14 +53,14 @@ func (w *Watcher) CheckMerging(target *catalog.Table, topic string) {
 }
 
 // NoteTable notes that a record of a topic, as it was consumed, goes into a table.
-func (w *Watcher) NoteTable(target *catalog.Table, topic string) {
+func (w *watcher) NoteTable(target *catalog.Table, topic string) {
 	if _, isKnown := w.firstTables[topic]; !isKnown {
 		w.firstTables[topic] = target.Name
 	}
 }
 
 // NoteWrittenTables is called for a batch that is committed.
-func (w *Watcher) NoteWrittenTables(b *batches.Batch) {
+func (w *watcher) NoteWrittenTables(b *batches.Batch) {
 	for _, target := range b.Tables() {
 		if target.Description != nil && len(w.writtenTables) < maxWatchedTables {
 			w.writtenTables[target.Name] = true
@@ -67,8 +68,8 @@ func (w *Watcher) NoteWrittenTables(b *batches.Batch) {
 	}
 }
 
-// Creation is the record for which a table was created.
-type Creation struct {
+// creation is the record for which a table was created.
+type creation struct {
 	Topic       string // that it was consumed from
 	WasRead     bool   // the connector has read earlier records of its partition
 	HasOneTable bool   // neither a transform nor the record has chosen the table
@@ -76,7 +77,7 @@ type Creation struct {
 
 // CheckCreatedTable warns if earlier records were meant for a table that was just created. If a transform or the record chooses
 // the table, that is only likely, and only while its topic has gone to no other table.
-func (w *Watcher) CheckCreatedTable(target *catalog.Table, c Creation) {
+func (w *watcher) CheckCreatedTable(target *catalog.Table, c creation) {
 	var before string
 	switch {
 	case w.writtenTables[target.Name], c.WasRead && c.HasOneTable:

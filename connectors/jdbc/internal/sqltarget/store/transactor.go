@@ -1,27 +1,27 @@
-// Package transactions lets a pipeline write several replicas in one transaction, so that those of its source stay whole.
-// Package replica decides when to commit, and passes the open transaction to each step in its context.
-package transactions
+package store
 
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
-// Transactor implements [replica.Transactor].
+// Transactor implements [replica.Transactor]. It lets a pipeline write several replicas in one transaction, so that
+// those of its source stay whole. The engine decides when to commit, and passes the open transaction to each step in
+// its context.
 type Transactor struct {
-	*store.Store
-	waiting atomic.Pointer[session]
+	*Store
+	waiting atomic.Pointer[keptSession]
 }
 
 // sharedTransaction is a transaction in which several tables are written.
 type sharedTransaction struct {
-	store   *store.Store
-	session *session
+	store   *Store
+	session *keptSession
 	tx      *batches.Transaction
 	end     func() // returns the connection, and in SQLite the turn
 }
@@ -33,7 +33,7 @@ func (x *Transactor) Begin(ctx context.Context) (replica.Transaction, error) {
 
 	endTurn := func() {}
 	if x.DB.Dialect == sqldb.SQLite {
-		turn := store.SQLiteTurn(x.DB.Database())
+		turn := SQLiteTurn(x.DB.Database())
 		if err := turn.Acquire(ctx, 1); err != nil {
 			cancel()
 			return nil, err
@@ -63,7 +63,7 @@ func (x *Transactor) Begin(ctx context.Context) (replica.Transaction, error) {
 	return &sharedTransaction{store: x.Store, session: s, tx: tx, end: end}, nil
 }
 
-// Tx implements [store.SharedTransaction].
+// Tx implements [SharedTransaction].
 func (s *sharedTransaction) Tx() *batches.Transaction { return s.tx }
 
 // Commit implements [replica.Transaction].
@@ -83,4 +83,45 @@ func (s *sharedTransaction) Rollback() {
 	s.end()
 	s.store.Cache.Layouts.Clear()
 	s.store.Cache.HasKey.Clear()
+}
+
+// maxSessionPause is how long a session with statements waits for the next transaction.
+const maxSessionPause = 5 * time.Second
+
+// keptSession is a connection with the statements that groups of tables have prepared on it.
+type keptSession struct {
+	batches.KeptStatements
+	expiry *time.Timer // closes it while it waits
+}
+
+func (s *keptSession) close() {
+	s.Clear()
+	_ = s.Conn.Close()
+}
+
+// takeSession returns the session of the last transaction if that still waits, or else one from the pool.
+func (x *Transactor) takeSession(ctx context.Context) (*keptSession, error) {
+	if s := x.waiting.Swap(nil); s != nil && s.expiry.Stop() {
+		return s, nil
+	}
+	conn, err := x.DB.Conn(ctx)
+	return &keptSession{KeptStatements: batches.KeptStatements{Conn: conn}}, err
+}
+
+// returnSession lets a session wait for the next transaction if it has statements.
+func (x *Transactor) returnSession(s *keptSession) {
+	if s.IsEmpty() {
+		s.close()
+		return
+	}
+	s.expiry = time.AfterFunc(maxSessionPause, s.close)
+	x.waiting.Store(s)
+}
+
+// KeptStatementsOf returns the statements of the connection that has the shared transaction of ctx, or nil.
+func KeptStatementsOf(ctx context.Context) *batches.KeptStatements {
+	if shared, isShared := replica.TransactionOf(ctx).(*sharedTransaction); isShared {
+		return &shared.session.KeptStatements
+	}
+	return nil
 }

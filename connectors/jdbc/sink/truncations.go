@@ -1,4 +1,4 @@
-package watch
+package sink
 
 import (
 	"time"
@@ -21,7 +21,7 @@ type timeline struct {
 }
 
 // CheckTruncations is called for a batch that is committed. It warns of a truncation that was out of order.
-func (w *Watcher) CheckTruncations(b *batches.Batch) {
+func (w *watcher) CheckTruncations(b *batches.Batch) {
 	if len(w.timelines) > maxWatchedTables {
 		clear(w.timelines) // a truncation that is out of order right now gets no warning
 	}
