@@ -2,6 +2,7 @@ package keyindex
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"math/bits"
 	"slices"
@@ -16,6 +17,9 @@ import (
 // the stream for a time that grows with the table. But reading the keys of a file takes only a small part of the time that indexing
 // them does. So a lookup searches the files that the index lacks by reading their keys, and leaves the indexing to a goroutine.
 //
+// A run without a disk begins with an empty index, and may end after one commit. Indexing would read all files for nothing. So an empty
+// index stays empty until the searches would have cost more than reading each file once.
+//
 // A key's places are read, changed and written back, so the index of a table must have one writer at a time. While the goroutine
 // runs, lookups therefore add no files of that table, however small they are. They ignore the goroutine's places until it has
 // listed their files, which it does last (I2).
@@ -24,6 +28,9 @@ const (
 	// A build begins when the index lacks minBulkRows. Until then, files with minSearchedRows on average are searched too. Reading one
 	// again for a few commits costs less than indexing it, and compaction soon replaces it. Smaller files are indexed at once.
 	minSearchedRows = 10_000
+
+	// An empty index stays so for at most maxSearches, however few rows they read.
+	maxSearches = 8
 
 	// A build leaves the CPU to a lookup, but for no longer than maxPause, so that it also ends if lookups follow each other.
 	maxPause     = 3 * time.Second
@@ -78,6 +85,11 @@ func Find[F File](ctx context.Context, s *Store, t *Table[F], keys []string, fou
 		return err
 	}
 
+	if files, cost := x.planSearchWhileEmpty(t, missing, keys); cost > 0 {
+		x.state.Searched += cost
+		return errors.Join(x.saveState(), search(ctx, t, files, keys, found))
+	}
+
 	lacking := countRows(missing)
 	if !isBuilding && lacking < min(minBulkRows, minSearchedRows*int64(len(missing))) {
 		if err := x.add(ctx, t, missing, func(int64) {}); err != nil {
@@ -89,7 +101,7 @@ func Find[F File](ctx context.Context, s *Store, t *Table[F], keys []string, fou
 	if err := x.Find(keys, found); err != nil {
 		return err
 	}
-	if err := search(ctx, t, missing, keys, found); err != nil {
+	if err := search(ctx, t, t.filesThatMayHave(missing, keys), keys, found); err != nil {
 		return err
 	}
 	if s.build == nil && lacking >= minBulkRows {
@@ -98,16 +110,48 @@ func Find[F File](ctx context.Context, s *Store, t *Table[F], keys []string, fou
 	return nil
 }
 
+// FilesToRead returns the files whose keys [Find] is about to read or to index.
+func FilesToRead[F File](s *Store, t *Table[F], keys []string) ([]F, error) {
+	x := newIndex(s, t)
+	missing, err := x.loadFiles(t)
+	if err := errors.Join(err, x.loadState()); err != nil {
+		return nil, err
+	}
+
+	if files, cost := x.planSearchWhileEmpty(t, missing, keys); cost > 0 {
+		return files, nil
+	}
+	return missing, nil
+}
+
+// planSearchWhileEmpty returns the files to search for some keys, and how many rows that counts as. The cost is 0 if the index has
+// files, or should get them now.
+func (x *Index[F]) planSearchWhileEmpty(t *Table[F], missing []F, keys []string) (files []F, cost int64) {
+	if b := x.store.build; x.state.LastFile > 0 || b != nil && b.table == t.ID {
+		return nil, 0
+	}
+
+	files, all := t.filesThatMayHave(missing, keys), countRows(missing)
+	cost = max(countRows(files), (all+maxSearches-1)/maxSearches)
+	if x.state.Searched+cost > all {
+		return nil, 0
+	}
+	return files, cost
+}
+
+// filesThatMayHave leaves out the files whose bounds exclude some keys. With very many keys, reading a small file is faster.
+func (t *Table[F]) filesThatMayHave(files []F, keys []string) []F {
+	return slices.DeleteFunc(slices.Clone(files), func(f F) bool {
+		isWorthChecking := t.MayHaveAny != nil && int64(len(keys)) < max(f.Count(), minSearchedRows)
+		return isWorthChecking && !t.MayHaveAny(f, keys)
+	})
+}
+
 // search finds keys in some files without the index.
 func search[F File](ctx context.Context, t *Table[F], files []F, keys []string, found func(string, PlaceIn[F])) error {
 	if len(files) == 0 {
 		return nil
 	}
-
-	files = slices.DeleteFunc(slices.Clone(files), func(f F) bool {
-		isWorthChecking := t.MayHaveAny != nil && int64(len(keys)) < f.Count()
-		return isWorthChecking && !t.MayHaveAny(f, keys)
-	})
 
 	wanted := newKeySet(keys)
 	for f := range t.inTurn(files) {

@@ -67,11 +67,18 @@ func (l *lookups) expectRead(want int64) {
 	}
 }
 
+// beginIndex looks for a key twice. The first lookup in an empty index only searches.
+func (l *lookups) beginIndex(of *Table[numbers], key int64, want ...string) {
+	l.Helper()
+	l.expect(of, key, want...)
+	l.expect(of, key, want...)
+}
+
 var older, loaded, newer = numbers{0, 10}, numbers{5, minBulkRows}, numbers{7, 1}
 
 func TestLookupsGoOnWhileTheIndexIsBuilt(t *testing.T) {
 	l := newLookups(t)
-	l.expect(tableOf(nil, older), 7, "0+10@2")
+	l.beginIndex(tableOf(nil, older), 7, "0+10@2")
 
 	l.expect(tableOf(nil, older, loaded), 7, "0+10@2", "5+200000@199997")
 	updated := tableOf(map[numbers][]uint32{older: {2}, loaded: {199997}}, older, loaded, newer)
@@ -104,9 +111,9 @@ func TestOtherTablesAreFoundDuringABuild(t *testing.T) {
 	small, large := tableOf(nil, older), tableOf(nil, loaded)
 	small.ID, large.ID = "small", "large"
 
-	l.expect(tableOf(nil, loaded), 5, "5+200000@199999")
+	l.beginIndex(tableOf(nil, loaded), 5, "5+200000@199999")
 
-	for range 2 {
+	for range 3 {
 		l.expect(large, 6, "5+200000@199998")
 		l.expect(small, 6, "0+10@3")
 	}
@@ -115,7 +122,7 @@ func TestOtherTablesAreFoundDuringABuild(t *testing.T) {
 
 func TestABuildThatHasFailedIsRepeatedInTheForeground(t *testing.T) {
 	l := newLookups(t)
-	l.expect(tableOf(nil, loaded), 5, "5+200000@199999")
+	l.beginIndex(tableOf(nil, loaded), 5, "5+200000@199999")
 
 	l.gate <- errors.New("the store is away")
 	<-l.store.build.done
@@ -129,10 +136,44 @@ func TestARollbackDuringABuildBringsDeletedRowsBack(t *testing.T) {
 	l := newLookups(t)
 	before, after := tableOf(map[numbers][]uint32{loaded: {199999}}, loaded), tableOf(nil, loaded)
 	before.Snapshot, after.Snapshot, after.HasAncestor = 2, 1, func(id int64) bool { return id == 1 }
-	l.expect(before, 5)
+	before.HasAncestor = func(int64) bool { return true }
+	l.beginIndex(before, 5)
 
 	l.expect(after, 5, "5+200000@199999")
 	l.expect(after, 5, "5+200000@199999")
 
 	l.expectRead(0)
+}
+
+func TestAnEmptyIndexReadsOnlyTheFilesThatMayHaveTheKeys(t *testing.T) {
+	for _, size := range []int64{10, minBulkRows} {
+		l := newLookups(t)
+		first, second, third := numbers{0, size}, numbers{size, size}, numbers{2 * size, size}
+		table := tableOf(nil, first, second, third)
+		table.MayHaveAny = func(f numbers, keys []string) bool {
+			value, _ := rows.Row(keys[0]).Next()
+			return rows.Int(value) >= f.first && rows.Int(value) < f.first+f.count
+		}
+
+		key := string(rows.Row{}.AppendInt(size))
+		if files, err := FilesToRead(l.store, table, []string{key}); err != nil || !slices.Equal(files, []numbers{second}) {
+			t.Errorf("the files to read are %v: %v", files, err)
+		}
+		for _, f := range []numbers{second, first, third} {
+			l.expect(table, f.first+size-1, f.FilePath()+"@0")
+			l.expectRead(size)
+			if l.store.build != nil {
+				t.Fatal("a search has begun a build")
+			}
+		}
+
+		// By now the searches have cost as much as the index.
+		close(l.gate)
+		l.expect(table, size-1, first.FilePath()+"@0")
+		if err := l.store.awaitBuild(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		l.expect(table, 2*size-1, second.FilePath()+"@0")
+		l.expectRead(0)
+	}
 }

@@ -82,6 +82,7 @@ type state struct {
 	Snapshot int64  `json:"snapshot"` // that was followed last
 	LastFile uint64 `json:"last_file"`
 	Keys     int64  `json:"keys"`
+	Searched int64  `json:"searched,omitempty"` // the rows that lookups have read while the index was empty
 }
 
 type indexedFile[F File] struct {
@@ -110,9 +111,6 @@ func Follow[F File](ctx context.Context, s *Store, t *Table[F], progress func(le
 	delete(s.failedBuilds, t.ID)
 	return x, nil
 }
-
-// Lacking returns the files of a table whose keys are not in its index.
-func Lacking[F File](s *Store, t *Table[F]) ([]F, error) { return newIndex(s, t).loadFiles(t) }
 
 func newIndex[F File](s *Store, t *Table[F]) *Index[F] {
 	return &Index[F]{store: s, db: s.db, prefix: []byte(hashOf(t.ID)), files: map[uint64]indexedFile[F]{}}
@@ -161,11 +159,7 @@ func (x *Index[F]) iterate(kind byte) (*pebble.Iterator, error) {
 
 // begin loads the state, and empties the index if it must be built anew.
 func (x *Index[F]) begin(t *Table[F]) error {
-	stored, closer, err := x.db.Get(x.key('s', nil))
-	if err == nil {
-		err = errors.Join(json.Unmarshal(stored, &x.state), closer.Close())
-	}
-	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
+	if err := x.loadState(); err != nil {
 		return err
 	}
 
@@ -179,6 +173,17 @@ func (x *Index[F]) begin(t *Table[F]) error {
 
 	x.state.Snapshot = t.Snapshot
 	return x.saveState()
+}
+
+func (x *Index[F]) loadState() error {
+	stored, closer, err := x.db.Get(x.key('s', nil))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(json.Unmarshal(stored, &x.state), closer.Close())
 }
 
 func (x *Index[F]) saveState() error {

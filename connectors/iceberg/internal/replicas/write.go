@@ -150,11 +150,12 @@ func (c *commit) findReplaced(
 			patches[at.File][at.Position] = p
 		}
 	}
-	if err := c.fetchUnindexed(ctx, key); err != nil {
+	keys := slices.Collect(maps.Keys(ch.replaced))
+	if err := c.fetchUnindexed(ctx, key, keys); err != nil {
 		return nil, err
 	}
 	err := c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) error {
-		return keyindex.Find(ctx, c.indexes, indexed, slices.Collect(maps.Keys(ch.replaced)), found)
+		return keyindex.Find(ctx, c.indexes, indexed, keys, found)
 	})
 	if err != nil {
 		return nil, err
@@ -175,16 +176,16 @@ func (c *commit) findReplaced(
 	return deleted, nil
 }
 
-// fetchUnindexed puts the small files that the index lacks into the cache. The index serves one table at a time, so all other tables
-// would wait for these requests.
-func (c *commit) fetchUnindexed(ctx context.Context, key *rows.Projection) error {
+// fetchUnindexed puts the small files that a lookup of some keys reads into the cache. The index serves one table at a time, so all
+// other tables would wait for these requests.
+func (c *commit) fetchUnindexed(ctx context.Context, key *rows.Projection, keys []string) error {
 	if !c.table.IsInBucket() {
 		return nil
 	}
 
 	var lacking []*tables.File
 	err := c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) (err error) {
-		lacking, err = keyindex.Lacking(c.indexes, indexed)
+		lacking, err = keyindex.FilesToRead(c.indexes, indexed, keys)
 		return err
 	})
 	c.table.FetchFirst(lacking)
