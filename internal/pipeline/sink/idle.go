@@ -13,6 +13,9 @@ import (
 // for each of thousands of tables that have not changed. But such a table has stored everything before the barrier
 // already. So it reports the barrier without a commit. Its offset then stays before the barrier (I3), and the next task
 // reads that record again.
+//
+// In other targets a commit is cheap, and shows at once that a table was dropped. So a table there is only idle until the task first
+// writes to it, which is enough for a run with nothing to do.
 
 const (
 	// A task that keeps running stores the offset of an idle table after idleLinger, or later if it has to pay for that.
@@ -36,7 +39,9 @@ func (d *dispatcher) idleLinger() time.Duration {
 
 // noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
 func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {
-	if hasCostlyCommits := w.target.RangeCommitter != nil; !hasCostlyCommits || w.buffer != nil || !w.table.exists {
+	hasCostlyCommits := w.target.RangeCommitter != nil
+	mayBeIdle := hasCostlyCommits || w.table.storedAt.IsZero()
+	if !mayBeIdle || w.buffer != nil || !w.table.exists {
 		return
 	}
 	if !wasIdle {
