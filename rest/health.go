@@ -24,13 +24,7 @@ func (s *Server) getHealth(c *gin.Context) (response, error) {
 	defer cancel()
 
 	started, err := s.health(ctx)
-	status, health := http.StatusOK, api.Health{Status: "healthy"}
-	switch {
-	case err != nil && started:
-		status, health.Status = http.StatusInternalServerError, "unhealthy"
-	case err != nil:
-		status, health.Status = http.StatusServiceUnavailable, "starting"
-	}
+	status, health := judgeHealth(started, err)
 
 	switch {
 	case !s.maySeeHealth(sessionOf(c)):
@@ -41,6 +35,17 @@ func (s *Server) getHealth(c *gin.Context) (response, error) {
 		health.Message, health.Warnings = s.describeHealthy(), append(s.warnings(), s.pipelineProblems(ctx)...)
 	}
 	return response{status: status, body: health}, nil
+}
+
+// judgeHealth returns the status code and the status for the result of a health check.
+func judgeHealth(started bool, err error) (int, api.Health) {
+	switch {
+	case err == nil:
+		return http.StatusOK, api.Health{Status: "healthy"}
+	case started:
+		return http.StatusInternalServerError, api.Health{Status: "unhealthy"}
+	}
+	return http.StatusServiceUnavailable, api.Health{Status: "starting"}
 }
 
 // maySeeHealth reports whether a caller may know more about the node's health than its status. While the node does not know yet

@@ -21,7 +21,9 @@ func newResolver(cfg Config, opts Options) (r providers.Resolver, err error) {
 	if opts.DataDir != "" {
 		r.PrivatePaths = append(r.PrivatePaths, opts.DataDir)
 	}
-	if keyFile == "" && opts.DataDir != "" && opts.RemoteState == nil {
+	if opts.RemoteState != nil {
+		r.Keyring = opts.RemoteState.Keyring
+	} else if keyFile == "" && opts.DataDir != "" {
 		keyFile = filepath.Join(opts.DataDir, "keys", "secrets.key")
 		if err := providers.EnsureKeyFile(keyFile); err != nil {
 			return r, fmt.Errorf("making the key for secrets: %w", err)

@@ -117,6 +117,9 @@ type Options struct {
 // RemoteState is what a worker needs to know of a data directory that lasts only in an object store. Such a worker makes no key of
 // its own, stores no secret in clear, and keeps nothing that only its disk would have. The functions may be nil.
 type RemoteState struct {
+	// Keyring is used if secrets.key.file is not set. It may be nil.
+	Keyring *providers.Keyring
+
 	// CheckLease returns an error while another process may take the store over. The worker and its plugins then stop writing within
 	// two session timeouts.
 	CheckLease func() error
@@ -356,7 +359,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Admin:        topics.admin,
 		Clients:      w.clients,
 		Secrets:      w.secrets,
-		AlwaysSeals:  w.cfg.KeyFile != "" || w.opts.AlwaysSeals,
+		AlwaysSeals:  w.cfg.KeyFile != "" || w.remoteState().Keyring != nil || w.opts.AlwaysSeals,
 		ShowsSecrets: w.cfg.ShowsSecrets,
 		UserLimits:   herder.UserLimits{Connectors: w.cfg.MaxUserConnectors, Tasks: w.cfg.MaxUserTasks},
 		Signing:      w.cfg.InterWorkerCalls,

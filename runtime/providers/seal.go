@@ -51,11 +51,20 @@ func ReadKeyring(file string) (*Keyring, error) {
 		return nil, fmt.Errorf("secrets.key.file: %w: %s", err, remedy)
 	}
 
-	ring := &Keyring{file: file}
+	ring, err := ParseKeyring(file, content)
+	if err != nil {
+		return nil, fmt.Errorf("secrets.key.file: %w: %s", err, remedy)
+	}
+	return ring, nil
+}
+
+// ParseKeyring is like [ReadKeyring] for the content of such a file. origin is what messages call it.
+func ParseKeyring(origin, content string) (*Keyring, error) {
+	ring := &Keyring{file: origin}
 	for _, line := range strings.Fields(content) {
 		secret, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || len(secret) != keyBytes {
-			return nil, fmt.Errorf("secrets.key.file: each line of %s must be %d bytes in base64: %s", file, keyBytes, remedy)
+			return nil, fmt.Errorf("each line of %s must be %d bytes in base64", origin, keyBytes)
 		}
 		key, err := newSealingKey(secret)
 		if err != nil {
@@ -64,7 +73,7 @@ func ReadKeyring(file string) (*Keyring, error) {
 		ring.keys = append(ring.keys, key)
 	}
 	if len(ring.keys) == 0 {
-		return nil, fmt.Errorf("secrets.key.file: %s is empty: %s", file, remedy)
+		return nil, fmt.Errorf("%s is empty", origin)
 	}
 	return ring, nil
 }

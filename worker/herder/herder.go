@@ -154,6 +154,9 @@ func (h *Herder) Run(ctx context.Context) {
 
 	h.loop.run()
 
+	if h.cfg.HasRemoteState { // until the next run, the status comes from a copy that runs no task
+		h.statusWriter.keepTables()
+	}
 	h.stopRunners()
 	if h.cfg.Buses != nil {
 		h.cfg.Buses.Close()

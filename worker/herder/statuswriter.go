@@ -32,14 +32,15 @@ type statusWriter struct {
 	lease    func() error // see group.Member.Lease
 	log      *slog.Logger
 
-	mu         sync.Mutex
-	isMember   bool
-	generation int32
-	queue      []statusWrite                       // in the order in which they were put first
-	states     map[statusWrite]*topics.Status      // for each write in queue; nil deletes the state, or there is none to write
-	tables     map[statusWrite]runtime.TableReport // the newest report, for each writeTables in queue
-	writing    string                              // the connector of the write in progress
-	wake       wait.Signal
+	mu          sync.Mutex
+	isMember    bool
+	keepsTables bool // see keepTables
+	generation  int32
+	queue       []statusWrite                       // in the order in which they were put first
+	states      map[statusWrite]*topics.Status      // for each write in queue; nil deletes the state, or there is none to write
+	tables      map[statusWrite]runtime.TableReport // the newest report, for each writeTables in queue
+	writing     string                              // the connector of the write in progress
+	wake        wait.Signal
 
 	writeTimeout time.Duration
 	closing      context.Context // ends when close is called
@@ -196,12 +197,19 @@ func (w *statusWriter) putTables(report runtime.TableReport) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	if w.isMember {
+	if w.isMember && !w.keepsTables {
 		write := statusWrite{kind: writeTables, connector: report.Connector, task: report.Task}
 		w.tables[write] = report
 		w.enqueueLocked(write, nil)
 		w.moveBehindItsTask(write)
 	}
+}
+
+// keepTables ignores all further reports of tables. A task that ends would otherwise replace its last report by an empty one.
+func (w *statusWriter) keepTables() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.keepsTables = true
 }
 
 // moveBehindItsTask keeps a queued write, whose content was replaced, from overtaking the conditions that its task has reported since.

@@ -224,8 +224,8 @@ func (s *session) showPipelines(ctx context.Context, args []string, limit int) (
 	if err != nil {
 		return nil, err
 	}
-	if s.OwnServer != nil && s.OwnServer.IsCopy && len(status.Tables) == 0 {
-		s.Notef("Only a running pipeline reports its tables. To let this one catch up: penstock pipeline wait %s", status.Name)
+	if s.OwnServer != nil && s.OwnServer.IsCopy {
+		s.Notef("The tables are shown as the last run has reported them. The source may have changed since.")
 	}
 	if s.Format == client.NameFormat {
 		return []api.PipelineStatus{status}, s.Print(status, namesTable(status))

@@ -22,7 +22,12 @@ func newAccessKeys(s *Settings) *accessKeys {
 	if file := s.Get("secrets.key.file", ""); file != "" {
 		return &accessKeys{file: file, mustExist: true}
 	}
-	return &accessKeys{file: filepath.Join(s.Get("data-dir", DefaultDataDir), "keys", "secrets.key"), mustExist: s.remoteState != nil}
+
+	keys := &accessKeys{file: filepath.Join(s.Get("data-dir", DefaultDataDir), "keys", "secrets.key")}
+	if s.remoteState != nil {
+		keys.ring, keys.mustExist = s.remoteState.keyring, true
+	}
+	return keys
 }
 
 func (a *accessKeys) seal(user, secret string) (string, error) {

@@ -40,6 +40,7 @@ func (LocalServer) AddFlags(command *cobra.Command, canListen bool) {
 		flags.String("rest-listen", "",
 			"address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
 		flags.String("broker-listen", "", "address of the broker (default "+defaultBrokerListeners+", if it is free)")
+		flags.String(probeFlag, "", "address that serves only /health and /metrics, without a login, also in a standby (default: none)")
 		flags.String("rocketmq-listen", "", rocketMQListenDoc)
 		flags.String("namesrv-listen", "", nameServerListenDoc)
 		flags.String("amqp-listen", "", amqpListenDoc)
@@ -50,6 +51,19 @@ func (LocalServer) AddFlags(command *cobra.Command, canListen bool) {
 
 // Prepare implements [pipelineclient.LocalServer].
 func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient.PreparedServer, error) {
+	address, _ := command.Flags().GetString(probeFlag) // only penstock sync has it
+	if address == "" {
+		return prepareLocal(command, listens, nil)
+	}
+
+	p := &probes{}
+	prepared, err := prepareLocal(command, listens, p)
+	run := prepared.Run
+	prepared.Run = func(ctx context.Context) error { return p.serveDuring(ctx, address, run) }
+	return prepared, err
+}
+
+func prepareLocal(command *cobra.Command, listens bool, p *probes) (pipelineclient.PreparedServer, error) {
 	file, _ := command.Flags().GetString("config") // AddFlags has defined it
 	s, err := LoadSettings(file, os.Environ(), givenFlags(command), KnownKeys())
 	if err != nil {
@@ -58,7 +72,7 @@ func (LocalServer) Prepare(command *cobra.Command, listens bool) (pipelineclient
 	s.values["log.level"] = s.Get("log.level", "off") // the command itself says what goes wrong
 	s.addProvider("env", "EnvVarConfigProvider")
 	s.addProvider("file", "FileConfigProvider")
-	s.isLocal = true
+	s.isLocal, s.probes = true, p
 	s.isForOnePipeline = slices.Contains([]string{"sync", "plan", "copy"}, command.Name())
 
 	if !listens {

@@ -49,12 +49,13 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 		return fmt.Errorf("%s has a pipeline that polls, and its hashes need a local disk. Leave it in a folder", folder)
 	}
 	keyFile := r.settings.Get("secrets.key.file", broker.KeyFile(folder))
-	keyring, err := providers.ReadKeyring(keyFile)
-	if err != nil {
+	if err := r.readKey(); err != nil {
+		return err
+	}
+	if err := r.useKeyFile(keyFile); err != nil {
 		return err
 	}
 
-	r.holder.KeyID = keyring.KeyIDs()[0]
 	errUsed := fmt.Errorf("%s has a data directory already, and a move overwrites nothing. If a move of %s was interrupted, "+
 		"that copy is complete: use it, and keep only the keys of the folder. Otherwise choose another prefix", r.store.URL(), folder)
 	lease, err := r.acquire(ctx, func(last *broker.LeaseHolder) error {
@@ -82,6 +83,23 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 	r.notef("The data directory is now %s. Its secrets are sealed with the key in %s: keep that file, and set %s to its content.",
 		r.store.URL(), keyFile, keyVariable)
 	return emptyDataDir(folder)
+}
+
+// useKeyFile takes the key with which the folder of a move runs. It refuses another key in the variable, since runs would then work
+// in only one of the two places.
+func (r *remoteState) useKeyFile(file string) error {
+	keyring, err := providers.ReadKeyring(file)
+	if err != nil {
+		return err
+	}
+
+	id := keyring.KeyIDs()[0]
+	if r.keyring != nil && r.holder.KeyID != id {
+		return exit.UsageErrorf("%s has the key %s, but %s has the key %s. Nothing was moved. Unset the variable, or use another folder",
+			keyVariable, r.holder.KeyID, file, id)
+	}
+	r.keyring, r.holder.KeyID = keyring, id
+	return nil
 }
 
 // emptyDataDir removes all but the keys and the audit log. The file that makes it a data directory goes first.
@@ -119,23 +137,22 @@ func (r *remoteState) moveOut(ctx context.Context, folder string) (err error) {
 	}
 	defer r.removeFolder()
 
-	values := r.settings.values
-	_, err = os.Stat(broker.KeyFile(folder))
-	hasOwnKey := err == nil && values["secrets.key.file"] == ""
-	if hasOwnKey {
-		values["secrets.key.file"] = broker.KeyFile(folder)
-		_ = os.Unsetenv(keyVariable) // it fails only for an invalid name
-	}
-	needsKeyFile := values["secrets.key.file"] == ""
+	newKey := os.Getenv(keyVariable) // for a folder that has none
 	if err := r.readKey(); err != nil {
 		return err
+	}
+	if _, err := os.Stat(broker.KeyFile(folder)); err == nil && r.settings.values["secrets.key.file"] == "" {
+		newKey = ""
+		if err := r.useKeyFile(broker.KeyFile(folder)); err != nil {
+			return err
+		}
 	}
 
 	lease, err := r.acquire(ctx, r.check)
 	if err != nil {
 		return err
 	}
-	if err := r.downloadTo(ctx, lease, folder, needsKeyFile && r.keyring != nil); err != nil {
+	if err := r.downloadTo(ctx, lease, folder, newKey); err != nil {
 		lease.Release()
 		return err
 	}
@@ -149,9 +166,9 @@ func (r *remoteState) moveOut(ctx context.Context, folder string) (err error) {
 	return nil
 }
 
-// downloadTo downloads the data directory into the temporary folder, and moves it from there. With copiesKey, it gets the key of
-// the variable as its own.
-func (r *remoteState) downloadTo(ctx context.Context, lease *broker.Lease, folder string, copiesKey bool) error {
+// downloadTo downloads the data directory into the temporary folder, and moves it from there. Unless key is empty, the
+// folder gets that as its own.
+func (r *remoteState) downloadTo(ctx context.Context, lease *broker.Lease, folder, key string) error {
 	if !lease.HasState() {
 		return exit.Errorf(exit.NotFound, "the data directory %s does not exist", r.store.URL())
 	}
@@ -159,12 +176,11 @@ func (r *remoteState) downloadTo(ctx context.Context, lease *broker.Lease, folde
 		return err
 	}
 
-	if copiesKey {
-		key, err := os.ReadFile(r.settings.values["secrets.key.file"])
-		if err = errors.Join(err, os.MkdirAll(filepath.Dir(broker.KeyFile(folder)), 0o700)); err != nil {
+	if key != "" {
+		if err := os.MkdirAll(filepath.Dir(broker.KeyFile(folder)), 0o700); err != nil {
 			return err
 		}
-		if err := disk.WriteAtomic(disk.OS{}, broker.KeyFile(folder), key); err != nil {
+		if err := disk.WriteAtomic(disk.OS{}, broker.KeyFile(folder), []byte(key)); err != nil {
 			return err
 		}
 	}

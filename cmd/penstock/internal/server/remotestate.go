@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -85,29 +84,26 @@ func (r *remoteState) prepare(server *pipelineclient.PreparedServer) (err error)
 	return nil
 }
 
-// readKey reads the key for sealed secrets, if there is one. Plugins and references don't get its variable.
+// readKey reads the key for sealed secrets, if there is one. The key of the variable stays in memory, since a killed run would leave
+// a file behind. Plugins and references don't get the variable.
 func (r *remoteState) readKey() (err error) {
-	values, key := r.settings.values, os.Getenv(keyVariable)
-	delete(values, "secrets.key")
-	if key != "" && values["secrets.key.file"] != "" {
+	key, file := os.Getenv(keyVariable), r.settings.values["secrets.key.file"]
+	delete(r.settings.values, "secrets.key")
+	_ = os.Unsetenv(keyVariable) // it fails only for an invalid name
+
+	switch {
+	case key != "" && file != "":
 		return exit.UsageErrorf("both %s and secrets.key.file are set: remove one", keyVariable)
-	}
-	if key != "" {
-		values["secrets.key.file"] = filepath.Join(filepath.Dir(r.folder), keyVariable)
-		if err := errors.Join(os.WriteFile(values["secrets.key.file"], []byte(key), 0o600), os.Unsetenv(keyVariable)); err != nil {
+	case key != "":
+		if r.keyring, err = providers.ParseKeyring(keyVariable, key); err != nil {
+			return exit.UsageErrorf("%s must be 32 bytes in base64, such as from openssl rand -base64 32", keyVariable)
+		}
+	case file != "":
+		if r.keyring, err = providers.ReadKeyring(file); err != nil {
 			return err
 		}
-	}
-	if values["secrets.key.file"] == "" {
+	default:
 		return nil
-	}
-
-	r.keyring, err = providers.ReadKeyring(values["secrets.key.file"])
-	switch {
-	case err != nil && key != "":
-		return exit.UsageErrorf("%s must be 32 bytes in base64, such as from openssl rand -base64 32", keyVariable)
-	case err != nil:
-		return err
 	}
 	r.holder.KeyID = r.keyring.KeyIDs()[0]
 	return nil
@@ -152,6 +148,7 @@ func (r *remoteState) acquire(ctx context.Context, check func(*broker.LeaseHolde
 			if !r.isStandby {
 				return fmt.Errorf("another run uses %s: %s. Wait for it, or stop it", r.store.URL(), describeHolder(h))
 			}
+			r.settings.probes.noteStandby()
 			r.notef("That run is alive, so this one waits as a standby.")
 			return nil
 		},
@@ -164,6 +161,7 @@ func (r *remoteState) run(ctx context.Context) (err error) {
 	if r.lease, err = r.acquire(ctx, r.check); err != nil {
 		return unlessEnded(ctx, err)
 	}
+	r.settings.probes.noteStarting()
 	defer func() {
 		if err != nil || !r.emptiesAtEnd.Load() {
 			r.lease.Release()
@@ -232,12 +230,12 @@ func (r *remoteState) watch(ctx context.Context) error {
 // forWorker returns what the worker beside a broker needs to know.
 func (r *remoteState) forWorker(b *broker.Broker) *worker.RemoteState {
 	if r.lease == nil {
-		return &worker.RemoteState{}
+		return &worker.RemoteState{Keyring: r.keyring}
 	}
 
 	r.broker.Store(b)
 	b.ExemptFromUploadGate(r.settings.WorkerValue("status.storage.topic")) // each run reports its own states
-	return &worker.RemoteState{CheckLease: r.lease.Check, AwaitUpload: b.AwaitUpload}
+	return &worker.RemoteState{Keyring: r.keyring, CheckLease: r.lease.Check, AwaitUpload: b.AwaitUpload}
 }
 
 // runOnCopy runs a server without effects on a download of the data directory. It takes no lease, so a run that has one goes on.

@@ -42,6 +42,7 @@ type Settings struct {
 	onlyPlans                              bool // see runOnCopy
 
 	remoteState *remoteState // nil: the data directory is a folder that lasts
+	probes      *probes      // nil without --probe-listen
 }
 
 const (

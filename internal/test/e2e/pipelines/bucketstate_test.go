@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -199,17 +201,10 @@ func TestARunWithoutADiskGoesOnFromItsBucket(t *testing.T) {
 	}
 	s.check()
 
-	// A run that has nothing to do writes no row and no file, and commands that only read write nothing.
-	lake, before := filesIn(t, strings.TrimPrefix(s.targets[1].url, "iceberg://")), s.lastWriteOfMirror()
-	s.once()
-	if after := filesIn(t, strings.TrimPrefix(s.targets[1].url, "iceberg://")); !maps.Equal(lake, after) {
-		t.Errorf("an idle run has written to the lake, which had %d files and has %d", len(lake), len(after))
-	}
-	if after := s.lastWriteOfMirror(); after != before {
-		t.Errorf("an idle run has written to the mirror, whose last transaction was %d and is %d", before, after)
-	}
 	objects := bucket.sizes()
-	s.expectExit(0, "Only a running pipeline", "pipeline", "status")
+	if _, printed := s.run("pipeline", "status"); len(streamingCounted.FindAllString(printed, -1)) != len(s.targets) {
+		t.Errorf("the status between two runs lacks the table in some target:\n%s", printed)
+	}
 	s.expectExit(0, "shop", "pipeline", "list")
 	s.expectExit(1, "does not run", "pipeline", "status", "--check")
 	s.expectExit(0, "", slices.Concat([]string{"plan"}, s.args)...)
@@ -224,6 +219,48 @@ func TestARunWithoutADiskGoesOnFromItsBucket(t *testing.T) {
 	}
 }
 
+var streamingCounted = regexp.MustCompile(`(?m)^\S+\.counted +\S+ +streaming `)
+
+func TestAnIdleRunWritesToNoTarget(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, mirror, bucket := newDatabase(t, mariaDB), newDatabase(t, postgres), newStateBucket(t)
+	db.exec("CREATE TABLE idle_people (id INT PRIMARY KEY)", "INSERT INTO idle_people VALUES (1)")
+	lake, index := newTarget(t, iceberg), newTarget(t, elasticsearch)
+	p := newPipelineOf(t, db.url, mySQL, targetIn(mirror), lake, index)
+	p.variables = append(p.variables, stateKey)
+	bucket.keep(p)
+
+	// A write to a table also writes its state, so the versions of the states stand for both.
+	versions := func() string {
+		var transaction, sequence int64
+		must(t, mirror.QueryRow("SELECT max(xmin::text::bigint) FROM "+db.namespace+"._penstock_tables").Scan(&transaction))
+		for _, state := range search(t, index.server, "penstock_replica.states", `{"size": 10000}`) {
+			var stored struct{ Revision int64 }
+			if must(t, json.Unmarshal(state, &stored)); bytes.Contains(state, []byte("idle_people")) {
+				sequence += stored.Revision
+			}
+		}
+		if sequence == 0 {
+			t.Fatal("Elasticsearch has no state of the table")
+		}
+		return fmt.Sprint("SQL ", transaction, ", Elasticsearch ", sequence, ", Iceberg ", filesIn(t, strings.TrimPrefix(lake.url, "iceberg://")))
+	}
+
+	for id := 2; id <= 3; id++ {
+		db.exec(fmt.Sprintf("INSERT INTO idle_people VALUES (%d)", id))
+		p.once()
+		before := versions()
+		for range 2 {
+			p.loseDisk()
+			p.once()
+		}
+		if after := versions(); after != before {
+			t.Errorf("idle runs have changed the targets from\n%s\nto\n%s", before, after)
+		}
+	}
+	expectEqual(db, p.targets...)
+}
+
 func filesIn(t *testing.T, folder string) map[string]time.Time {
 	files := map[string]time.Time{}
 	must(t, filepath.Walk(folder, func(path string, info os.FileInfo, err error) error {
@@ -233,12 +270,6 @@ func filesIn(t *testing.T, folder string) map[string]time.Time {
 		return err
 	}))
 	return files
-}
-
-// lastWriteOfMirror returns the id of the last transaction that has written a row of the mirror.
-func (s *countedShop) lastWriteOfMirror() (id int64) {
-	must(s.t, s.mirror.QueryRow("SELECT max(xmin::text::bigint) FROM "+s.db.namespace+".counted").Scan(&id))
-	return id
 }
 
 func TestNoSecretGoesIntoTheBucketInClear(t *testing.T) {
@@ -330,16 +361,27 @@ func TestADataDirectoryMovesIntoABucketAndBack(t *testing.T) {
 	s.once()
 	folder := filepath.Join(s.folder, "state")
 	bucket.keep(s.pipeline)
-	move := func(from, to string) {
+	tryMove := func(from, to string, variables ...string) (string, error) {
 		command := exec.CommandContext(t.Context(), s.program, "move", from, to)
-		command.Env = append(os.Environ(), s.variables...)
-		if printed, err := command.CombinedOutput(); err != nil {
+		command.Env = slices.Concat(os.Environ(), s.variables, variables)
+		printed, err := command.CombinedOutput()
+		return string(printed), err
+	}
+	move := func(from, to string) {
+		if printed, err := tryMove(from, to); err != nil {
 			t.Fatalf("penstock move: %v\n%s", err, printed)
+		}
+	}
+	refuseOtherKey := func(from, to string) {
+		if printed, err := tryMove(from, to, otherStateKey); err == nil || !strings.Contains(printed, "Nothing was moved") {
+			t.Fatalf("a move with another key than the folder's has ended with %v: %s", err, printed)
 		}
 	}
 
 	s.change()
+	refuseOtherKey(folder, s.stateURL)
 	move(folder, s.stateURL)
+	refuseOtherKey(s.stateURL, folder)
 	s.expectExit(1, "PENSTOCK_SECRETS_KEY", s.onceArgs()...)
 	key, err := os.ReadFile(filepath.Join(folder, "keys", "secrets.key"))
 	must(t, err)
@@ -385,7 +427,8 @@ func TestAStandbyWaitsForALiveRunAndFollowsItsExit(t *testing.T) {
 	s.change()
 	s.awaitMirror()
 
-	second := s.twin()
+	second, probes := s.twin(), fmt.Sprint("127.0.0.1:", testenv.FreePort())
+	second.args = append(slices.Clone(s.args), "--probe-listen", probes)
 	second.start()
 	third := s.twin()
 	third.expectExit(1, fmt.Sprint("process ", s.running.Process.Pid), third.onceArgs()...)
@@ -395,15 +438,61 @@ func TestAStandbyWaitsForALiveRunAndFollowsItsExit(t *testing.T) {
 		t.Errorf("the status of a live run exits with %d: %v", code, err)
 	}
 	second.awaitOutput("waits as a standby")
+	awaitResponse(t, probes+"/health/live", http.StatusOK, "alive")
+	awaitResponse(t, probes+"/health/ready", http.StatusServiceUnavailable, `"status":"standby"`)
+	awaitResponse(t, probes+"/metrics", http.StatusOK, "penstock_build_info")
 
 	s.change()
 	s.awaitMirror()
 	s.stop()
 	s.change()
 	s.awaitMirror()
+	awaitResponse(t, probes+"/health/ready", http.StatusOK, `"status":"healthy"`)
+	awaitResponse(t, probes+"/metrics", http.StatusOK, "penstock_pipeline_lag_seconds")
+	awaitResponse(t, probes+"/pipelines", http.StatusNotFound, "")
+	second.expectNoKeyOnDisk()
 	second.stop()
 	s.once()
 	s.check(second)
+}
+
+func awaitResponse(t *testing.T, address string, status int, text string) {
+	t.Helper()
+	testenv.Eventually(t, patience, fmt.Sprint(address, " responds with ", status, " and ", text), func() bool {
+		response, err := http.Get("http://" + address)
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body)
+		return response.StatusCode == status && strings.Contains(string(body), text)
+	})
+}
+
+// expectNoKeyOnDisk searches the temporary files of a running pipeline, which a kill would leave behind.
+func (p *pipeline) expectNoKeyOnDisk() {
+	var folder string
+	for _, variable := range p.variables {
+		if value, isFolder := strings.CutPrefix(variable, "TMPDIR="); isFolder {
+			folder = value
+		}
+	}
+
+	_, key, _ := strings.Cut(stateKey, "=")
+	files := 0
+	must(p.t, filepath.WalkDir(folder, func(path string, entry os.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return nil // the run goes on, and may have removed it
+		}
+		files++
+		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(key)) {
+			p.t.Errorf("%s has the key", path)
+		}
+		return nil
+	}))
+	if files == 0 {
+		p.t.Errorf("the run has no files in %s", folder)
+	}
 }
 
 func TestASecondRunReplacesOneThatIsFrozenOrCutOff(t *testing.T) {
@@ -435,7 +524,6 @@ func TestASecondRunReplacesOneThatIsFrozenOrCutOff(t *testing.T) {
 			if isCutOff.Store(!isFrozen); isFrozen {
 				signalAll(syscall.SIGSTOP)
 				defer signalAll(syscall.SIGCONT)
-				s.db.exec("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE database = current_database()")
 			}
 			for !strings.Contains(second.output.String(), "The console") {
 				s.change()
@@ -487,6 +575,31 @@ func TestAPipelineWaitsForItsBucket(t *testing.T) {
 	s.stop()
 	s.once()
 	s.check()
+}
+
+func TestTheStateOfManyShortRunsStaysSmall(t *testing.T) {
+	tier.In(t, tier.Chaos)
+	const tables, runs = 200, 200
+	db, bucket := newDatabase(t, mariaDB), newStateBucket(t)
+	for i := range tables {
+		db.exec(fmt.Sprintf("CREATE TABLE t%d (id INT PRIMARY KEY, v INT)", i), fmt.Sprintf("INSERT INTO t%d VALUES (1, -1)", i))
+	}
+	p := newPipeline(db, sqlite)
+	bucket.keep(p)
+
+	for run := range runs {
+		db.exec(fmt.Sprintf("UPDATE t%d SET v = %d", run%tables, run))
+		p.once()
+
+		objects, total := bucket.sizes(), int64(0)
+		for _, size := range objects {
+			total += size
+		}
+		if len(objects) >= 50 || total >= 20_000_000 {
+			t.Fatalf("after %d runs the state has %d objects with %d bytes", run+1, len(objects), total)
+		}
+	}
+	expectEqual(db, p.targets...)
 }
 
 func TestKillsThatLoseTheDiskLoseNothing(t *testing.T) {

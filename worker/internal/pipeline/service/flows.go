@@ -219,7 +219,8 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 	return f
 }
 
-// observeSide leaves out the tables of tasks that have ended, or that have an earlier configuration.
+// observeSide leaves out the tables of tasks that have ended, or that have an earlier configuration. But a copy of a data
+// directory in an object store runs no task, and shows the last reports of the original.
 func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.Side {
 	side := pipeline.Side{Connector: name, IsPaused: connector.Target == runtime.TargetPaused || connector.Target == runtime.TargetStopped}
 	noteFailure := func(status topics.Status) {
@@ -248,7 +249,8 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 			continue
 		}
 		isOfKilledProcess := report.WorkerID == s.workerID && report.At.Before(s.started)
-		if isOfKilledProcess || !isRunning && task.State != string(runtime.Paused) {
+		hasEnded := isOfKilledProcess || !isRunning && task.State != string(runtime.Paused)
+		if isCopy := s.onlyPlans && s.hasRemoteState; hasEnded && !isCopy {
 			continue
 		}
 
