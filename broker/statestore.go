@@ -53,7 +53,8 @@ func (s *StateStore) Acquire(ctx context.Context, o LeaseOptions) (*Lease, error
 	return tiered.Acquire(ctx, s.objects, o)
 }
 
-// LiveHolder returns the run that renews the lease, or nil. It takes up to 6 seconds to find a live run, and 40 to tell that one is dead.
+// LiveHolder returns the run that renews the lease, or nil. It takes up to 6 seconds to find a live run, and 40 to tell
+// that one is dead.
 func (s *StateStore) LiveHolder(ctx context.Context) (*LeaseHolder, error) {
 	return tiered.LiveHolder(ctx, s.objects, LeaseTerm)
 }
@@ -68,7 +69,9 @@ func Download(ctx context.Context, l *Lease, dataDir string) error {
 
 // Copy is like [Download] without a lease, so it disturbs no run. It returns the run that has not released the lease, or nil. For
 // check see [LeaseOptions].
-func (s *StateStore) Copy(ctx context.Context, dataDir string, check func(last *LeaseHolder) error) (holder *LeaseHolder, err error) {
+func (s *StateStore) Copy(
+	ctx context.Context, dataDir string, check func(last *LeaseHolder) error,
+) (holder *LeaseHolder, err error) {
 	const attempts = 3
 	for range attempts {
 		_, err = Restore{DataDir: dataDir}.fillDataDir(func() (_ Restored, err error) {

@@ -129,7 +129,8 @@ func TestReadersGetOnlyWhatTheBucketHas(t *testing.T) {
 		t.Fatal("an upload has succeeded without the bucket")
 	}
 	if size(1) != 0 || size(2) != 1 || len(woken)+len(uploaded) > 0 {
-		t.Fatalf("before the upload readers get %d and %d batches, and %d have stopped waiting", size(1), size(2), len(woken)+len(uploaded))
+		t.Fatalf("before the upload readers get %d and %d batches, and %d have stopped waiting",
+			size(1), size(2), len(woken)+len(uploaded))
 	}
 
 	// What is appended during an upload is not in it.
@@ -189,7 +190,8 @@ func TestALostObjectIsRefusedBeforeARunBegins(t *testing.T) {
 func TestABrokerAndAPipelineRefuseEachOthersBucket(t *testing.T) {
 	ofBroker := newTieredNode(t)
 	ofBroker.upload()
-	if _, err := tiered.Acquire(t.Context(), ofBroker.bucket, tiered.LeaseOptions{}); err == nil || !strings.Contains(err.Error(), "another prefix") {
+	if _, err := tiered.Acquire(t.Context(), ofBroker.bucket, tiered.LeaseOptions{}); err == nil ||
+		!strings.Contains(err.Error(), "another prefix") {
 		t.Errorf("a pipeline gets the error %v", err)
 	}
 	ofBroker.upload() // it was not fenced
@@ -201,7 +203,8 @@ func TestABrokerAndAPipelineRefuseEachOthersBucket(t *testing.T) {
 	if err := other.store.Upload(t.Context()); err == nil || !strings.Contains(err.Error(), "penstock sync") {
 		t.Errorf("a broker gets the error %v", err)
 	}
-	if _, err := ofBroker.fork(ofPipeline.bucket).tryRestore(false); err == nil || !strings.Contains(err.Error(), "penstock move") {
+	if _, err := ofBroker.fork(ofPipeline.bucket).tryRestore(false); err == nil ||
+		!strings.Contains(err.Error(), "penstock move") {
 		t.Errorf("a restore gets the error %v", err)
 	}
 	ofPipeline.upload()
@@ -267,7 +270,8 @@ func TestTheGoldenStateOfAKilledRunIsRead(t *testing.T) {
 
 func writeLeasedGolden(t *testing.T) {
 	n := (&tieredNode{t: t, model: &model{}}).fork(&tierstore.Mem{})
-	lease, err := tiered.Acquire(t.Context(), n.bucket, tiered.LeaseOptions{Holder: tiered.Holder{Name: "golden", KeyID: "0a1b2c3d"}})
+	holder := tiered.Holder{Name: "golden", KeyID: "0a1b2c3d"}
+	lease, err := tiered.Acquire(t.Context(), n.bucket, tiered.LeaseOptions{Holder: holder})
 	n.must(err)
 	defer lease.Release()
 	n.options.Tier.Lease = lease

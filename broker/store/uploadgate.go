@@ -9,11 +9,11 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
-// uploadGate keeps records from readers until the object store has them. It is for a store whose disk is lost with its process: what
-// was not uploaded is gone then, and its offsets are given again, so nobody must have acted on it.
+// uploadGate keeps records from readers until the object store has them. It is for a store whose disk is lost with its
+// process: what was not uploaded is gone then, and its offsets are given again, so nobody must have acted on it.
 //
-// The ends of all queues are noted before each upload takes its cut, and become the readers' limits when that cut is uploaded. The
-// position of a batch would not do, since a batch of a transaction may be uploaded without its commit.
+// The ends of all queues are noted before each upload takes its cut, and become the readers' limits when that cut is
+// uploaded. The position of a batch would not do, since a batch of a transaction may be uploaded without its commit.
 type uploadGate struct {
 	mu       sync.Mutex
 	ends     map[queue.ID]queueEnds

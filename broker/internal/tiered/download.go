@@ -15,8 +15,9 @@ import (
 	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
-// Download makes an empty folder the data directory that the store holds. Unlike after a [Restore], all records are on the disk, and
-// the leader epoch stays, since nobody has read a record that the store lacks. The folder stays empty if the store has no state.
+// Download makes an empty folder the data directory that the store holds. Unlike after a [Restore], all records are on
+// the disk, and the leader epoch stays, since nobody has read a record that the store lacks. The folder stays empty if
+// the store has no state.
 func (l *Lease) Download(ctx context.Context, path string, o datadir.Options) error {
 	if l.state == nil {
 		return nil
@@ -27,12 +28,15 @@ func (l *Lease) Download(ctx context.Context, path string, o datadir.Options) er
 // HasState reports whether the store held a data directory when the lease was acquired.
 func (l *Lease) HasState() bool { return l.state != nil }
 
-// LacksObject reports whether an error is about a missing or damaged object. During a [Copy], the holder may have just replaced it.
+// LacksObject reports whether an error is about a missing or damaged object. During a [Copy], the holder may have just
+// replaced it.
 func LacksObject(err error) bool { return errors.Is(err, errDamaged) }
 
-// Copy is like [Lease.Download] without a lease, and changes nothing in the store. It first calls check, as [Acquire] does. It returns
-// the run that has not released the lease, or nil.
-func Copy(ctx context.Context, store tierstore.Store, path string, o datadir.Options, check func(last *Holder) error) (*Holder, error) {
+// Copy is like [Lease.Download] without a lease, and changes nothing in the store. It first calls check, as [Acquire]
+// does. It returns the run that has not released the lease, or nil.
+func Copy(
+	ctx context.Context, store tierstore.Store, path string, o datadir.Options, check func(last *Holder) error,
+) (*Holder, error) {
 	w := newLeaseWatch(newBucket(store), LeaseOptions{Check: check})
 	l, err := w.bucket.list(ctx)
 	if err != nil {
@@ -157,5 +161,6 @@ func (b bucket) readStretch(ctx context.Context, p *pack) (commitlog.Stretch, er
 	if crc32.Checksum(index, castagnoli) != p.indexCRC || crc32.Checksum(data, castagnoli) != p.dataCRC {
 		return commitlog.Stretch{}, b.wrongChecksum(p)
 	}
-	return commitlog.Stretch{Outline: commitlog.Outline{From: p.from, To: p.to, Frames: index[p.directorySize:]}, Batches: data}, nil
+	outline := commitlog.Outline{From: p.from, To: p.to, Frames: index[p.directorySize:]}
+	return commitlog.Stretch{Outline: outline, Batches: data}, nil
 }

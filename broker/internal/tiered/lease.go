@@ -17,9 +17,10 @@ import (
 // A claim keeps an earlier broker from changing the bucket, but not from acting on what it has. A pipeline also writes to its
 // targets, so it needs a lease: it acts only for a term after it has last shown, by its own clock, that its claim is the newest.
 //
-// The holder shows that by creating an object with a new name, and then finding no later claim. It deletes such a *renewal* once
-// the next one counts, and the last one when it stops. So whoever has made a later claim finds the last renewal that counts in the
-// next listing, and waits until it has known of that renewal for longer than a term. No clocks are compared.
+// The holder shows that by creating an object with a new name, and then finding no later claim. It deletes such a
+// *renewal* once the next one counts, and the last one when it stops. So whoever has made a later claim finds the last
+// renewal that counts in the next listing, and waits until it has known of that renewal for longer than a term. No clocks
+// are compared.
 
 // DefaultTerm is how long the holder of a lease may act after it has begun a renewal that succeeds.
 const DefaultTerm = 30 * time.Second
@@ -55,8 +56,8 @@ type LeaseOptions struct {
 	// several times.
 	Check func(last *Holder) error
 
-	// OnWait is called when the store has a lease that may still be in force, and OnLive once that has been renewed. After an error
-	// of OnLive the lease stays with its holder.
+	// OnWait is called when the store has a lease that may still be in force, and OnLive once that has been renewed.
+	// After an error of OnLive the lease stays with its holder.
 	OnWait func(Holder)
 	OnLive func(Holder) error
 }

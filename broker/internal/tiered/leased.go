@@ -8,8 +8,9 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// With a lease, the store is the only lasting place of the logs, and readers wait for each upload. So an upload begins as soon as
-// somebody waits. But each one is paid for, so after a burst, which is for starts and loads, there is one in each hurriedInterval.
+// With a lease, the store is the only lasting place of the logs, and readers wait for each upload. So an upload begins as
+// soon as somebody waits. But each one is paid for, so after a burst, which is for starts and loads, there is one in each
+// hurriedInterval.
 const (
 	hurriedInterval = 2 * time.Second
 	hurriedBurst    = 200
@@ -92,8 +93,8 @@ func (t *Tier) leasedHealth(l *Lease) error {
 	return nil
 }
 
-// closeWithLease ends with a pair of full commits, after which no other object is needed for its commit, and deletes the garbage. A
-// short run would otherwise leave that to the next one.
+// closeWithLease ends with a pair of full commits, after which no other object is needed for its commit, and deletes the
+// garbage. A short run would otherwise leave that to the next one.
 func (t *Tier) closeWithLease(ctx context.Context) error {
 	t.uploader.lastFull = objectID{}
 	if err := t.upload(ctx, false); err != nil {

@@ -146,8 +146,8 @@ func (l *listing) renewalsOfOthers(token string) []string {
 
 func isRenewalOf(token, name string) bool { return strings.HasPrefix(name, renewalPrefix+token+"-") }
 
-// LiveHolder returns the run that renews the lease of a store, or nil. It changes nothing. It takes a sixth of a term to find a live
-// run, and more than a term to tell that one is dead. A term of 0 is the default.
+// LiveHolder returns the run that renews the lease of a store, or nil. It changes nothing. It takes a sixth of a term to
+// find a live run, and more than a term to tell that one is dead. A term of 0 is the default.
 func LiveHolder(ctx context.Context, store tierstore.Store, term time.Duration) (live *Holder, err error) {
 	errFound := errors.New("found")
 	w := newLeaseWatch(newBucket(store), LeaseOptions{Term: term, OnLive: func(h Holder) error {

@@ -14,8 +14,8 @@ import (
 // already. So it reports the barrier without a commit. Its offset then stays before the barrier (I3), and the next task
 // reads that record again.
 //
-// In other targets a commit is cheap, and shows at once that a table was dropped. So a table there is only idle until the task first
-// writes to it, which is enough for a run with nothing to do.
+// In other targets a commit is cheap, and shows at once that a table was dropped. So a table there is only idle until the
+// task first writes to it, which is enough for a run with nothing to do.
 
 const (
 	// A task that keeps running stores the offset of an idle table after idleLinger, or later if it has to pay for that.
@@ -25,7 +25,8 @@ const (
 	maxIdleRecords = 100
 	maxIdleAge     = 3 * 24 * time.Hour
 
-	// maxInspectionAge is how long a table counts as existing after it was inspected. Later, a barrier has to find that out again.
+	// maxInspectionAge is how long a table counts as existing after it was inspected. Later, a barrier has to find that
+	// out again.
 	maxInspectionAge = time.Minute
 )
 
@@ -70,9 +71,9 @@ func (w *tableWriter) answeredBarrier() int64 {
 	return w.table.stored.Barrier
 }
 
-// moveHoldOfIdleTable lets the offset pass what an idle table has stored. A step such as a swap or a new column stores the earlier
-// records by itself, and no flush follows it for idleLinger. The leader would take those records for changes that the table
-// lacks, and show a growing lag.
+// moveHoldOfIdleTable lets the offset pass what an idle table has stored. A step such as a swap or a new column stores
+// the earlier records by itself, and no flush follows it for idleLinger. The leader would take those records for changes
+// that the table lacks, and show a growing lag.
 func (d *dispatcher) moveHoldOfIdleTable(t *topic, origin connectapi.Origin) {
 	stored := &t.replica.table.stored
 	if t.replica.writer.isIdle && !stored.TakesRanges() && stored.Offset >= origin.Offset && !d.transactions.isMember(t) {

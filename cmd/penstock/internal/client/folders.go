@@ -33,8 +33,8 @@ func RefuseStoreURL(dataDir string) error {
 		"Only penstock sync, plan, verify, pipeline and move take a URL", scheme)
 }
 
-// MakeTemporaryFolder returns a path in a new folder below parent, or below $TMPDIR. It locks that folder, and removes those with the
-// same pattern whose processes were killed.
+// MakeTemporaryFolder returns a path in a new folder below parent, or below $TMPDIR. It locks that folder, and removes
+// those with the same pattern whose processes were killed.
 func MakeTemporaryFolder(parent, pattern string) (folder string, remove func(), err error) {
 	lock := func(folder string) (*os.File, error) {
 		f, err := os.Open(folder)

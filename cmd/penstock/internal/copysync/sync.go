@@ -52,7 +52,8 @@ table has failed or is paused, after it has finished the others, or if a server 
 	flags.BoolVar(&o.isOnce, "once", false, "end when the targets have caught up")
 	flags.BoolVar(&o.isToShow, "print", false, "print the pipeline file, with references in place of passwords, and end")
 	flags.BoolVar(&o.adopts, "adopt", false, "take over the targets' existing tables and replace their rows, as after a lost data directory")
-	flags.String("data-dir", "", "`folder` for the pipeline's state, or the URL of an object store (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
+	flags.String("data-dir", "", "`folder` for the pipeline's state, or the URL of an object store "+
+		"(default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
 	o.targets.AddTo(command)
 	o.targets.Selection.AddTo(command)
 	o.targets.Selection.AddColumnsTo(command)

@@ -12,8 +12,8 @@ func moveCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "move FROM TO",
 		Short: "Move the data directory of penstock sync into an object store, or back",
-		Long: `Copies a data directory that nothing uses, and then empties the old place. A folder keeps its key for secrets and its
-audit log. The pipeline goes on from its position.`,
+		Long: `Copies a data directory that nothing uses, and then empties the old place. A folder keeps its key for secrets
+and its audit log. The pipeline goes on from its position.`,
 		Example: "  penstock move ./state s3://state/shop\n  penstock move s3://state/shop ./state",
 		Args:    cobra.ExactArgs(2),
 	}

@@ -34,13 +34,15 @@ func (LocalServer) AddFlags(command *cobra.Command, canListen bool) {
 	flags := command.Flags()
 	flags.String("config", "", "configuration `file` of the server that this command starts, as for penstock server")
 	flags.String("plugin-path", "",
-		"the only folders of plugins, comma separated (default: plugin.path, the folder plugins next to this program, and its own)")
+		"the only folders of plugins, comma separated "+
+			"(default: plugin.path, the folder plugins next to this program, and its own)")
 	flags.String("log-level", "", "trace, debug, info, warn, error or off (default off)")
 	if canListen {
 		flags.String("rest-listen", "",
 			"address of the REST API and the console (default "+defaultRESTListener+", if it is free)")
 		flags.String("broker-listen", "", "address of the broker (default "+defaultBrokerListeners+", if it is free)")
-		flags.String(probeFlag, "", "address that serves only /health and /metrics, without a login, also in a standby (default: none)")
+		flags.String(probeFlag, "",
+			"address that serves only /health and /metrics, without a login, also in a standby (default: none)")
 		flags.String("rocketmq-listen", "", rocketMQListenDoc)
 		flags.String("namesrv-listen", "", nameServerListenDoc)
 		flags.String("amqp-listen", "", amqpListenDoc)

@@ -57,7 +57,8 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 	}
 
 	errUsed := fmt.Errorf("%s has a data directory already, and a move overwrites nothing. If a move of %s was interrupted, "+
-		"that copy is complete: use it, and keep only the keys of the folder. Otherwise choose another prefix", r.store.URL(), folder)
+		"that copy is complete: use it, and keep only the keys of the folder. Otherwise choose another prefix",
+		r.store.URL(), folder)
 	lease, err := r.acquire(ctx, func(last *broker.LeaseHolder) error {
 		if last != nil && last.KeyID != r.holder.KeyID { // a claim with this key would lock its own runs out
 			return errUsed
@@ -85,8 +86,8 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 	return emptyDataDir(folder)
 }
 
-// useKeyFile takes the key with which the folder of a move runs. It refuses another key in the variable, since runs would then work
-// in only one of the two places.
+// useKeyFile takes the key with which the folder of a move runs. It refuses another key in the variable, since runs would
+// then work in only one of the two places.
 func (r *remoteState) useKeyFile(file string) error {
 	keyring, err := providers.ReadKeyring(file)
 	if err != nil {
@@ -95,8 +96,8 @@ func (r *remoteState) useKeyFile(file string) error {
 
 	id := keyring.KeyIDs()[0]
 	if r.keyring != nil && r.holder.KeyID != id {
-		return exit.UsageErrorf("%s has the key %s, but %s has the key %s. Nothing was moved. Unset the variable, or use another folder",
-			keyVariable, r.holder.KeyID, file, id)
+		return exit.UsageErrorf("%s has the key %s, but %s has the key %s. Nothing was moved. "+
+			"Unset the variable, or use another folder", keyVariable, r.holder.KeyID, file, id)
 	}
 	r.keyring, r.holder.KeyID = keyring, id
 	return nil
@@ -106,7 +107,8 @@ func (r *remoteState) useKeyFile(file string) error {
 func emptyDataDir(folder string) error {
 	lock, err := disk.OS{}.Lock(filepath.Join(folder, "LOCK"))
 	if err != nil {
-		return fmt.Errorf("another process has just begun to use %s, which is out of date now. Stop that process: %w", folder, err)
+		return fmt.Errorf("another process has just begun to use %s, which is out of date now. Stop that process: %w",
+			folder, err)
 	}
 	defer lock.Close()
 
@@ -126,8 +128,9 @@ func (r *remoteState) moveOut(ctx context.Context, folder string) (err error) {
 	entries, err := os.ReadDir(folder)
 	isData := func(entry fs.DirEntry) bool { return slices.Contains([]string{"meta", "log"}, entry.Name()) }
 	if slices.ContainsFunc(entries, isData) || err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(err, fmt.Errorf("%s has data already, and a move overwrites nothing. If a move into it was interrupted, "+
-			"remove its file meta and its folder log, and move again. Otherwise choose another folder", folder))
+		return errors.Join(err, fmt.Errorf("%s has data already, and a move overwrites nothing. "+
+			"If a move into it was interrupted, remove its file meta and its folder log, and move again. "+
+			"Otherwise choose another folder", folder))
 	}
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
@@ -160,7 +163,8 @@ func (r *remoteState) moveOut(ctx context.Context, folder string) (err error) {
 	case errors.Is(err, broker.ErrTakenOver):
 		return errors.Join(fmt.Errorf("nothing was moved: %w", err), emptyDataDir(folder))
 	case err != nil:
-		return fmt.Errorf("the data directory is now %s, but %s could not be emptied, so do that yourself: %w", folder, r.store.URL(), err)
+		return fmt.Errorf("the data directory is now %s, but %s could not be emptied, so do that yourself: %w",
+			folder, r.store.URL(), err)
 	}
 	r.notef("The data directory is now %s, and %s is empty.", folder, r.store.URL())
 	return nil

@@ -18,8 +18,8 @@ import (
 
 const probeFlag = "probe-listen"
 
-// probes serves the health and the metrics of penstock sync from the start of the process. The REST API can't do that: it needs the
-// users in the data directory, which a standby lacks, and it must not be reachable from outside without them.
+// probes serves the health and the metrics of penstock sync from the start of the process. The REST API can't do that: it
+// needs the users in the data directory, which a standby lacks, and it must not be reachable from outside without them.
 //
 // Its methods may be called on nil.
 type probes struct {

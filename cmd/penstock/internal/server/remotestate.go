@@ -84,8 +84,8 @@ func (r *remoteState) prepare(server *pipelineclient.PreparedServer) (err error)
 	return nil
 }
 
-// readKey reads the key for sealed secrets, if there is one. The key of the variable stays in memory, since a killed run would leave
-// a file behind. Plugins and references don't get the variable.
+// readKey reads the key for sealed secrets, if there is one. The key of the variable stays in memory, since a killed run
+// would leave a file behind. Plugins and references don't get the variable.
 func (r *remoteState) readKey() (err error) {
 	key, file := os.Getenv(keyVariable), r.settings.values["secrets.key.file"]
 	delete(r.settings.values, "secrets.key")
@@ -142,7 +142,8 @@ func (r *remoteState) acquire(ctx context.Context, check func(*broker.LeaseHolde
 		Holder: r.holder,
 		Check:  check,
 		OnWait: func(h broker.LeaseHolder) {
-			r.notef("Another run has not released %s: %s. If it is dead, this run takes over in 40 s.", r.store.URL(), describeHolder(h))
+			r.notef("Another run has not released %s: %s. If it is dead, this run takes over in 40 s.",
+				r.store.URL(), describeHolder(h))
 		},
 		OnLive: func(h broker.LeaseHolder) error {
 			if !r.isStandby {

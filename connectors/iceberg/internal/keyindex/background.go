@@ -13,20 +13,22 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// The index lacks many rows after a load, after a large compaction, and on a new worker. A commit that waited for them would stop
-// the stream for a time that grows with the table. But reading the keys of a file takes only a small part of the time that indexing
-// them does. So a lookup searches the files that the index lacks by reading their keys, and leaves the indexing to a goroutine.
+// The index lacks many rows after a load, after a large compaction, and on a new worker. A commit that waited for them
+// would stop the stream for a time that grows with the table. But reading the keys of a file takes only a small part of
+// the time that indexing them does. So a lookup searches the files that the index lacks by reading their keys, and leaves
+// the indexing to a goroutine.
 //
-// A run without a disk begins with an empty index, and may end after one commit. Indexing would read all files for nothing. So an empty
-// index stays empty until the searches would have cost more than reading each file once.
+// A run without a disk begins with an empty index, and may end after one commit. Indexing would read all files for
+// nothing. So an empty index stays empty until the searches would have cost more than reading each file once.
 //
 // A key's places are read, changed and written back, so the index of a table must have one writer at a time. While the goroutine
 // runs, lookups therefore add no files of that table, however small they are. They ignore the goroutine's places until it has
 // listed their files, which it does last (I2).
 
 const (
-	// A build begins when the index lacks minBulkRows. Until then, files with minSearchedRows on average are searched too. Reading one
-	// again for a few commits costs less than indexing it, and compaction soon replaces it. Smaller files are indexed at once.
+	// A build begins when the index lacks minBulkRows. Until then, files with minSearchedRows on average are searched
+	// too. Reading one again for a few commits costs less than indexing it, and compaction soon replaces it. Smaller
+	// files are indexed at once.
 	minSearchedRows = 10_000
 
 	// An empty index stays so for at most maxSearches, however few rows they read.
@@ -124,8 +126,8 @@ func FilesToRead[F File](s *Store, t *Table[F], keys []string) ([]F, error) {
 	return missing, nil
 }
 
-// planSearchWhileEmpty returns the files to search for some keys, and how many rows that counts as. The cost is 0 if the index has
-// files, or should get them now.
+// planSearchWhileEmpty returns the files to search for some keys, and how many rows that counts as. The cost is 0 if the
+// index has files, or should get them now.
 func (x *Index[F]) planSearchWhileEmpty(t *Table[F], missing []F, keys []string) (files []F, cost int64) {
 	if b := x.store.build; x.state.LastFile > 0 || b != nil && b.table == t.ID {
 		return nil, 0
@@ -169,7 +171,8 @@ func search[F File](ctx context.Context, t *Table[F], files []F, keys []string, 
 	return nil
 }
 
-// keySet has the keys of a search. Nearly all rows have other keys, and a bit for each hash rules those out faster than a map does.
+// keySet has the keys of a search. Nearly all rows have other keys, and a bit for each hash rules those out faster than a
+// map does.
 type keySet struct {
 	keys   map[string]bool
 	seed   maphash.Seed

@@ -43,7 +43,8 @@ type stateBucket struct {
 func newStateBucket(t *testing.T) *stateBucket {
 	server := testenv.StartMinIO(t, "state")
 	client, err := s3.New("state", s3.Options{
-		Endpoint: server.URL, Region: "us-east-1", AccessKey: server.AccessKey, SecretKey: server.SecretKey, Transport: objstore.NewTransport(),
+		Endpoint: server.URL, Region: "us-east-1", AccessKey: server.AccessKey, SecretKey: server.SecretKey,
+		Transport: objstore.NewTransport(),
 	})
 	must(t, err)
 	return &stateBucket{t, server, client}
@@ -132,7 +133,8 @@ func (p *pipeline) stop() {
 	p.running = nil
 }
 
-// countedShop is a pipeline whose table counted gets a new value with each change, so that a history shows whether each came once.
+// countedShop is a pipeline whose table counted gets a new value with each change, so that a history shows whether each
+// came once.
 type countedShop struct {
 	*pipeline
 	db, mirror, history *database
@@ -143,8 +145,10 @@ const countedRows = 100
 
 func newCountedShop(t *testing.T, kind, rest string) *countedShop {
 	s := &countedShop{db: newDatabase(t, kind), mirror: newDatabase(t, postgres), history: newDatabase(t, postgres)}
-	s.db.exec("CREATE TABLE counted (id INT PRIMARY KEY, v INT)", "INSERT INTO counted SELECT seq, 0 FROM "+s.db.series(countedRows))
-	s.pipeline = newPipelineOf(t, s.db.url, s.db.either(mySQL, postgres), targetIn(s.mirror), newTarget(t, iceberg), historyIn(s.history))
+	s.db.exec("CREATE TABLE counted (id INT PRIMARY KEY, v INT)",
+		"INSERT INTO counted SELECT seq, 0 FROM "+s.db.series(countedRows))
+	s.pipeline = newPipelineOf(t, s.db.url, s.db.either(mySQL, postgres),
+		targetIn(s.mirror), newTarget(t, iceberg), historyIn(s.history))
 	s.useFile(s.db, strings.Replace(s.fileWith(rest), "'TARGET2'", "'TARGET2', mode: history", 1))
 	return s
 }
@@ -168,8 +172,10 @@ func (s *countedShop) awaitMirror() {
 func (s *countedShop) check(others ...*pipeline) {
 	s.t.Helper()
 	expectEqual(s.db, s.targets...)
-	expectRows(s.t, s.history.DB, `SELECT count(*) FILTER (WHERE _op = 'u') AS changes, count(DISTINCT v) FILTER (WHERE _op = 'u') AS values,
-		count(*) FILTER (WHERE _op <> 'u') AS others FROM `+s.db.namespace+".counted", fmt.Sprint(s.changes, ",", s.changes, ",", countedRows))
+	expectRows(s.t, s.history.DB, `SELECT count(*) FILTER (WHERE _op = 'u') AS changes,
+		count(DISTINCT v) FILTER (WHERE _op = 'u') AS values,
+		count(*) FILTER (WHERE _op <> 'u') AS others FROM `+s.db.namespace+".counted",
+		fmt.Sprint(s.changes, ",", s.changes, ",", countedRows))
 
 	for _, p := range append(others, s.pipeline) {
 		for line := range strings.Lines(p.output.String()) {
@@ -243,7 +249,8 @@ func TestAnIdleRunWritesToNoTarget(t *testing.T) {
 		if sequence == 0 {
 			t.Fatal("Elasticsearch has no state of the table")
 		}
-		return fmt.Sprint("SQL ", transaction, ", Elasticsearch ", sequence, ", Iceberg ", filesIn(t, strings.TrimPrefix(lake.url, "iceberg://")))
+		return fmt.Sprint("SQL ", transaction, ", Elasticsearch ", sequence,
+			", Iceberg ", filesIn(t, strings.TrimPrefix(lake.url, "iceberg://")))
 	}
 
 	for id := 2; id <= 3; id++ {
@@ -325,7 +332,8 @@ func TestNoSecretGoesIntoTheBucketInClear(t *testing.T) {
 	p.variables = withKey
 	db.exec("INSERT INTO people VALUES (2, 'a@example.com')")
 	p.once()
-	if _, rows := p.targets[0].read(db.tables()[0]); len(rows) != 2 || rows[0]["mail"] != rows[1]["mail"] || strings.Contains(rows[0]["mail"], "@") {
+	_, rows := p.targets[0].read(db.tables()[0])
+	if len(rows) != 2 || rows[0]["mail"] != rows[1]["mail"] || strings.Contains(rows[0]["mail"], "@") {
 		t.Errorf("two runs have hashed one value as %v", rows)
 	}
 }
@@ -405,7 +413,8 @@ func TestTheStateCanBeInEachKindOfStore(t *testing.T) {
 		s.stateURL = store.Location + "/shop?region=us-east-1&endpoint=" + store.Endpoint
 		s.variables = []string{
 			stateKey, "AZURE_STORAGE_KEY=" + store.Settings["azure.account.key"],
-			"AWS_ACCESS_KEY_ID=" + store.Settings["s3.access-key-id"], "AWS_SECRET_ACCESS_KEY=" + store.Settings["s3.secret-access-key"],
+			"AWS_ACCESS_KEY_ID=" + store.Settings["s3.access-key-id"],
+			"AWS_SECRET_ACCESS_KEY=" + store.Settings["s3.secret-access-key"],
 		}
 		for range 3 {
 			s.loseDisk()
@@ -434,7 +443,8 @@ func TestAStandbyWaitsForALiveRunAndFollowsItsExit(t *testing.T) {
 	third.expectExit(1, fmt.Sprint("process ", s.running.Process.Pid), third.onceArgs()...)
 	code, printed := third.run("pipeline", "status", "--check", "-o", "json")
 	var status api.PipelineStatus
-	if err := json.Unmarshal([]byte(printed[max(strings.Index(printed, "{"), 0):]), &status); code != 0 || err != nil || len(status.Tables) != 1 {
+	err := json.Unmarshal([]byte(printed[max(strings.Index(printed, "{"), 0):]), &status)
+	if code != 0 || err != nil || len(status.Tables) != 1 {
 		t.Errorf("the status of a live run exits with %d: %v", code, err)
 	}
 	second.awaitOutput("waits as a standby")
@@ -534,7 +544,8 @@ func TestASecondRunReplacesOneThatIsFrozenOrCutOff(t *testing.T) {
 			isCutOff.Store(false)
 			signalAll(syscall.SIGCONT)
 			s.change()
-			if err := s.running.Wait(); err == nil || !strings.Contains(s.output.String(), "another run has taken the state over") {
+			err := s.running.Wait()
+			if err == nil || !strings.Contains(s.output.String(), "another run has taken the state over") {
 				t.Errorf("the first run has ended with %v", err)
 			}
 			s.running = nil
@@ -566,7 +577,8 @@ func TestAPipelineWaitsForItsBucket(t *testing.T) {
 	if last := s.lastInMirror(); last != 1 {
 		t.Errorf("the mirror has got change %d, which the bucket lacks", last)
 	}
-	expectRows(t, s.db.DB, "SELECT confirmed_flush_lsn <= '"+position+"' FROM pg_replication_slots WHERE database = current_database()", "true")
+	expectRows(t, s.db.DB, "SELECT confirmed_flush_lsn <= '"+position+"' FROM pg_replication_slots "+
+		"WHERE database = current_database()", "true")
 	s.awaitOutput("the targets get no changes")
 
 	isCutOff.Store(false)
