@@ -94,7 +94,7 @@ func newTestRuntime(t *testing.T) *testRuntime {
 		TopicCreation:        true,
 	}
 	return &testRuntime{
-		Runtime: New(cfg, registryWith(t, "connectors/file/plugin"), clients, offsets, log, prometheus.NewRegistry()),
+		Runtime: New(cfg, registryWith(t, "connectors/cmd/penstock-connector-file"), clients, offsets, log, prometheus.NewRegistry()),
 		t:       t,
 		cluster: cluster,
 		offsets: offsets,

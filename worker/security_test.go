@@ -75,7 +75,7 @@ func newWorkerWithFilePlugin(t *testing.T) *securedWorker {
 	for _, dir := range []string{"plugins", "secrets/shop"} {
 		w.check(os.MkdirAll(w.path(dir), 0o700))
 	}
-	w.check(os.Link(plugintest.Build(t, "connectors/file/plugin"), w.path("plugins/file")))
+	w.check(os.Link(plugintest.Build(t, "connectors/cmd/penstock-connector-file"), w.path("plugins/file")))
 	return w
 }
 

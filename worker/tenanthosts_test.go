@@ -32,7 +32,7 @@ func TestTenantsCallOnlyListedHosts(t *testing.T) {
 	listed, listedCalls := countingServer(t)
 	unlisted, unlistedCalls := countingServer(t)
 	accesstest.Allow(t, w.store, "User:shop", access.Plugin, "http-*", access.Describe)
-	w.check(os.Link(plugintest.Build(t, "connectors/http/plugin"), w.path("plugins/http")))
+	w.check(os.Link(plugintest.Build(t, "connectors/cmd/penstock-connector-http"), w.path("plugins/http")))
 	w.stop()
 	w.start(w.path("data"), nil)
 	w.check(w.put(w.shop, "earlier", "http-sink", "topics", "shop.b", "http.url", unlisted))
@@ -67,7 +67,7 @@ func TestTheModelsOfTenantsMustBeOnListedHosts(t *testing.T) {
 	listed, listedCalls := countingServer(t)
 	unlisted, unlistedCalls := countingServer(t)
 	accesstest.Allow(t, w.store, "User:shop", access.Plugin, "*", access.Describe)
-	w.check(os.Link(plugintest.Build(t, "connectors/postgres/plugin"), w.path("plugins/postgres")))
+	w.check(os.Link(plugintest.Build(t, "connectors/cmd/penstock-connector-postgres"), w.path("plugins/postgres")))
 	w.stop()
 	w.start(w.path("data"), map[string]string{"tenant.http.allowed": strings.TrimPrefix(listed, "http://")})
 

@@ -26,7 +26,8 @@ var builds struct {
 	executables map[string]string // by folder and package
 }
 
-// Build builds a main package of this module, such as "connectors/file/plugin", and returns the path of the executable.
+// Build builds a main package of this module, such as "connectors/cmd/penstock-connector-file", and returns the path of
+// the executable.
 func Build(t testing.TB, pkg string) string {
 	t.Helper()
 	return BuildIn(t, "", Module+pkg)
@@ -48,7 +49,7 @@ func BuildIn(t testing.TB, dir, pkg string) string {
 		builds.dir, builds.executables = buildDir, map[string]string{}
 	}
 
-	// The number keeps packages apart whose folders have the same name: most are called "plugin".
+	// The number keeps packages apart whose folders have the same name, such as "plugin".
 	executable := filepath.Join(builds.dir, fmt.Sprintf("%s-%d", filepath.Base(pkg), len(builds.executables)))
 	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", executable, pkg)
 	cmd.Dir = dir

@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
-const plugin = "connectors/clickhouse/plugin"
+const plugin = "connectors/cmd/penstock-connector-clickhouse"
 
 var copiesChanges = []string{"debeziumCDCEnabled=true", "auto.create=true", "auto.evolve=true"}
 

@@ -21,7 +21,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
-const plugin = "connectors/doris/plugin"
+const plugin = "connectors/cmd/penstock-connector-doris"
 
 var appliesChanges = []string{"converter.mode=debezium_ingestion", "enable.delete=true"}
 

@@ -376,7 +376,7 @@ func documents(t testing.TB, es *testenv.Elasticsearch, index string) map[string
 
 var plugin = sync.OnceValues(func() (string, error) {
 	out := filepath.Join(testenv.TempDir("pses"), "plugin")
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", out, "./plugin")
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", out, "../cmd/penstock-connector-elasticsearch")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building the plugin: %w\n%s", err, text)

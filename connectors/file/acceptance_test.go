@@ -17,7 +17,7 @@ func TestSourceAcceptance(t *testing.T) {
 	line := func(i int) string { return fmt.Sprintf("line %d é %s", i, strings.Repeat("x", i%100)) }
 
 	acceptance.Run(t, acceptance.Source{
-		Binary:    plugintest.Build(t, "connectors/file/plugin"),
+		Binary:    plugintest.Build(t, "connectors/cmd/penstock-connector-file"),
 		Connector: "file-source",
 		Config:    map[string]string{"file": path, "topic": "lines", "batch.size": "7"},
 		Wrong:     map[string]string{"file": path, "topic": "lines", "batch.size": "0"},
@@ -37,7 +37,7 @@ func TestSinkAcceptance(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "out.txt")
 
 	acceptance.Run(t, acceptance.Sink{
-		Binary:    plugintest.Build(t, "connectors/file/plugin"),
+		Binary:    plugintest.Build(t, "connectors/cmd/penstock-connector-file"),
 		Connector: "file-sink",
 		Config:    map[string]string{"file": path},
 		Wrong:     map[string]string{"file": ""},

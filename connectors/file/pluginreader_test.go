@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 )
@@ -34,7 +34,7 @@ func openPlugin(t *testing.T, path string, committed []connectapi.Position, conf
 		values[config[i]] = config[i+1]
 	}
 
-	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/file/plugin")})
+	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/cmd/penstock-connector-file")})
 	stream, err := process.OpenSource(ctx, host.SourceOptions{
 		Connector: "file-source",
 		Config:    values,

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -20,7 +20,7 @@ func TestSinkEndsATornLine(t *testing.T) {
 	defer cancel()
 	path := filepath.Join(t.TempDir(), "out")
 	appendTo(t, path, "whole\nto")
-	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/file/plugin")})
+	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/cmd/penstock-connector-file")})
 	stream, err := process.OpenSink(ctx, host.SinkOptions{Connector: "file-sink", Config: map[string]string{"file": path}})
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -120,7 +120,7 @@ func TestFileThatIsShorterThanThePositionIsReadFromItsStart(t *testing.T) {
 func TestOffsetsThatAUserSetsAreChecked(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/file/plugin")})
+	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/cmd/penstock-connector-file")})
 	path := filepath.Join(t.TempDir(), "log")
 	if err := os.WriteFile(path, []byte("line\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -150,7 +150,7 @@ func TestOffsetsThatAUserSetsAreChecked(t *testing.T) {
 func TestMissingFileKeyIsReportedOnce(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/file/plugin")})
+	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/cmd/penstock-connector-file")})
 	descriptions, err := process.Describe(ctx)
 	if err != nil {
 		t.Fatal(err)

@@ -45,7 +45,7 @@ func TestAcceptance(t *testing.T) {
 func runAcceptance(t *testing.T, p *place) {
 	var content string
 	acceptance.Run(t, acceptance.Source{
-		Binary:    plugintest.Build(t, "connectors/files/plugin"),
+		Binary:    plugintest.Build(t, "connectors/cmd/penstock-connector-files"),
 		Connector: "files",
 		Config:    with(p.config, "input.format", "lines"),
 		Wrong:     with(p.config, "file.charset", "Klingon"),

@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
-const pluginPackage = "connectors/http/plugin"
+const pluginPackage = "connectors/cmd/penstock-connector-http"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(benchServerVariable) != "" {

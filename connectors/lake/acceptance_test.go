@@ -30,7 +30,7 @@ func TestAcceptance(t *testing.T) {
 	tier.In(t, tier.Full)
 	dir := t.TempDir()
 	acceptance.Run(t, acceptance.Sink{
-		Binary: plugintest.Build(t, "connectors/lake/plugin"), Connector: "lake",
+		Binary: plugintest.Build(t, "connectors/cmd/penstock-connector-lake"), Connector: "lake",
 		Config: map[string]string{"location": "file://" + dir, "flush.size": "7"},
 		Wrong:  map[string]string{"location": "file://" + dir, "timezone": "Mars/Olympus"}, WrongKey: "timezone",
 		Bad: func() (key, value connectapi.Value) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -84,7 +84,7 @@ func (r *killRun) events(s *host.Sink, stop func(host.SinkEvent) bool) {
 // records are there, and what was said to be durable is.
 func TestKilledAnywhere(t *testing.T) {
 	dir := t.TempDir()
-	r := &killRun{t: t, binary: plugintest.Build(t, "connectors/lake/plugin"), config: map[string]string{
+	r := &killRun{t: t, binary: plugintest.Build(t, "connectors/cmd/penstock-connector-lake"), config: map[string]string{
 		"location": dir, "flush.size": "97", "partitioner.class": "DefaultPartitioner", "rotate.schedule.interval.ms": "-1",
 	}}
 	for life := range 12 {

@@ -247,7 +247,7 @@ func TestMinIOIsKilledInAnUpload(t *testing.T) {
 func TestMinIOHasNoHalfObjectOfAKilledPlugin(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
-	binary := plugintest.Build(t, "connectors/lake/plugin")
+	binary := plugintest.Build(t, "connectors/cmd/penstock-connector-lake")
 	doomed := plugintest.Start(t, host.Options{Path: binary})
 	url := b.interruptUpload(t, doomed.Kill)
 

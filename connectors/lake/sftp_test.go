@@ -29,7 +29,7 @@ func TestSFTPSinkPassesAcceptance(t *testing.T) {
 		"format.class=io.confluent.connect.sftp.sink.format.json.JsonFormat")
 
 	acceptance.Run(t, acceptance.Sink{
-		Binary:    plugintest.Build(t, "connectors/lake/plugin"),
+		Binary:    plugintest.Build(t, "connectors/cmd/penstock-connector-lake"),
 		Connector: "sftp-sink",
 		Config:    config,
 		Wrong:     sinktest.With(config, "sftp.host.key.fingerprint=SHA256:other"),

@@ -78,7 +78,7 @@ type peer interface {
 }
 
 func (b *broker) binary(t testing.TB) string {
-	return plugintest.Build(t, "connectors/"+b.plugin+"/plugin")
+	return plugintest.Build(t, "connectors/cmd/penstock-connector-"+b.plugin)
 }
 
 func numbered(i int) []byte { return fmt.Appendf(nil, "record %d", i) }

@@ -37,7 +37,7 @@ func BenchmarkBesideLoop(b *testing.B) {
 		}
 	}
 
-	k := sinktest.Start(b, "connectors/redis/plugin", "redis-sink", "orders", s.config("redis.type", "HASH"))
+	k := sinktest.Start(b, "connectors/cmd/penstock-connector-redis", "redis-sink", "orders", s.config("redis.type", "HASH"))
 	k.BenchmarkBesideLoop(b, records, sinktest.Loop{Run: loop, CPU: process.CPU, CheckAndEmpty: func() {
 		if keys := s.client.DBSize(ctx).Val(); keys < rows {
 			b.Fatalf("the server has %d keys for %d rows", keys, rows)

@@ -80,7 +80,7 @@ func TestAPipelineLeavesADemotedPrimary(t *testing.T) {
 func TestAtomicBatchesLeaveADemotedPrimary(t *testing.T) {
 	tier.In(t, tier.Full)
 	address, next, failOver := startFailover(t)
-	k := sinktest.Start(t, "connectors/redis/plugin", "redis-sink", "t", map[string]string{"redis.uri": "redis://" + address, "redis.multiexec": "true"})
+	k := sinktest.Start(t, "connectors/cmd/penstock-connector-redis", "redis-sink", "t", map[string]string{"redis.uri": "redis://" + address, "redis.multiexec": "true"})
 	record := sinktest.Record{Key: sinktest.JSON(`{"id":1}`), Value: sinktest.JSON(`{"id":1}`)}
 	k.Write(record)
 

@@ -187,7 +187,7 @@ func TestALargeBatchKeepsItsOrderAndFailsOnlyTheRefusedRecords(t *testing.T) {
 		records[i] = sinktest.Record{Key: text("one"), Value: sinktest.JSON(`{"last":%d,"f%[1]d":1}`, i)}
 	}
 	records[aheadCommands+1].Key, records[count-2].Key = text("taken"), text("taken")
-	k := sinktest.Start(t, "connectors/redis/plugin", "redis-sink", "t", s.config("redis.type", "HASH"))
+	k := sinktest.Start(t, "connectors/cmd/penstock-connector-redis", "redis-sink", "t", s.config("redis.type", "HASH"))
 
 	k.Write(records...)
 

@@ -69,13 +69,21 @@ var Plugins = []Plugin{
 // FilePrefix precedes the name of a plugin in that of its executable.
 const FilePrefix = "penstock-connector-"
 
+// MainFolder returns the folder of a bundled plugin's main package, relative to the top of the source tree.
+func MainFolder(plugin string) string {
+	if plugin == icebergName { // it is a module of its own
+		return "connectors/iceberg/cmd/" + FilePrefix + plugin
+	}
+	return "connectors/cmd/" + FilePrefix + plugin
+}
+
 // Command returns the command that installs a bundled plugin.
 func Command(plugin string) string { return commandIn(ProgramDir(), plugin) }
 
 // commandIn returns a target of make if the program's folder is bin in a clone.
 func commandIn(programDir, plugin string) string {
 	clone := filepath.Dir(programDir)
-	if filepath.Base(programDir) == "bin" && exists(filepath.Join(clone, "connectors", plugin, "plugin")) {
+	if filepath.Base(programDir) == "bin" && exists(filepath.Join(clone, MainFolder(plugin))) {
 		return "make build-plugin-" + plugin
 	}
 	return "penstock plugin install " + plugin

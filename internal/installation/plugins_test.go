@@ -3,31 +3,40 @@ package installation
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// The released packages connectors/NAME/plugin stay, so each program is there twice.
-func TestEachPluginHasACommandThatEqualsItsReleasedOne(t *testing.T) {
+func TestPluginsListsEachCommand(t *testing.T) {
+	var listed []string
+	for _, p := range Plugins {
+		listed = append(listed, "../../"+MainFolder(p.Name))
+	}
+
+	commands, _ := filepath.Glob("../../connectors/cmd/*")
+	ofOwnModules, _ := filepath.Glob("../../connectors/*/cmd/*")
+	commands = append(commands, ofOwnModules...)
+
+	if slices.Sort(listed); !slices.Equal(listed, commands) {
+		t.Errorf("Plugins lists %v, but the commands are %v", listed, commands)
+	}
+}
+
+// Releases have told users to build these two packages: the manual of the JDBC sink, and the documentation of plugintest.Build.
+func TestTheDocumentedMainPackagesEqualTheirCommands(t *testing.T) {
 	codeOf := func(folder string) string {
-		text, err := os.ReadFile(filepath.Join("../../connectors", folder, "main.go"))
+		text, err := os.ReadFile(filepath.Join("../..", folder, "main.go"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, code, _ := strings.Cut(string(text), "package main")
 		return code
 	}
-	if released, _ := filepath.Glob("../../connectors/*/plugin"); len(released) != len(Plugins) {
-		t.Errorf("Plugins does not list all of %v", released)
-	}
 
-	for _, p := range Plugins {
-		command := "cmd/" + FilePrefix + p.Name
-		if p.Name == icebergName {
-			command = "iceberg/" + command
-		}
-		if codeOf(command) != codeOf(p.Name+"/plugin") {
-			t.Errorf("connectors/%s differs from connectors/%s/plugin", command, p.Name)
+	for _, name := range []string{"file", "jdbc"} {
+		if codeOf(MainFolder(name)) != codeOf("connectors/"+name+"/plugin") {
+			t.Errorf("%s differs from connectors/%s/plugin", MainFolder(name), name)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func namesIn(t *testing.T, dir string) (names []string) {
 
 func TestOnlyNeededPluginsAreStartedOnDemand(t *testing.T) {
 	dir, starts := t.TempDir(), t.TempDir()
-	writeScript(t, dir, filePrefix+"file", starts, plugintest.Build(t, "connectors/file/plugin"))
+	writeScript(t, dir, filePrefix+"file", starts, plugintest.Build(t, "connectors/cmd/penstock-connector-file"))
 	writeScript(t, dir, filePrefix+"mysql", starts, "false")
 	writeScript(t, dir, "other", starts, "false")
 	registry := newRegistry(t, dir)
@@ -58,7 +58,7 @@ func TestOnlyNeededPluginsAreStartedOnDemand(t *testing.T) {
 
 func TestANeededPluginDoesNotWaitForItsTurn(t *testing.T) {
 	dir, starts := t.TempDir(), t.TempDir()
-	writeScript(t, dir, filePrefix+"file", starts, plugintest.Build(t, "connectors/file/plugin"))
+	writeScript(t, dir, filePrefix+"file", starts, plugintest.Build(t, "connectors/cmd/penstock-connector-file"))
 	registry := newRegistry(t, dir)
 	defer registry.Close()
 	for range maxDescribing { // as if so many files hung

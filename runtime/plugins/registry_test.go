@@ -51,7 +51,7 @@ func TestHangingFileDelaysNoOtherPlugin(t *testing.T) {
 	dir := t.TempDir()
 	started := filepath.Join(t.TempDir(), "started")
 	script := "#!/bin/sh\ntouch " + started + "\nexec sleep 1000\n"
-	plugintest.Build(t, "connectors/file/plugin") // now, since it may take longer than the file is waited for
+	plugintest.Build(t, "connectors/cmd/penstock-connector-file") // now, since it may take longer than the file is waited for
 	if err := os.WriteFile(filepath.Join(dir, "a-hangs"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestHangingFileDelaysNoOtherPlugin(t *testing.T) {
 	testenv.Eventually(t, time.Minute, "the file is asked", func() bool { _, err := os.Stat(started); return err == nil })
 	start := time.Now()
 
-	installPlugin(t, dir, "connectors/file/plugin")
+	installPlugin(t, dir, "connectors/cmd/penstock-connector-file")
 	testenv.Eventually(t, time.Minute, "the plugin is found", func() bool { return registry.Lookup("file-source") != nil })
 	if p, err := registry.Find(ctx, Selector{Class: "FileStreamSink"}); err != nil || p.Name != "file-sink" {
 		t.Fatalf("found %v, %v", p, err)
@@ -214,7 +214,7 @@ func TestAJarKeepsRunningIfOurConnectorYieldsToIt(t *testing.T) {
 
 func TestSpacesAroundTheClassAreIgnored(t *testing.T) {
 	dir := t.TempDir()
-	installPlugin(t, dir, "connectors/file/plugin")
+	installPlugin(t, dir, "connectors/cmd/penstock-connector-file")
 	registry := newRegistry(t, dir)
 	defer registry.Close()
 
@@ -227,7 +227,7 @@ func TestSpacesAroundTheClassAreIgnored(t *testing.T) {
 
 func TestOnlyPluginsAreStartedInTheFolderOfTheProgram(t *testing.T) {
 	dir := t.TempDir()
-	installPlugin(t, dir, "connectors/file/plugin")
+	installPlugin(t, dir, "connectors/cmd/penstock-connector-file")
 	registry := newRegistry(t, filepath.Join(dir, "plugins"))
 	defer registry.Close()
 	registry.SetProgramDir(dir)

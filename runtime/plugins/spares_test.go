@@ -14,7 +14,7 @@ import (
 func registryWithSpares(t *testing.T) (*Registry, *ConnectorClass) {
 	t.Helper()
 	dir := t.TempDir()
-	writeScript(t, dir, filePrefix+"file", t.TempDir(), plugintest.Build(t, "connectors/file/plugin"))
+	writeScript(t, dir, filePrefix+"file", t.TempDir(), plugintest.Build(t, "connectors/cmd/penstock-connector-file"))
 	registry := newRegistry(t, dir)
 	t.Cleanup(func() { _ = registry.Close() })
 	registry.KeepSpares()

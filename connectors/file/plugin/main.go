@@ -1,4 +1,4 @@
-// Command plugin is the plugin penstock-connector-file, with the connectors file-source and file-sink.
+// Command plugin is connectors/cmd/penstock-connector-file at a path that releases have documented.
 package main
 
 import (

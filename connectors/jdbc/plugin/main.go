@@ -1,4 +1,4 @@
-// Command plugin is the connector plugin penstock-connector-jdbc: the connectors for SQL databases.
+// Command plugin is connectors/cmd/penstock-connector-jdbc at a path that releases have documented.
 package main
 
 import (

@@ -25,7 +25,7 @@ import (
 
 var buildPlugin = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(testenv.TempDir("psjdbc"), "plugin")
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "../plugin")
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "../../cmd/penstock-connector-jdbc")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building the plugin: %w: %s", err, output)

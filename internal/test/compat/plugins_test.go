@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
@@ -42,12 +43,10 @@ var patternedSettings = strings.Fields(`
 	iceberg.tables.write-props.write.metadata.metrics.default iceberg.tables.write-props.write.metadata.metrics.column.id`)
 
 // shippedPlugins returns the plugins of the tree, except for the Java host, which has no connector classes of its own.
-func shippedPlugins(t *testing.T) (plugins []string) {
-	dirs, err := filepath.Glob(filepath.Join(testenv.Root(), "connectors", "*", "plugin"))
-	check(t, err)
-	for _, dir := range dirs {
-		if name := filepath.Base(filepath.Dir(dir)); name != "java" {
-			plugins = append(plugins, name)
+func shippedPlugins() (plugins []string) {
+	for _, p := range installation.Plugins {
+		if p.Name != "java" {
+			plugins = append(plugins, p.Name)
 		}
 	}
 	return plugins
@@ -56,7 +55,7 @@ func shippedPlugins(t *testing.T) (plugins []string) {
 func TestClassesAndTheirSettingsAreKept(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
-	plugins := shippedPlugins(t)
+	plugins := shippedPlugins()
 	server := testenv.NewPenstock(t, plugins)
 	server.Start(t)
 

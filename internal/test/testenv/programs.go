@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -41,7 +42,7 @@ func Build(plugins ...string) (string, error) {
 		if built.has[p] {
 			continue
 		}
-		pkg := "connectors/" + p + "/plugin"
+		pkg := installation.MainFolder(p)
 		if p == Checker {
 			pkg = "internal/test/e2e/checker"
 		}

@@ -1,9 +1,12 @@
 package testenv
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 // CheckOut returns a folder with the tree of a release. It skips the test if the clone lacks that commit.
@@ -31,7 +34,11 @@ func BuildRelease(t testing.TB, commit string, plugins ...string) string {
 	tree, bin := CheckOut(t, commit), t.TempDir()
 	folders := map[string]string{"penstock": "cmd/penstock"}
 	for _, plugin := range plugins {
-		folders["plugins/penstock-connector-"+plugin] = "connectors/" + plugin + "/plugin"
+		folder := installation.MainFolder(plugin)
+		if _, err := os.Stat(filepath.Join(tree, folder)); err != nil { // the first releases lack connectors/cmd
+			folder = "connectors/" + plugin + "/plugin"
+		}
+		folders["plugins/"+installation.FilePrefix+plugin] = folder
 	}
 
 	for program, folder := range folders {

@@ -1,9 +1,0 @@
-// Command plugin is the plugin penstock-connector-datagen, with the connectors datagen and blackhole.
-package main
-
-import (
-	"github.com/penstockio/penstock/connect-api/serve"
-	"github.com/penstockio/penstock/connectors/datagen"
-)
-
-func main() { serve.Main(datagen.Source, datagen.Blackhole) }

@@ -1,9 +1,0 @@
-// Command plugin is the connector plugin penstock-connector-http: the HTTP sink and the HTTP polling source.
-package main
-
-import (
-	"github.com/penstockio/penstock/connect-api/serve"
-	"github.com/penstockio/penstock/connectors/http"
-)
-
-func main() { serve.Main(http.Sink, http.Source) }
