@@ -9,7 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/clickhouse/internal/replicas"
+	"github.com/penstockio/penstock/connectors/clickhouse/internal/clickhousetarget"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/tables"
 )
@@ -91,8 +91,8 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		return nil, err
 	}
 	if cfg.IsEnabled {
-		layouts, _ := replica.NewLayouts(cfg.Layouts, replicas.CanUse) // newClient has checked them
-		return replica.Open(ctx, host, cfg.Config, replicas.New(client, layouts))
+		layouts, _ := replica.NewLayouts(cfg.Layouts, clickhousetarget.CanUse) // newClient has checked them
+		return replica.Open(ctx, host, cfg.Config, clickhousetarget.New(client, layouts))
 	}
 
 	names, _ := parsePairs("topic2TableMap", cfg.TableNames) // newClient has checked it
@@ -114,6 +114,6 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	layouts, _ := replica.NewLayouts(cfg.Layouts, replicas.CanUse) // newClient has checked them
-	return replica.NewSession(cfg.Config, replicas.New(client, layouts)), nil
+	layouts, _ := replica.NewLayouts(cfg.Layouts, clickhousetarget.CanUse) // newClient has checked them
+	return replica.NewSession(cfg.Config, clickhousetarget.New(client, layouts)), nil
 }

@@ -34,7 +34,7 @@
 //	upkeep        compaction, expiry of snapshots, and orphans
 //	housekeeping  when the upkeep runs
 //	replicas      the target of pipelines, which replica.go opens
-//	replicarows   what that shares with the targets for other formats
+//	targetrows   what that shares with the targets for other formats
 //
 // The plugin also has the sinks for Delta Lake and Hudi, which use rows and keyindex too:
 //

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/icebergtarget"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -86,7 +86,7 @@ func TestScanOfAVerificationLeavesOutTheRowsInVectors(t *testing.T) {
 	of := &replica.Table{Name: replica.Name{Namespace: "shop", Table: "fruit"}, Columns: columns}
 
 	var got []string
-	must(t, replicas.New(l.catalog, replicas.Options{}).Scan(t.Context(), of, columns, nil, func(row *tablescan.Row) error {
+	must(t, icebergtarget.New(l.catalog, icebergtarget.Options{}).Scan(t.Context(), of, columns, nil, func(row *tablescan.Row) error {
 		got = append(got, fmt.Sprintf("%s|%s", row.Text(0), row.Text(1)))
 		return nil
 	}))

@@ -26,7 +26,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	columntype "github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicas"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/icebergtarget"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
@@ -197,13 +197,13 @@ func TestNamesOfReplicasFitS3Tables(t *testing.T) {
 	l := newLake(t, newAWSCatalog(t, "lake", "arn:aws:s3tables:eu-west-1:123456789012:bucket/lake").config)
 
 	for namespace, want := range map[string]string{"": "my_shop.order_items_2", "Raw-Data": "raw_data.order_items_2"} {
-		target := replicas.New(l.catalog, replicas.Options{Namespace: namespace})
+		target := icebergtarget.New(l.catalog, icebergtarget.Options{Namespace: namespace})
 		if got := target.TableName(replica.Name{Namespace: "My-Shop", Table: "_Order$Items-2"}); got.String() != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 	for source, want := range map[string]string{"createdAt": "createdat", "_Pos": "_pos_", "a b": "a b"} {
-		if got := replicas.New(l.catalog, replicas.Options{}).ColumnName(source); got != want {
+		if got := icebergtarget.New(l.catalog, icebergtarget.Options{}).ColumnName(source); got != want {
 			t.Errorf("column %s is named %s, want %s", source, got, want)
 		}
 	}
@@ -213,7 +213,7 @@ func TestASettingForPartitionsInS3TablesMaySpellAColumnAsTheSourceDoes(t *testin
 	s3Tables := newAWSCatalog(t, "lake", "arn:aws:s3tables:eu-west-1:123456789012:bucket/lake")
 	s3Tables.chosenLocation = "s3://lake"
 	l := newLake(t, s3Tables.config)
-	target := replicas.New(l.catalog, replicas.Options{Properties: config{}, PartitionBy: func(string) string { return "shopId" }})
+	target := icebergtarget.New(l.catalog, icebergtarget.Options{Properties: config{}, PartitionBy: func(string) string { return "shopId" }})
 	column := replica.Column{Name: target.ColumnName("shopId"), Type: columntype.TypeOf(connectapi.Int32Schema)}
 	of := &replica.Table{Name: replica.Name{Namespace: "shop", Table: "fruit"}, Columns: []replica.Column{column}}
 	var sent []byte
@@ -303,7 +303,7 @@ func TestTagsInS3TablesGetAWarningAndAreRemovedWhenOverdue(t *testing.T) {
 		must1(upkeep.Run(ctx, l.table(tableName), upkeep.Options{}))
 		return maps.Equal(l.table(tableName).Tags(), config{"long": "now"})
 	})
-	warning, err := replicas.New(l.catalog, replicas.Options{}).TagWarning(ctx, replica.Name{Namespace: "shop", Table: "fruit"})
+	warning, err := icebergtarget.New(l.catalog, icebergtarget.Options{}).TagWarning(ctx, replica.Name{Namespace: "shop", Table: "fruit"})
 	if err != nil || !strings.Contains(warning, "expires no snapshots") {
 		t.Errorf("the warning is %q, with the error %v", warning, err)
 	}
@@ -350,7 +350,7 @@ func TestNamesCanBePutInLowerCaseForTrino(t *testing.T) {
 	l.start().commit(fruit.insert(1, "kiwi").in("Shop.Fruit"))
 
 	l.wantRowsIn("shop.fruit", "1|kiwi")
-	name := replicas.New(l.catalog, replicas.Options{LowersNames: true}).TableName(replica.Name{Namespace: "Shop", Table: "Fruit"})
+	name := icebergtarget.New(l.catalog, icebergtarget.Options{LowersNames: true}).TableName(replica.Name{Namespace: "Shop", Table: "Fruit"})
 	if name.String() != "shop.fruit" {
 		t.Errorf("the replica is called %s", name)
 	}

@@ -24,7 +24,7 @@
 // A session (session.go) uses the catalog and stored tables to write ranges, to scan, to plan and to cut over.
 // It also tags versions (tags.go), and has package erasure remove past rows.
 //
-// parts.go connects these types. Package abilities finds out once which optional interfaces the target has.
+// wiring.go connects these types. Package abilities finds out once which optional interfaces the target has.
 //
 // The other packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the
 // rows of each mode, tablestate is the stored state, and errclass says what an error means.

@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
-	"github.com/penstockio/penstock/connectors/elasticsearch/internal/replicas"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/searchtarget"
 	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
@@ -104,7 +104,7 @@ func ServedNameOf(index string) string {
 // KnownIndices returns the indices that the connector will use, as far as its configuration tells.
 func (s *Settings) KnownIndices() []string {
 	if s.IsEnabled {
-		return []string{replicas.StateIndex}
+		return []string{searchtarget.StateIndex}
 	}
 
 	topics := s.Topics()

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logsink"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 	"github.com/penstockio/penstock/connectors/internal/buckets"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
@@ -91,7 +91,7 @@ func (c Config) options() (logsink.Options, error) {
 // generated columns, which few writers support. So the sink sorts by the fields of the partitions, and readers skip files by
 // their statistics.
 func Layouts(setting string) (*replica.Layouts, error) {
-	layouts, err := replica.NewLayouts(setting, replicarows.CanUse)
+	layouts, err := replica.NewLayouts(setting, targetrows.CanUse)
 	if err == nil {
 		layouts.SortsPartitions = true
 	}

@@ -6,14 +6,14 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 var _ replica.Rewriter = (*Replicas)(nil)
 
 func (r *Replicas) selectionOf(s *replica.Selection) logtables.Selection {
-	texts := replicarows.NewTexts(s.Columns)
+	texts := targetrows.NewTexts(s.Columns)
 	selects := func(row rows.Row, isDead bool) bool { return s.Selects(texts.Of(row), isDead) }
 	return logtables.Selection{Columns: r.columnsOf(s.Columns), Selects: selects, IsOutside: s.IsOutside}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 const (
@@ -48,7 +48,7 @@ func (r *Replicas) OpenRanges(ctx context.Context, l *replica.Load) (replica.Ran
 
 	w := &rangeWriter{edit: edit, contents: r.newContents(l.Table)}
 	w.files = edit.NewLoadWriter(&w.contents)
-	w.converter, _ = replicarows.ConverterOf(l.Table.Columns, &replica.Batch{Columns: l.Table.Columns})
+	w.converter, _ = targetrows.ConverterOf(l.Table.Columns, &replica.Batch{Columns: l.Table.Columns})
 	return w, nil
 }
 

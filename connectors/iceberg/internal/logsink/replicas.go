@@ -16,8 +16,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 // Replicas is the [replica.Target] that keeps each table in the folder namespace/table of a warehouse.
@@ -109,11 +109,11 @@ func (r *Replicas) Survey(ctx context.Context, name replica.Name) (replica.Surve
 	if err != nil {
 		return replica.Survey{}, err
 	}
-	return replicarows.Survey(v.Columns, len(v.Files) > 0), nil
+	return targetrows.Survey(v.Columns, len(v.Files) > 0), nil
 }
 
 func (r *Replicas) checkPrepared(s *replica.Step, v *logtables.Version) error {
-	return replicarows.CheckPrepared(s, v.Columns, r.typeOf)
+	return targetrows.CheckPrepared(s, v.Columns, r.typeOf)
 }
 
 func stateOf(v *logtables.Version) replica.State {
@@ -283,7 +283,7 @@ func (r *Replicas) reportLoss(s *replica.Step, e *logtables.Edit) error {
 }
 
 func addBatch(changes *logtables.Changes, t *replica.Table, b *replica.Batch) (err error) {
-	converter, isGiven := replicarows.ConverterOf(t.Columns, b)
+	converter, isGiven := targetrows.ConverterOf(t.Columns, b)
 	if b.Op != replica.Patch {
 		isGiven = nil
 	}
@@ -322,7 +322,7 @@ func (r *Replicas) Alter(ctx context.Context, s *replica.Step) error {
 		}
 	}
 
-	fill, err := replicarows.Filler(s)
+	fill, err := targetrows.Filler(s)
 	if err != nil {
 		return err
 	}
@@ -352,7 +352,7 @@ func (r *Replicas) Truncate(ctx context.Context, s *replica.Step) error {
 // Sweep rewrites the files with rows that it marks.
 func (r *Replicas) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	return r.runOn(ctx, s, func(e *logtables.Edit, c *logtables.Contents) error {
-		sweep, err := replicarows.Sweeper(s, generation)
+		sweep, err := targetrows.Sweeper(s, generation)
 		if err != nil {
 			return err
 		}

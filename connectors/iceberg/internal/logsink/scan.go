@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 // Find reads the columns of the roles in all files.
@@ -22,7 +22,7 @@ func (r *Replicas) Find(ctx context.Context, t *replica.Table, wanted map[string
 		return nil, err
 	}
 
-	finder := replicarows.NewFinder(t, wanted)
+	finder := targetrows.NewFinder(t, wanted)
 	err = r.table(t.Name).Scan(ctx, c.Files, r.columnsOf(finder.Columns), func(_ *logtables.File, _ uint32, row rows.Row) error {
 		finder.Visit(row)
 		return nil
@@ -59,7 +59,7 @@ func (r *Replicas) Scan(
 		return err
 	}
 
-	texts := replicarows.NewTexts(columns)
+	texts := targetrows.NewTexts(columns)
 	return r.table(t.Name).Scan(ctx, v.Files, r.columnsOf(columns), func(_ *logtables.File, _ uint32, row rows.Row) error {
 		return emit(texts.Of(row))
 	})

@@ -6,7 +6,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 // swapScope replaces the rows in the scope of a step by those of the staging table.
@@ -16,8 +16,8 @@ func (r *Replicas) swapScope(ctx context.Context, e *logtables.Edit, s *replica.
 		return err
 	}
 
-	deciding := replicarows.ScopeColumns(s.Table, s.Scope)
-	if err := e.Delete(ctx, live, r.columnsOf(deciding), replicarows.InScope(s, deciding)); err != nil {
+	deciding := targetrows.ScopeColumns(s.Table, s.Scope)
+	if err := e.Delete(ctx, live, r.columnsOf(deciding), targetrows.InScope(s, deciding)); err != nil {
 		return err
 	}
 

@@ -10,8 +10,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 // spool writes data files ahead of their commit. Another goroutine writes one batch while the next is converted.
@@ -54,7 +54,7 @@ func (s *spool) await(ctx context.Context) error {
 
 func (s *spool) Add(ctx context.Context, b *replica.Batch) error {
 	s.spare.Reset()
-	converter, _ := replicarows.ConverterOf(b.Columns, b)
+	converter, _ := targetrows.ConverterOf(b.Columns, b)
 	for _, encoded := range b.Rows {
 		if err := s.spare.Add(converter, encoded); err != nil {
 			return table.Reject(err)

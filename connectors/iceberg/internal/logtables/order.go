@@ -2,8 +2,8 @@ package logtables
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 )
 
 // maxSortedBytes is how many bytes of rows a load sorts together. Their files then have ranges that do not overlap.
@@ -22,7 +22,7 @@ func (o Order) of(columns Columns) *rows.Order {
 	}
 
 	layout := columns.Layout()
-	fields, hasAll := replicarows.SortFields(o.Fields, layout.Schema.Fields())
+	fields, hasAll := targetrows.SortFields(o.Fields, layout.Schema.Fields())
 	if !hasAll {
 		return nil
 	}

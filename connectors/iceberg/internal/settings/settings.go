@@ -11,10 +11,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/replicarows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/targetrows"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
@@ -41,7 +41,7 @@ func New(cfg Config, shape connectapi.RecordShape) (*Settings, error) {
 	var catalogErr, routerErr, layoutsErr error
 	s.Catalog, catalogErr = s.catalogOptions()
 	s.Router, routerErr = newRouter(&s.Config)
-	s.TableLayouts, layoutsErr = replica.NewLayouts(s.Layouts, replicarows.CanUse)
+	s.TableLayouts, layoutsErr = replica.NewLayouts(s.Layouts, targetrows.CanUse)
 	typesErr := s.UseTypes(s.Types, columntypes.LakeDigits)
 	return s, errors.Join(catalogErr, routerErr, layoutsErr, typesErr,
 		s.checkPartitions(), s.checkKeysOfTables(), s.checkCodec(), checkMode(cfg))

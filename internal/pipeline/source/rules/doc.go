@@ -4,7 +4,7 @@
 // that sinks see, and for each source table the [Projection] that turns its rows into rows of that definition.
 //
 // Masks and exclusions fail closed. They apply under all names that a table and its columns have had, and a result has a
-// problem if a hidden column may be there under a name that they don't know (replacements.go).
+// problem if a hidden column may be there under a name that they don't know (maskrenames.go).
 //
 // A rule's keys apply in this order: extract (extractions.go), where and add, then columns (lists.go), exclude and mask, and
 // last rename (renames.go).

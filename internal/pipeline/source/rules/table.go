@@ -23,7 +23,7 @@ type Table struct {
 	Dropped []string `json:"dropped,omitempty"`
 	Lost    []string `json:"lost,omitempty"`
 
-	// These are explained in replacements.go. Vacated has the hidden names that columns have given up since the last approval.
+	// These are explained in maskrenames.go. Vacated has the hidden names that columns have given up since the last approval.
 	Vacated    []string `json:"vacated,omitempty"`
 	LostListed []string `json:"lost_listed,omitempty"`
 
@@ -40,7 +40,7 @@ type Column struct {
 	CopiedNames []string `json:"copied_names,omitempty"` // those former names that only a column of another table has had
 	WasUnlisted bool     `json:"was_unlisted,omitempty"` // see lists.go
 
-	// These are explained in replacements.go.
+	// These are explained in maskrenames.go.
 	IsAdded    bool     `json:"added,omitempty"`
 	MayReplace []string `json:"may_replace,omitempty"`
 }

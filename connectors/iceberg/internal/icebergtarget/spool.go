@@ -1,0 +1,35 @@
+package icebergtarget
+
+import (
+	"context"
+	"errors"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+)
+
+// spool writes the blocks of a load like its ranges.
+type spool struct {
+	*rangeWriter
+	target  *Target
+	receipt []byte // nil until the files are complete
+}
+
+// OpenSpool begins the data files of some blocks.
+func (t *Target) OpenSpool(ctx context.Context, of *replica.Table) (replica.Spool, error) {
+	w, err := t.openWriter(ctx, of)
+	if err != nil {
+		return nil, err
+	}
+	return &spool{rangeWriter: w, target: t}, nil
+}
+
+func (s *spool) Add(ctx context.Context, b *replica.Batch) error { return s.rangeWriter.Add(ctx, 0, b) }
+
+func (s *spool) Commit(ctx context.Context, step *replica.Step) (err error) {
+	if s.receipt == nil {
+		if s.receipt, err = s.rangeWriter.Commit(ctx); err != nil {
+			return errors.New(err.Error()) // another call could not help, whatever the cause is
+		}
+	}
+	return s.target.CommitRanges(ctx, step, [][]byte{s.receipt}, false)
+}

@@ -1,2 +1,0 @@
-// Package replicarows has what the targets of pipelines do with rows, whichever table format they write.
-package replicarows
