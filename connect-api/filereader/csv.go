@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -321,7 +321,7 @@ func (d *csvDecoder) valueOf(column *csvColumn) (text []byte, isNull bool) {
 
 // isEmptyBits reports whether a cell is "" and means a string of no bits.
 func (c *csvColumn) isEmptyBits(in *cell, isQuotedNull bool) bool {
-	return c.declared == pollspec.BitsColumn && in.isQuoted && len(in.text) == 0 && !isQuotedNull
+	return c.declared == copies.BitsColumn && in.isQuoted && len(in.text) == 0 && !isQuotedNull
 }
 
 func (f *file) isNullText(text []byte) bool { return len(text) > 0 && string(text) == f.NullText }

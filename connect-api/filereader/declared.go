@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // A cell that goes into an existing column is read as that column's type. If the whole column of the file looks like that type,
@@ -31,7 +31,7 @@ type Declared struct {
 func (f *file) isExact() bool { return f.Declared != nil && f.Declared.IsExact && f.Part.Sheet == "" }
 
 func holdsJSON(kind ColumnKind) bool {
-	return kind == pollspec.JSONColumn || kind == pollspec.RequiredJSONColumn
+	return kind == copies.JSONColumn || kind == copies.RequiredJSONColumn
 }
 
 // declaredKind returns "" unless the kind of a column is declared.
@@ -45,8 +45,8 @@ func (f *file) declaredKind(column string) ColumnKind {
 // declaredSchemaOf is like schemaOf, and heeds Options.Declared.
 func (p *Profile) declaredSchemaOf(f *file, column int) *connectapi.Schema {
 	kind := f.declaredKind(p.names[column])
-	keepsSpelling := kind == pollspec.TimeTextColumn && !p.columns[column].moments.isNotISO && f.Part.Sheet == ""
-	if kind == pollspec.TextColumn || keepsSpelling {
+	keepsSpelling := kind == copies.TimeTextColumn && !p.columns[column].moments.isNotISO && f.Part.Sheet == ""
+	if kind == copies.TextColumn || keepsSpelling {
 		return connectapi.OptionalStringSchema
 	}
 	return schemaFor(kind, p.schemaOf(f, column))
@@ -56,7 +56,7 @@ func (p *Profile) declaredSchemaOf(f *file, column int) *connectapi.Schema {
 func (f *file) declaredJSONSchema() *connectapi.Schema {
 	return withFields(f.Profile.schema, func(field connectapi.Field) *connectapi.Schema {
 		kind := f.declaredKind(field.Name)
-		mayBeArray := kind == pollspec.OtherColumn || kind == pollspec.BitsColumn
+		mayBeArray := kind == copies.OtherColumn || kind == copies.BitsColumn
 		if holdsJSON(kind) || mayBeArray && field.Schema.Name() == jsonName {
 			return jsonSchema
 		}
@@ -79,11 +79,11 @@ func (f *file) declaredParquetSchema(s *connectapi.Schema) *connectapi.Schema {
 		restored := s
 		switch {
 		case s.Name() != "":
-		case kind == pollspec.ClockColumn && s.Type() == connectapi.TypeInt64:
+		case kind == copies.ClockColumn && s.Type() == connectapi.TypeInt64:
 			restored = microTimeSchema
-		case kind == pollspec.BitsColumn && s.Type() == connectapi.TypeBytes:
+		case kind == copies.BitsColumn && s.Type() == connectapi.TypeBytes:
 			restored = bitsSchema
-		case kind == pollspec.BitsColumn && s.Type() == connectapi.TypeArray:
+		case kind == copies.BitsColumn && s.Type() == connectapi.TypeArray:
 			restored = connectapi.NewArray(restore(kind, s.Elem())).Optional().MustBuild()
 		}
 
@@ -103,12 +103,12 @@ func schemaFor(kind ColumnKind, inferred *connectapi.Schema) *connectapi.Schema 
 	isExactNumber := c.kind == booleanKind || c.kind == integerKind || c.kind == decimalKind
 
 	switch {
-	case kind == pollspec.BytesColumn:
+	case kind == copies.BytesColumn:
 		return connectapi.OptionalBytesSchema
 	case kind == "", inferred == emptySchema,
-		(kind == pollspec.TimeColumn || kind == pollspec.TimeTextColumn) && c.kind >= dateKind,
-		kind == pollspec.NumberColumn && isExactNumber,
-		kind == pollspec.BooleanColumn && c.kind == booleanKind:
+		(kind == copies.TimeColumn || kind == copies.TimeTextColumn) && c.kind >= dateKind,
+		kind == copies.NumberColumn && isExactNumber,
+		kind == copies.BooleanColumn && c.kind == booleanKind:
 		return inferred
 	}
 	return connectapi.OptionalStringSchema
@@ -116,29 +116,29 @@ func schemaFor(kind ColumnKind, inferred *connectapi.Schema) *connectapi.Schema 
 
 // declare makes a converter of texts prepare them for a kind of column. cells is nil for JSON.
 func (c *converter) declare(kind ColumnKind, cells *columnProfile) {
-	if c.kind != textKind || kind == "" || kind == pollspec.TextColumn {
+	if c.kind != textKind || kind == "" || kind == copies.TextColumn {
 		return
 	}
 
 	if c.declared = kind; !holdsJSON(kind) {
 		c.kind = literalKind
 	}
-	if kind == pollspec.NumberColumn && cells != nil && (!cells.point.isRefuted || !cells.comma.isRefuted) {
+	if kind == copies.NumberColumn && cells != nil && (!cells.point.isRefuted || !cells.comma.isRefuted) {
 		c.kind = numeralKind
 	}
 }
 
 // isVerbatim reports whether white space is part of a cell's value.
 func (c *converter) isVerbatim() bool {
-	return c.kind == textKind || c.declared == pollspec.BytesColumn
+	return c.kind == textKind || c.declared == copies.BytesColumn
 }
 
 // isNullInVerbatim reports whether a cell that is not empty stands for null in a verbatim column. Only texts have words such as NA.
 func (c *converter) isNullInVerbatim(in *cell) bool {
 	switch c.declared {
-	case pollspec.BytesColumn:
+	case copies.BytesColumn:
 		return !in.isQuoted && isNullWord(in.text)
-	case pollspec.JSONColumn, pollspec.RequiredJSONColumn:
+	case copies.JSONColumn, copies.RequiredJSONColumn:
 		return isNullWord(in.text) && string(in.text) != "null"
 	}
 	return false
@@ -160,7 +160,7 @@ func (c *converter) literal(text []byte) []byte {
 			return append(digits, n.exponent...)
 		}
 
-	case c.declared == pollspec.BooleanColumn:
+	case c.declared == copies.BooleanColumn:
 		switch strings.ToLower(string(text)) {
 		case "t", "true", "y", "yes", "on":
 			return []byte("1")
@@ -168,7 +168,7 @@ func (c *converter) literal(text []byte) []byte {
 			return []byte("0")
 		}
 
-	case c.declared == pollspec.BytesColumn && bytes.HasPrefix(text, []byte(`\x`)):
+	case c.declared == copies.BytesColumn && bytes.HasPrefix(text, []byte(`\x`)):
 		if decoded, err := hex.AppendDecode(nil, bytes.ReplaceAll(text, []byte(`\x`), nil)); err == nil {
 			return decoded
 		}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 func TestExtentsTellWhichNumbersADoubleHolds(t *testing.T) {
@@ -81,7 +81,7 @@ func TestTimesKeepOnlyASpellingThatSQLiteReads(t *testing.T) {
 		"31.01.2024 10:00 UTC":         "2024-01-31T10:00:00Z",
 	} {
 		o := named("a.csv")
-		o.Declared = &Declared{Kinds: map[string]ColumnKind{"at": pollspec.TimeTextColumn}}
+		o.Declared = &Declared{Kinds: map[string]ColumnKind{"at": copies.TimeTextColumn}}
 
 		if got := readAll(t, "at\n"+text, o); got.String() != `{"at":"`+want+`"}` {
 			t.Errorf("%s gives %s, %v; want %s", text, got, got.err, want)

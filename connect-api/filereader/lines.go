@@ -9,7 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 var lineSchema = connectapi.NewStruct("").Field("line", connectapi.StringSchema).MustBuild()
@@ -188,7 +188,7 @@ func (d *jsonDecoder) nextValues() error {
 		switch i := d.fields.find(place, m.name, fieldOf); {
 		case i < 0:
 			d.file.note("members that the schema lacks are left out")
-		case m.value[0] == 'n' && d.converters[i].declared != pollspec.RequiredJSONColumn:
+		case m.value[0] == 'n' && d.converters[i].declared != copies.RequiredJSONColumn:
 			d.values[i] = nil
 		case m.value[0] == '"' && d.converters[i].field.Schema.Name() != jsonName:
 			d.values[i] = d.object.unquote(m.value)

@@ -23,7 +23,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/sftpclient"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -224,7 +224,7 @@ type settings struct {
 
 	valueSchema *connectapi.Schema // may be nil
 	keyName     string
-	declared    pollspec.Declared
+	declared    copies.Declared
 }
 
 // newSettings connects to nothing.

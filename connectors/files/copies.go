@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
@@ -58,7 +59,7 @@ func (s *settings) keepProfile(id cdc.TableID, f inboxFile, p *filereader.Profil
 
 func (s *settings) readDeclared() error {
 	if err := json.Unmarshal([]byte(cmp.Or(s.CopyColumns, "{}")), &s.declared); err != nil {
-		return connectapi.ConfigError(pollspec.DeclaredKey, err)
+		return connectapi.ConfigError(copies.DeclaredKey, err)
 	}
 	return nil
 }

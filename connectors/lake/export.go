@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/export"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // replicaTarget returns the target of a pipeline or a copy, and the function that validates it. It adjusts the engine's settings
@@ -37,7 +37,7 @@ func exportTarget(cfg Config) (_ replica.Target, check func(context.Context) err
 	target := &export.Target{Replaces: len(cfg.Adopted) > 0, Version: Version}
 	err := json.Unmarshal([]byte(cfg.Export), &target.Export)
 	if err != nil || cfg.Copy == "" || strings.Contains(target.File, "/") {
-		return nil, nil, connectapi.ConfigErrorf(pollspec.ExportKey, "only penstock copy writes plain files; remove this setting")
+		return nil, nil, connectapi.ConfigErrorf(copies.ExportKey, "only penstock copy writes plain files; remove this setting")
 	}
 
 	c := config.Of(cfg)

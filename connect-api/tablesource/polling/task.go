@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -62,7 +63,7 @@ func (s *System) newTask(host connectapi.SourceContext) (*task, error) {
 		State:           &t.state,
 		MaxRetries:      -1,
 		Counters:        s.Counters,
-		ReadsRanges:     s.spec.Copy != pollspec.CopyAlone,
+		ReadsRanges:     s.spec.Copy != copies.Alone,
 		ReadsStructures: s.hasFullSchema(),
 		StaleReason:     changedReason,
 	})

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 const uriKey = "mongodb.connection.string"
@@ -136,7 +136,7 @@ func newSettings(raw map[string]string) (*settings, error) {
 			return nil, connectapi.ConfigErrorf(key, "%s is not supported for MongoDB; remove it", key)
 		}
 	}
-	if s.Copy == pollspec.CopyAlone {
+	if s.Copy == copies.Alone {
 		return nil, errNoSnapshot
 	}
 	if s.IsReplica && (s.Mode != "change_streams_update_full" || s.UpdateType != "lookup") {

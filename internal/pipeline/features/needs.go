@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -230,6 +231,6 @@ func keepsPastRows(t api.PipelineTarget) bool { return t.Mode != "" && t.Mode !=
 func isKafka(t api.PipelineTarget) bool {
 	return pipelinefile.GetsEvents(t) && !pipelinefile.HasFollower(t)
 }
-func isExport(t api.PipelineTarget) bool { return t.Config[pollspec.ExportKey] != "" }
+func isExport(t api.PipelineTarget) bool { return t.Config[copies.ExportKey] != "" }
 func isSearchIndex(t *Part) bool         { return t.Can().IsSearchIndex }
 func removesRows(t *Part) bool           { return t.Can().RemovesRows }

@@ -2,6 +2,7 @@ package features
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
@@ -112,12 +113,12 @@ var All = []*Feature{
 		},
 		needs: []need{
 			tables.or("use penstock sync"),
-			setting(ofSource, pollspec.Key, pollspec.CopyKey),
+			setting(ofSource, pollspec.Key, copies.Key),
 			replicas.or("use penstock sync"),
-			setting(ofTarget, pollspec.CopyKey),
+			setting(ofTarget, copies.Key),
 		},
 	},
-	{Name: "exported files", in: targetsThat(isExport), needs: []need{setting(ofTarget, pollspec.ExportKey)}},
+	{Name: "exported files", in: targetsThat(isExport), needs: []need{setting(ofTarget, copies.ExportKey)}},
 	{
 		Name: "sources", Page: "pipelines/several-servers.md", in: topKey("sources"),
 		needs: []need{

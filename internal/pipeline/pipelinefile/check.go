@@ -15,6 +15,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -52,7 +53,7 @@ func CheckDraft(p api.Pipeline) error {
 	problems := []error{
 		checkName("name", p.Name),
 		checkSources(p),
-		checkChoice("copy.step", p.Copy.Step, pollspec.CopyLoads, pollspec.CopyFinishes),
+		checkChoice("copy.step", p.Copy.Step, copies.Loads, copies.Finishes),
 		checkChoice("schema_changes", p.SchemaChanges, "evolve", "keep_columns", "pause"),
 		checkChoice("topics", p.Topics, "debezium"),
 		checkMaskSecret(p.MaskSecret),

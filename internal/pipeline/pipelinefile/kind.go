@@ -3,6 +3,7 @@ package pipelinefile
 import (
 	"strings"
 
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -33,9 +34,9 @@ func KindOf(p api.Pipeline) Kind {
 	source := FirstSource(p)
 	polls := source.Changes == pollspec.Poll
 
-	setting := source.Config[pollspec.CopyKey] // with which released clients mark a copy
+	setting := source.Config[copies.Key] // with which released clients mark a copy
 	k := Kind{Reading: FromLog, HasServers: HasServers(p), isCopy: p.Copy.Step != "" || polls && setting != ""}
-	k.IsConsistent = k.isCopy && (p.Copy.IsConsistent || setting == pollspec.CopyAlone)
+	k.IsConsistent = k.isCopy && (p.Copy.IsConsistent || setting == copies.Alone)
 
 	switch {
 	case len(source.Connector) > 0:
@@ -62,13 +63,13 @@ func (k Kind) ReadsTopics() bool { return k.Reading == FromTopics || k.HasConnec
 // HasConnector reports whether the pipeline runs a source connector of the user's.
 func (k Kind) HasConnector() bool { return k.Reading == FromConnector }
 
-// CopySetting returns the value that the source's plugin gets for [pollspec.CopyKey].
+// CopySetting returns the value that the source's plugin gets for [copies.Key].
 func (k Kind) CopySetting() string {
 	switch {
 	case k.IsConsistent:
-		return pollspec.CopyAlone
+		return copies.Alone
 	case k.isCopy:
-		return pollspec.CopyInParallel
+		return copies.InParallel
 	}
 	return ""
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // penstock copy runs a pipeline in two steps, which replica.copy names. In the first, a table that exists keeps its rows: its
@@ -22,7 +22,7 @@ const maxFormerCopies = 8
 
 func (c *catalog) isCopy() bool { return c.cfg.Copy != "" }
 
-func (c *catalog) holdsSwaps() bool { return c.cfg.Copy == pollspec.CopyLoads }
+func (c *catalog) holdsSwaps() bool { return c.cfg.Copy == copies.Loads }
 
 // copyObstacle returns why a copy may not take a table that exists, or nil.
 func (c *catalog) copyObstacle(s *tablestate.State, source contract.Name) error {
@@ -69,7 +69,7 @@ func (ld *loader) holdSwap(ctx context.Context) error {
 
 // finishCopy does the second step for a table. It is called for each of its records.
 func (ld *loader) finishCopy(ctx context.Context) error {
-	if ld.cfg.Copy != pollspec.CopyFinishes {
+	if ld.cfg.Copy != copies.Finishes {
 		return nil
 	}
 	// Each copy has an owner of its own, so the former ones would pile up in a lake.
@@ -148,7 +148,7 @@ func (t *replica) describeCopy(s *tablestate.State, status *connectapi.TableStat
 	switch {
 	case s.IsHeld() && t.catalog.holdsSwaps():
 		status.State = connectapi.TableStreaming
-	case s.IsHeld(), t.cfg.Copy == pollspec.CopyFinishes && s.Copy != tablestate.CopyFinished && status.State == connectapi.TableStreaming:
+	case s.IsHeld(), t.cfg.Copy == copies.Finishes && s.Copy != tablestate.CopyFinished && status.State == connectapi.TableStreaming:
 		status.State = connectapi.TableLoading
 	}
 }

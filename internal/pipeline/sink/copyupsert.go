@@ -8,7 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // With --append and --upsert, a copy loads its rows into tables that an [abilities.Appender] keeps beside those of the user.
@@ -37,8 +37,8 @@ func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica
 	return err
 }
 
-// addRows answers [cutovers.AddRows].
-func (s *scanSession) addRows(ctx context.Context, r cutovers.Staged) (result cutovers.Added, _ error) {
+// addRows answers [copies.AddRows].
+func (s *scanSession) addRows(ctx context.Context, r copies.Staged) (result copies.Added, _ error) {
 	appender := s.wholeTables().Appender
 	_, own, err := s.openCutover(ctx)
 	switch {
@@ -51,8 +51,8 @@ func (s *scanSession) addRows(ctx context.Context, r cutovers.Staged) (result cu
 		result, err = appender.AddRows(ctx, own.Current)
 	}
 
-	if err != nil && !errors.Is(err, cutovers.ErrUnconfirmed) {
-		result, err = cutovers.Added{Refusal: err.Error()}, nil
+	if err != nil && !errors.Is(err, copies.ErrUnconfirmed) {
+		result, err = copies.Added{Refusal: err.Error()}, nil
 	}
 	return result, err
 }

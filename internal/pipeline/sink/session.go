@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -44,7 +45,7 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 	})
 	cutovers.Validate.Handle(s.router, s.validate)
 	cutovers.SetSequences.Handle(s.router, s.setSequences)
-	cutovers.AddRows.Handle(s.router, s.addRows)
+	copies.AddRows.Handle(s.router, s.addRows)
 	cutovers.AddDeferred.Handle(s.router, s.addDeferred)
 	cutovers.HandOver.Handle(s.router, s.handOver)
 	s.handleTags()

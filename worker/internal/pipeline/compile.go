@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -173,7 +173,7 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 	}
 
 	given := maps.Clone(source.Source.Config)
-	delete(given, pollspec.CopyKey) // the kind of the pipeline has it
+	delete(given, copies.Key) // the kind of the pipeline has it
 	return merge(source.Path+".config", config, given, fixed)
 }
 
@@ -221,7 +221,7 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 		fixed[tablestream.ClaimKey] = in.Claims[name]
 	}
 	if step := in.File.Copy.Step; step != "" {
-		fixed[pollspec.CopyKey] = step
+		fixed[copies.Key] = step
 	}
 	if target.Consistency == tablestream.Transactional {
 		fixed["topics.regex"], fixed["tasks.max"] = tablestream.TopicPatternWithCommits(Prefix(in.File.Name, in.ID)), "1"

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -20,7 +21,7 @@ func (in Input) addPolling(fixed map[string]string, source *features.Part) {
 		encoded, _ := json.Marshal(pipelinefile.PollingOf(in.File, source.Source)) // texts and numbers always can be
 		fixed[pollspec.Key] = string(encoded)
 	default:
-		fixed[pollspec.CopyKey] = in.CopySetting()
+		fixed[copies.Key] = in.CopySetting()
 	}
 }
 

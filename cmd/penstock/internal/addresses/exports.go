@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 const (
@@ -31,9 +31,9 @@ var nearestWays = map[string]string{
 
 var (
 	formatsByExtension = map[string]string{
-		"parquet": pollspec.Parquet, "pq": pollspec.Parquet,
-		"csv": pollspec.CSV, "tsv": pollspec.TSV,
-		"jsonl": pollspec.JSONLines, "ndjson": pollspec.JSONLines, "json": pollspec.JSONLines,
+		"parquet": copies.Parquet, "pq": copies.Parquet,
+		"csv": copies.CSV, "tsv": copies.TSV,
+		"jsonl": copies.JSONLines, "ndjson": copies.JSONLines, "json": copies.JSONLines,
 	}
 
 	// extensions has the groups format and compression. A name such as 2024.01.31 has neither.
@@ -42,7 +42,7 @@ var (
 
 // Export is a target that gets plain files.
 type Export struct {
-	pollspec.Export
+	copies.Export
 	URL    string // of the lake sink for the folder; empty for standard output
 	Folder string // if that is local
 }
@@ -62,7 +62,7 @@ func ExportOf(text, formatFlag string) (*Export, error) {
 		}
 	}
 	if text == Stdout {
-		e.Format, e.File = cmp.Or(e.Format, pollspec.CSV), "stdout"
+		e.Format, e.File = cmp.Or(e.Format, copies.CSV), "stdout"
 		return e, nil
 	}
 
@@ -75,7 +75,7 @@ func ExportOf(text, formatFlag string) (*Export, error) {
 		text, u.Path = withoutLastName(text), path.Dir(u.Path)
 	}
 
-	e.Format, e.URL = cmp.Or(e.Format, pollspec.Parquet), "parquet+"+text
+	e.Format, e.URL = cmp.Or(e.Format, copies.Parquet), "parquet+"+text
 	if u.Scheme == "file" {
 		if u.Host != "" || u.RawQuery != "" {
 			return nil, errors.New("a local target is a path without parameters, such as ./export. Choose the format with --format")
@@ -107,9 +107,9 @@ func (e *Export) setFormat(extension, compression string) error {
 	case e.Format == "":
 		return errors.New(cmp.Or(nearestWays[extension], "files can be parquet, csv, tsv or jsonl, and a local .db is SQLite. "+
 			"If you mean a folder, end its name with a slash"))
-	case compression != "" && e.Format == pollspec.Parquet:
+	case compression != "" && e.Format == copies.Parquet:
 		return fmt.Errorf("Parquet files are compressed within. Leave out .%s", compression)
-	case compression != "" && compression != pollspec.Gzip && compression != pollspec.Zstd:
+	case compression != "" && compression != copies.Gzip && compression != copies.Zstd:
 		return errors.New("the compression must be .gz or .zst")
 	}
 	return nil

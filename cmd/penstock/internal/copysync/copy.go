@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
@@ -176,7 +177,7 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 // asCopy returns the pipeline for the first step of a copy. It leaves out the keys that are only about later changes, with
 // a warning for each.
 func (o copyOptions) asCopy(p api.Pipeline) (_ api.Pipeline, warnings []string, _ error) {
-	p.Copy = api.PipelineCopy{Step: pollspec.CopyLoads, IsConsistent: o.isConsistent, Replaces: o.replaces}
+	p.Copy = api.PipelineCopy{Step: copies.Loads, IsConsistent: o.isConsistent, Replaces: o.replaces}
 	resolved := features.ResolveFile(p)
 	if err := resolved.Check(); err != nil {
 		return p, nil, exit.UsageErrorf("%v", err)
@@ -184,7 +185,7 @@ func (o copyOptions) asCopy(p api.Pipeline) (_ api.Pipeline, warnings []string, 
 
 	p.Verify, p.SchemaChanges, p.Targets = api.VerifySchedule{}, "", maps.Clone(p.Targets)
 	for name, target := range p.Targets {
-		isExport := target.Config[pollspec.ExportKey] != ""
+		isExport := target.Config[copies.ExportKey] != ""
 		isTarget := func(s *features.Part) bool {
 			return target.SSH == s.Source.SSH && isSameDatabase(s.Source.URL, target.URL)
 		}
@@ -240,7 +241,7 @@ func (r *copyRun) copy(ctx context.Context, file api.Pipeline) error {
 		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)
 	}
 
-	r.failure, file.Copy.Step = failedSwap, pollspec.CopyFinishes
+	r.failure, file.Copy.Step = failedSwap, copies.Finishes
 	if err := r.runCopyStep(ctx, file, io.Discard, r.report); err != nil {
 		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
 	}

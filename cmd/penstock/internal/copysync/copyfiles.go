@@ -24,8 +24,8 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -137,7 +137,7 @@ func (r *copyRun) prepareExports(p api.Pipeline) error {
 		}
 
 		encoded, _ := json.Marshal(e.Export.Export) // texts always can be
-		target.URL, target.Config = e.URL, pipelineclient.WithSetting(target.Config, pollspec.ExportKey, string(encoded))
+		target.URL, target.Config = e.URL, pipelineclient.WithSetting(target.Config, copies.ExportKey, string(encoded))
 		p.Targets[name], r.exports[name], hasCSV = target, e, hasCSV || e.HasCells()
 	}
 
@@ -156,7 +156,7 @@ func (r *copyRun) checkExport(e export, sourceURL string, target api.PipelineTar
 	if cmp.Or(target.Schema, "rows") != "rows" {
 		return exit.UsageErrorf("plain files have no indexes or constraints: leave out --schema %s", target.Schema)
 	}
-	isBinary := e.Format == pollspec.Parquet || e.Compression != ""
+	isBinary := e.Format == copies.Parquet || e.Compression != ""
 	if out, isFile := r.out.(*os.File); e.isStdout && isBinary && isFile && isatty.IsTerminal(out.Fd()) {
 		return exit.UsageErrorf("--format %s is binary: redirect standard output, or name a file as the target", r.options.format)
 	}
@@ -179,13 +179,13 @@ func (r *copyRun) checkExport(e export, sourceURL string, target api.PipelineTar
 func usualNamespaceOf(sourceURL string) string {
 	switch l := logins.Parse(sourceURL); {
 	case l == nil:
-		return pollspec.AnyNamespace
+		return copies.AnyNamespace
 	case l.IsPostgreSQL():
 		return "public"
 	case l.Database() == "":
 		return ""
 	}
-	return pollspec.AnyNamespace
+	return copies.AnyNamespace
 }
 
 // makeWorkFolder makes a hidden folder from which files can be renamed into another. It does not make that other folder, which a

@@ -20,8 +20,8 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -37,13 +37,13 @@ func (f *addFlags) addTo(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.key, "key", nil, "unique `columns` by which --upsert finds rows (default: the primary key)")
 }
 
-// mode returns the value for [pollspec.ExistingKey], which is also the name of the flag, or "".
+// mode returns the value for [copies.ExistingKey], which is also the name of the flag, or "".
 func (f addFlags) mode() string {
 	switch {
 	case f.upserts:
-		return pollspec.Upsert
+		return copies.Upsert
 	case f.appends:
-		return pollspec.Append
+		return copies.Append
 	}
 	return ""
 }
@@ -89,13 +89,13 @@ func (o copyOptions) checkAdding(p api.Pipeline) error {
 func (o copyOptions) markExisting(p api.Pipeline) {
 	mode := o.adding.mode()
 	if o.replaces && addresses.IsOfFiles(p.Source.URL) {
-		mode = pollspec.KeepTypes
+		mode = copies.KeepTypes
 	}
 
 	for name, t := range p.Targets {
 		if mode != "" && isSQL(t) {
-			t.Config = pipelineclient.WithSetting(t.Config, pollspec.ExistingKey, mode)
-			t.Config[pollspec.UpsertKey] = strings.Join(o.adding.key, ",")
+			t.Config = pipelineclient.WithSetting(t.Config, copies.ExistingKey, mode)
+			t.Config[copies.UpsertKey] = strings.Join(o.adding.key, ",")
 			p.Targets[name] = t
 		}
 	}
@@ -104,19 +104,19 @@ func (o copyOptions) markExisting(p api.Pipeline) {
 // plan returns the plan of a copy. If files go into tables that exist or have chosen types, a first plan finds the columns of
 // those, and the source is then told to read its cells accordingly.
 func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePlan, error) {
-	heedsColumns := func(t api.PipelineTarget) bool { return t.Config[pollspec.ExistingKey] != "" || len(t.Types) > 0 }
+	heedsColumns := func(t api.PipelineTarget) bool { return t.Config[copies.ExistingKey] != "" || len(t.Types) > 0 }
 	if !addresses.IsOfFiles(file.Source.URL) || !slices.ContainsFunc(slices.Collect(maps.Values(file.Targets)), heedsColumns) {
 		return r.PlanWithLogins(ctx, file)
 	}
 
-	planWith := func(d pollspec.Declared) (api.PipelinePlan, error) {
+	planWith := func(d copies.Declared) (api.PipelinePlan, error) {
 		d.AddsRows = r.options.adding.mode() != ""
 		encoded, _ := json.Marshal(d) // texts always can be
-		file.Source.Config = pipelineclient.WithSetting(file.Source.Config, pollspec.DeclaredKey, string(encoded))
+		file.Source.Config = pipelineclient.WithSetting(file.Source.Config, copies.DeclaredKey, string(encoded))
 		return r.PlanWithLogins(ctx, file)
 	}
 
-	plan, err := planWith(pollspec.Declared{IsPending: true})
+	plan, err := planWith(copies.Declared{IsPending: true})
 	if err != nil || len(plan.Problems) > 0 {
 		return plan, err
 	}
@@ -124,10 +124,10 @@ func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePla
 }
 
 // declaredIn returns the kinds of the existing and the chosen columns in a plan. A column that a rule changes is read as usual.
-func declaredIn(file api.Pipeline, plan api.PipelinePlan) pollspec.Declared {
-	declared := pollspec.Declared{Tables: map[string]map[string]pollspec.ColumnKind{}}
+func declaredIn(file api.Pipeline, plan api.PipelinePlan) copies.Declared {
+	declared := copies.Declared{Tables: map[string]map[string]copies.ColumnKind{}}
 	for _, t := range plan.Tables {
-		kinds := map[string]pollspec.ColumnKind{}
+		kinds := map[string]copies.ColumnKind{}
 		for name, target := range t.Targets {
 			if target.RefusesNull && hasOneColumn(t) {
 				declared.NotNull = append(declared.NotNull, sourcesOf(t)...)
@@ -135,9 +135,9 @@ func declaredIn(file api.Pipeline, plan api.PipelinePlan) pollspec.Declared {
 			for _, c := range t.Columns {
 				kind := target.ColumnKinds[cmp.Or(c.To, c.Name)]
 				if isChosenAsText(file.Targets[name].Types, t, c) {
-					kind = pollspec.TextColumn
+					kind = copies.TextColumn
 				}
-				if suitsAll := len(t.Targets) == 1 || kind == pollspec.TextColumn; suitsAll && kind != "" && c.Rule == "" {
+				if suitsAll := len(t.Targets) == 1 || kind == copies.TextColumn; suitsAll && kind != "" && c.Rule == "" {
 					kinds[strings.ToLower(c.Name)] = kind
 				}
 			}
@@ -232,7 +232,7 @@ func (r *copyRun) commitRows(ctx context.Context, file api.Pipeline) error {
 		return err
 	}
 
-	if isUnchanged := report.State == api.CutoverFailed && report.Step != pollspec.CommitStep; err == nil || isUnchanged {
+	if isUnchanged := report.State == api.CutoverFailed && report.Step != copies.CommitStep; err == nil || isUnchanged {
 		return err
 	}
 	r.failure = failedCommit

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
@@ -53,7 +54,7 @@ func (f TargetFlags) applyTo(p api.Pipeline) api.Pipeline {
 		s.Changes, s.Every = cmp.Or(f.Changes, s.Changes), cmp.Or(f.every, s.Every)
 	})
 	if f.IsOfCopy {
-		p.Copy.Step = pollspec.CopyLoads
+		p.Copy.Step = copies.Loads
 	}
 
 	p.Targets = maps.Clone(p.Targets)

@@ -19,7 +19,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // An upsert is an UPDATE of the rows that have a staged key, and an INSERT of the others. The databases' own upserts would not
@@ -29,10 +29,10 @@ import (
 // In the statements, t is the user's table and n has the new rows.
 
 // AddRows adds the staged rows to the user's tables, in one transaction.
-func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added cutovers.Added, _ error) {
+func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added copies.Added, _ error) {
 	all, err := a.matchParentsFirst(ctx, tables)
 	if err != nil {
-		return cutovers.Added{}, err
+		return copies.Added{}, err
 	}
 	for _, m := range all {
 		added.Warnings = append(added.Warnings, m.sequenceWarnings(ctx)...)
@@ -40,19 +40,19 @@ func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added 
 
 	zone, err := a.target.DB.UsualTimeZone(ctx)
 	if err != nil {
-		return cutovers.Added{}, err
+		return copies.Added{}, err
 	}
 
 	tx, err := a.begin(ctx)
 	if err != nil {
-		return cutovers.Added{}, err
+		return copies.Added{}, err
 	}
 	defer store.Release(tx)
 
 	for _, m := range all {
 		rows, err := m.addRowsIn(ctx, tx, zone)
 		if err != nil {
-			return cutovers.Added{}, fmt.Errorf("no table was changed, because of table %s: %w", m.table.Name, withDetail(err))
+			return copies.Added{}, fmt.Errorf("no table was changed, because of table %s: %w", m.table.Name, withDetail(err))
 		}
 		added.Tables = append(added.Tables, rows)
 	}
@@ -61,9 +61,9 @@ func (a *appender) AddRows(ctx context.Context, tables []*replica.Table) (added 
 	case err == nil:
 		return added, nil
 	case sqldb.Classify(err) == sqldb.Away || ctx.Err() != nil:
-		return cutovers.Added{}, fmt.Errorf("%w by %s: %w", cutovers.ErrUnconfirmed, a.target.DB, err)
+		return copies.Added{}, fmt.Errorf("%w by %s: %w", copies.ErrUnconfirmed, a.target.DB, err)
 	default:
-		return cutovers.Added{}, fmt.Errorf("no table was changed: %w", withDetail(err))
+		return copies.Added{}, fmt.Errorf("no table was changed: %w", withDetail(err))
 	}
 }
 
@@ -168,7 +168,7 @@ func (m *matching) parents(ctx context.Context) ([][]string, error) {
 //
 // MySQL, however, may copy and compare a TIMESTAMP as a local time, which is ambiguous when the clocks go back. So a table
 // that gets such values has only the zone's present offset.
-func (m *matching) addRowsIn(ctx context.Context, tx *batches.Transaction, zone sqldb.SessionZone) (_ cutovers.AddedRows, err error) {
+func (m *matching) addRowsIn(ctx context.Context, tx *batches.Transaction, zone sqldb.SessionZone) (_ copies.AddedRows, err error) {
 	switch d := m.DB.Dialect; {
 	case d == sqldb.PostgreSQL: // it lasts for the deferred triggers, and ends with the transaction
 		_, err = tx.ExecContext(ctx, "SELECT pg_catalog.set_config('TimeZone', $1, true)", zone.Name)
@@ -181,12 +181,12 @@ func (m *matching) addRowsIn(ctx context.Context, tx *batches.Transaction, zone 
 		defer func() { err = cmp.Or(err, tx.ExecAll(ctx, "SET time_zone = '+00:00'")) }()
 	}
 	if err != nil {
-		return cutovers.AddedRows{}, fmt.Errorf("setting the time zone %s: %w", zone.Name, err)
+		return copies.AddedRows{}, fmt.Errorf("setting the time zone %s: %w", zone.Name, err)
 	}
 	return m.addRows(ctx, tx)
 }
 
-func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added cutovers.AddedRows, err error) {
+func (m *matching) addRows(ctx context.Context, tx *batches.Transaction) (added copies.AddedRows, err error) {
 	added.Table = m.table.Name.String()
 	for _, check := range []func(context.Context, *batches.Transaction) error{
 		m.claimRows, m.checkKeys, m.checkFixedColumns, m.checkNumbersAsTimes, m.checkTimeSpellings,

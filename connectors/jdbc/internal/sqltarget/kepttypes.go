@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // A file does not declare types, so a table that a copy from files replaces keeps its own where the new values fit. That is
@@ -28,7 +28,7 @@ type keptType struct {
 
 // keepTypes alters the staging table, and updates its descriptions.
 func (k *constraintKeeper) keepTypes(ctx context.Context) error {
-	if k.Existing != pollspec.KeepTypes {
+	if k.Existing != copies.KeepTypes {
 		return nil
 	}
 
@@ -61,7 +61,7 @@ func (k *constraintKeeper) otherTypes() (others []keptType) {
 		was.IsPrepared, was.HasRawCells, was.MoneyScale = true, true, k.present.Columns[old.Name].MoneyScale
 		isText := c.Type.Kind == table.String
 		isOfFloats := c.Type.Kind.IsNumber() && was.Kind == table.Float64
-		if isText && !was.IsBinary(d) && was.Kind != table.Bits || isOfFloats || kindOf(d, was) != pollspec.TextColumn && k.holds(was, c) {
+		if isText && !was.IsBinary(d) && was.Kind != table.Bits || isOfFloats || kindOf(d, was) != copies.TextColumn && k.holds(was, c) {
 			others = append(others, keptType{i, was, is})
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // matching says how the rows of a copy go into a table of the user.
@@ -35,45 +35,45 @@ type matching struct {
 var typeWithSyntax = regexp.MustCompile(`^(uuid|inet[46]?|cidr|macaddr8?|(int[48]|num|ts|tstz|date)(multi)?range|` +
 	`line|lseg|box|path|polygon|circle|oid|xid8?|pg_lsn|(.*\.)?(hstore|vector|halfvec|sparsevec|cube))$`)
 
-// kindOf returns the [pollspec.ColumnKind] of a column, or "" if it takes any value.
-func kindOf(d sqldb.Dialect, c *cells.Column) pollspec.ColumnKind {
+// kindOf returns the [copies.ColumnKind] of a column, or "" if it takes any value.
+func kindOf(d sqldb.Dialect, c *cells.Column) copies.ColumnKind {
 	switch {
 	case c.Type == "", d == sqldb.SQLite && c.Type == "any":
 		return ""
 	case c.Kind == table.Bool, c.Declaration == "tinyint(1)", c.Declaration == "bit(1)":
-		return pollspec.BooleanColumn
+		return copies.BooleanColumn
 	case c.Kind.IsNumber(), c.Type == "money":
-		return pollspec.NumberColumn
+		return copies.NumberColumn
 	case c.Kind.HasDate():
-		return pollspec.TimeColumn
+		return copies.TimeColumn
 	case c.Kind == table.Time:
-		return pollspec.ClockColumn
+		return copies.ClockColumn
 	case c.Kind == table.Bits, c.Type == "bit[]", c.Type == "bit varying[]":
-		return pollspec.BitsColumn
+		return copies.BitsColumn
 	case c.Kind == table.Bytes:
-		return pollspec.BytesColumn
+		return copies.BytesColumn
 	case c.Kind == table.JSON && !c.IsNullable:
-		return pollspec.RequiredJSONColumn
+		return copies.RequiredJSONColumn
 	case c.Kind == table.JSON:
-		return pollspec.JSONColumn
+		return copies.JSONColumn
 	case c.Kind == table.String && !typeWithSyntax.MatchString(c.Type):
-		return pollspec.TextColumn
+		return copies.TextColumn
 	}
-	return pollspec.OtherColumn
+	return copies.OtherColumn
 }
 
 // MatchColumns names the columns of text or bytes in a table that a copy replaces. Any other column may still get a new
 // type, and so its cells are read as usual.
-func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (pollspec.MatchedColumns, error) {
-	if r.Existing != pollspec.KeepTypes {
-		return pollspec.MatchedColumns{}, nil
+func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (copies.MatchedColumns, error) {
+	if r.Existing != copies.KeepTypes {
+		return copies.MatchedColumns{}, nil
 	}
 	present, err := r.DB.Describe(ctx, r.DB, r.SQLName(t.Name))
 	if present == nil {
-		return pollspec.MatchedColumns{}, r.Explain(err)
+		return copies.MatchedColumns{}, r.Explain(err)
 	}
 
-	d, matched := r.DB.Dialect, pollspec.MatchedColumns{Kinds: map[string]string{}}
+	d, matched := r.DB.Dialect, copies.MatchedColumns{Kinds: map[string]string{}}
 	for _, c := range t.Columns {
 		found := present.Column(c.Name)
 		if found != nil && c.Role == "" && (!found.IsNullable || slices.Contains(present.Key, found.Name)) {
@@ -82,7 +82,7 @@ func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (pollspec.M
 		if found == nil || isConverted(c) {
 			continue
 		}
-		if kind := kindOf(d, cells.NewColumn(d, *found)); kind == pollspec.TextColumn || kind == pollspec.BytesColumn {
+		if kind := kindOf(d, cells.NewColumn(d, *found)); kind == copies.TextColumn || kind == copies.BytesColumn {
 			matched.Kinds[c.Source] = kind
 		}
 	}
@@ -90,7 +90,7 @@ func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (pollspec.M
 }
 
 // MatchColumns returns the kinds even if a type does not fit, since a source may then read its cells in another way.
-func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (pollspec.MatchedColumns, error) {
+func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (copies.MatchedColumns, error) {
 	m, err := a.match(ctx, t)
 	kinds := map[string]string{}
 	for i, c := range m.columns {
@@ -100,11 +100,11 @@ func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (pollspec
 
 		kind := kindOf(m.DB.Dialect, c)
 		if m.DB.Dialect == sqldb.SQLite && c.Kind == table.Timestamp && !m.hasUsualTimes(ctx, i) {
-			kind = pollspec.TimeTextColumn
+			kind = copies.TimeTextColumn
 		}
 		kinds[t.Columns[i].Source] = kind
 	}
-	return pollspec.MatchedColumns{Kinds: kinds}, err
+	return copies.MatchedColumns{Kinds: kinds}, err
 }
 
 // usualTime matches a timestamp as Penstock writes it into SQLite.
@@ -239,7 +239,7 @@ func (m *matching) findColumns(ctx context.Context) (problem error) {
 
 // takes reports whether a column can take the source's kind of values. Each of them is checked later.
 func (m *matching) takes(present *cells.Column, c replica.Column) bool {
-	isNumber := (c.Type.Kind.IsNumber() || c.Type.Kind == table.Bool) && kindOf(m.DB.Dialect, present) == pollspec.NumberColumn
+	isNumber := (c.Type.Kind.IsNumber() || c.Type.Kind == table.Bool) && kindOf(m.DB.Dialect, present) == copies.NumberColumn
 	return isNumber || cells.TakesRaw(m.DB.Dialect, c.Type, present) || columntypes.IsDeclaredAs(c.Type, present.Type) || m.holds(present, c)
 }
 
@@ -249,7 +249,7 @@ func (m *matching) indexOf(name string) int {
 }
 
 func (m *matching) findKey(ctx context.Context) error {
-	if m.Existing != pollspec.Upsert {
+	if m.Existing != copies.Upsert {
 		return nil
 	}
 

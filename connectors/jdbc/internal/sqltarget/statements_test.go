@@ -18,9 +18,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/test/golden"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -684,7 +684,7 @@ func (s *script) wayBack() {
 }
 
 func (s *script) copies() {
-	s.begin("A copy that replaces a table", Config{Replica: replica.Config{Copy: "load"}, Existing: pollspec.KeepTypes})
+	s.begin("A copy that replaces a table", Config{Replica: replica.Config{Copy: "load"}, Existing: copies.KeepTypes})
 	s.MustExec("CREATE TABLE replaced (id INT PRIMARY KEY, name VARCHAR(20) NOT NULL, gone INT)")
 	t := s.table("replaced", field("id", integer), field("name", textSchema), roleField(replica.RoleID, integer))
 
@@ -697,7 +697,7 @@ func (s *script) copies() {
 }
 
 func (s *script) upserts() {
-	s.begin("A copy with --upsert", Config{Replica: replica.Config{Copy: "load"}, Existing: pollspec.Upsert})
+	s.begin("A copy with --upsert", Config{Replica: replica.Config{Copy: "load"}, Existing: copies.Upsert})
 	s.MustExec("CREATE TABLE upserted (id INT PRIMARY KEY, name VARCHAR(20), at TIMESTAMP NULL)", "INSERT INTO upserted (id) VALUES (1)")
 	a, t := s.target.ForTask().(*appender), s.usualTable("upserted")
 	stepFor := func(t *replica.Table) *replica.Step { return s.stepAfter(addedPrefix+t.Name.Table, t) }

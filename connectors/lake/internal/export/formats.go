@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 const bufferBytes = 256 << 10
@@ -27,7 +27,7 @@ type rowEncoder interface {
 }
 
 func (t *Target) newEncoder(out io.Writer, s *connectapi.Schema) (rowEncoder, error) {
-	if t.Format == pollspec.Parquet {
+	if t.Format == copies.Parquet {
 		return encoding.NewTableParquet(out, s, t.Version)
 	}
 	return t.newTextEncoder(out, s)
@@ -44,16 +44,16 @@ type textEncoder struct {
 func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEncoder, err error) {
 	e = &textEncoder{}
 	if t.HasCells() {
-		options := encoding.CSVOptions{HasTabs: t.Format == pollspec.TSV, NullText: t.NullText, EscapesFormulas: t.EscapesFormulas}
+		options := encoding.CSVOptions{HasTabs: t.Format == copies.TSV, NullText: t.NullText, EscapesFormulas: t.EscapesFormulas}
 		e.TableText = encoding.NewTableCSV(s, options)
 	} else {
 		e.TableText = encoding.NewTableJSON(s)
 	}
 
 	switch t.Compression {
-	case pollspec.Gzip:
+	case copies.Gzip:
 		e.compressor = gzip.NewWriter(out)
-	case pollspec.Zstd:
+	case copies.Zstd:
 		e.compressor, err = zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithZeroFrames(true))
 	}
 	if e.compressor != nil {
@@ -97,7 +97,7 @@ func (t *Target) join(ctx context.Context, out io.Writer, of *replica.Table, par
 	if err != nil {
 		return err
 	}
-	if t.Format == pollspec.Parquet {
+	if t.Format == copies.Parquet {
 		file, err := encoding.NewTableParquet(out, schema, t.Version)
 		if err != nil {
 			return err

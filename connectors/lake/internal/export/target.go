@@ -18,12 +18,12 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/internal/objstore"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // Target is the [replica.Loader] for the files in one place.
 type Target struct {
-	pollspec.Export
+	copies.Export
 	Place    Place
 	Replaces bool   // the files of an earlier copy may be replaced
 	Version  string // of the connector, which Parquet files name
@@ -46,7 +46,7 @@ var notInFileName = regexp.MustCompile(`^\.|[\p{Cc}/\\*?\[\]{}:]`)
 
 // TableName returns the name of a table's file without its extension.
 func (t *Target) TableName(source replica.Name) replica.Name {
-	if t.Namespace == pollspec.AnyNamespace || t.Namespace == source.Namespace {
+	if t.Namespace == copies.AnyNamespace || t.Namespace == source.Namespace {
 		source.Namespace = ""
 	}
 	return replica.Name{
@@ -64,10 +64,10 @@ func (*Target) ColumnName(source string) string { return source }
 // ColumnType returns limits only for Parquet, since text holds every value.
 func (t *Target) ColumnType(c replica.Column) (native string, limits table.Limits) {
 	switch {
-	case t.Format == pollspec.Parquet:
+	case t.Format == copies.Parquet:
 		limits = encoding.ParquetLimits(c.Type)
 		limits.OnlyTimesOfDay = c.Type.Contains(encoding.IsTimeOfDay)
-	case t.Format == pollspec.JSONLines && c.Type.Kind == table.Decimal && !c.Type.FitsDouble():
+	case t.Format == copies.JSONLines && c.Type.Kind == table.Decimal && !c.Type.FitsDouble():
 		return table.String.String(), limits
 	}
 	return c.Type.String(), limits

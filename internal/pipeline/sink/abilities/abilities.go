@@ -7,10 +7,9 @@ package abilities
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // Target is a target with its optional interfaces. Each field has the same target, or nil if the target lacks the interface.
@@ -134,7 +133,7 @@ type InPlaceStager interface {
 type ColumnMatcher interface {
 	// MatchColumns describes the existing columns that those of t go into. It returns a
 	// *contract.BlockedError if the table can't take the rows, and changes nothing.
-	MatchColumns(ctx context.Context, t *contract.Table) (pollspec.MatchedColumns, error)
+	MatchColumns(ctx context.Context, t *contract.Table) (copies.MatchedColumns, error)
 }
 
 // ComparisonChecker is a [contract.Scanner] that can tell whether a table may be resynced by comparison, even if another tool has
@@ -146,6 +145,6 @@ type ComparisonChecker interface {
 
 // Appender is a [contract.Finisher] whose tables only stage rows for the user's tables of the same names.
 type Appender interface {
-	// AddRows adds the rows of all tables in one transaction. After any error but [cutovers.ErrUnconfirmed], none has changed.
-	AddRows(ctx context.Context, tables []*contract.Table) (cutovers.Added, error)
+	// AddRows adds the rows of all tables in one transaction. After any error but [copies.ErrUnconfirmed], none has changed.
+	AddRows(ctx context.Context, tables []*contract.Table) (copies.Added, error)
 }

@@ -3,13 +3,13 @@ package merged
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // keepConstraints gives the staging table of a copy the constraints of the table that it replaces. It is called just before
 // the swap, since only then is it certain that no further server will add rows or columns.
 func (t *sharedTable) keepConstraints(ctx context.Context, s *state) error {
-	if t.cfg.Copy != pollspec.CopyFinishes || t.real.Replacer == nil {
+	if t.cfg.Copy != copies.Finishes || t.real.Replacer == nil {
 		return nil
 	}
 	staged, err := t.describe(s)

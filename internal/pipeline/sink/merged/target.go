@@ -9,13 +9,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // Target is a [contract.Target] whose tables are the parts of another target's tables.
@@ -265,7 +265,7 @@ func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *co
 		if strings.HasSuffix(status.Cause, awaitsFit) { // its last load came before another server had caught up
 			status.State, status.Cause = connectapi.TableResyncing, "the servers have columns that fit together again"
 		}
-	case s.IsStaging() && status.State == connectapi.TableStreaming && g.cfg.Copy != pollspec.CopyLoads:
+	case s.IsStaging() && status.State == connectapi.TableStreaming && g.cfg.Copy != copies.Loads:
 		cause := "the rebuild of the merged table waits for " + cmp.Or(strings.Join(s.unloaded(), ", "), "its swap")
 		status.State, status.Loads = connectapi.TableResyncing, load.EncodeProgress(load.Progress{Cause: cause})
 		for _, other := range s.unloaded() {

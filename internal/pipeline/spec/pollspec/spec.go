@@ -17,21 +17,6 @@ const Poll = "poll"
 // FolderVariable is the environment variable that names the folder in which plugins keep the hashes of rows.
 const FolderVariable = "PENSTOCK_HASHES_DIR"
 
-// CopyKey is the setting that makes a pipeline a one-off copy. Only penstock copy sets it.
-const CopyKey = "replica.copy"
-
-// These are the values of CopyKey under source.config, which become [Spec.Copy].
-const (
-	CopyInParallel = "parallel"
-	CopyAlone      = "alone" // one reader reads all tables in one transaction
-)
-
-// These are the values of CopyKey in a sink.
-const (
-	CopyLoads    = "load"   // existing tables keep their rows
-	CopyFinishes = "finish" // all tables are loaded, so they are swapped in
-)
-
 // These are the defaults of a pipeline file.
 const (
 	DefaultEvery        = time.Minute

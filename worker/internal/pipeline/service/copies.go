@@ -6,10 +6,9 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -90,8 +89,8 @@ func (c *cutover) addRows(ctx context.Context) error {
 	}
 
 	return c.pipelines.inTarget(ctx, c.pipeline, c.report.Targets[0], func(t tablescan.Client, hide hider) error {
-		c.edit(func(r *api.Cutover) { r.Step = pollspec.CommitStep })
-		added, err := cutovercalls.AddRows.Call(ctx, t, cutovercalls.Staged{Tables: c.request.StagedTables})
+		c.edit(func(r *api.Cutover) { r.Step = copies.CommitStep })
+		added, err := copies.AddRows.Call(ctx, t, copies.Staged{Tables: c.request.StagedTables})
 		if added.Refusal != "" {
 			c.edit(func(r *api.Cutover) { r.Step = "" })
 			return hide(errors.New(added.Refusal))

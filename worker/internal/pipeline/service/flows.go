@@ -14,8 +14,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -205,7 +205,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 		side.Patterns = kafka.SplitList(connector.Config[pipeline.TablesKey])
 		side.IsTransactional = connector.Config[tablestream.ConsistencyKey] == tablestream.Transactional
 		side.Mode, f.Config = connector.Config[pipeline.ModeKey], f.Config+runtime.Fingerprint(connector.Config)
-		isExport := connector.Config[pollspec.ExportKey] != ""
+		isExport := connector.Config[copies.ExportKey] != ""
 		if s.herder.Capabilities(connector.Config).AppendsOnly == connectapi.Always && !isExport { // it has that mode without the setting
 			side.Mode = "history"
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
-	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
 // Config has the settings of the connector that concern replicas.
@@ -29,8 +29,8 @@ type Config struct {
 	Attaches    bool   // the value of replica.attach
 	HidesValues bool   // errors leave out the words of the database
 
-	Existing  string   // the value of pollspec.ExistingKey
-	UpsertKey []string // the value of pollspec.UpsertKey
+	Existing  string   // the value of copies.ExistingKey
+	UpsertKey []string // the value of copies.UpsertKey
 }
 
 // Store is a database with replicas.
@@ -111,7 +111,7 @@ func Open(cfg Config) (*Store, error) {
 
 // AddsRows reports whether a copy has --append or --upsert.
 func (s *Store) AddsRows() bool {
-	return s.IsCopy && (s.Existing == pollspec.Append || s.Existing == pollspec.Upsert)
+	return s.IsCopy && (s.Existing == copies.Append || s.Existing == copies.Upsert)
 }
 
 // Close closes all connections.

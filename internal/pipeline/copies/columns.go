@@ -1,26 +1,4 @@
-package pollspec
-
-// These settings are for a copy into tables that exist. Only penstock copy sets them.
-const (
-	// ExistingKey is the setting of a SQL sink that says what happens to such a table: Append, Upsert or KeepTypes.
-	ExistingKey = "replica.copy.existing"
-
-	// UpsertKey is the setting with the columns by which Upsert finds rows.
-	UpsertKey = "replica.copy.key"
-
-	// DeclaredKey is the setting of the source for files that has a [Declared] as JSON.
-	DeclaredKey = "replica.copy.columns"
-)
-
-// These are the values of ExistingKey.
-const (
-	Append    = "append"
-	Upsert    = "upsert"
-	KeepTypes = "keep_types" // the table is replaced, but each column keeps its type if the new values fit
-)
-
-// CommitStep is the step of a copy's cutover from which on the tables may have the added rows.
-const CommitStep = "commit the rows"
+package copies
 
 // ColumnKind is what a column of an existing table holds.
 type ColumnKind = string
@@ -36,15 +14,18 @@ const (
 	BitsColumn         = "bits"      // also arrays of them
 	BytesColumn        = "bytes"
 	JSONColumn         = "json"
-	RequiredJSONColumn = "required json" // it is NOT NULL, so a null in a file of JSON is the value null
+	RequiredJSONColumn = "required json" // the column is NOT NULL, so a null in a JSON file becomes JSON's value null
 	OtherColumn        = "other"
 )
 
 // MatchedColumns describes the columns of an existing table that those of a copy go into.
 type MatchedColumns struct {
 	Kinds       map[string]ColumnKind // by the names in the definition
-	RefusesNull bool                  // one of them is NOT NULL or in the key, in a table that is replaced
+	RefusesNull bool                  // the table is replaced, and one of the columns is NOT NULL or in the key
 }
+
+// DeclaredKey is the setting of the source for files that has a [Declared] as JSON.
+const DeclaredKey = "replica.copy.columns"
 
 // Declared tells a source which columns its cells will go into: those of existing tables, and those whose type a user has chosen.
 type Declared struct {
@@ -57,6 +38,6 @@ type Declared struct {
 	// AddsRows is set for Append and Upsert.
 	AddsRows bool `json:"adds_rows,omitempty"`
 
-	// IsPending is set for the plan that finds those kinds.
+	// IsPending is set while the kinds are not known yet. The command first asks for a plan, which reads them from the targets.
 	IsPending bool `json:"pending,omitempty"`
 }

@@ -1,4 +1,4 @@
-package pollspec
+package copies
 
 import "strings"
 
