@@ -9,17 +9,17 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/gcpace"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/housekeeping"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/icebergtarget"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/internal/gctune"
 )
 
 // openReplicas returns the task for table streams.
 func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Catalog, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	gcpace.Start()
+	gctune.ForScannedHeap()
 
 	properties := maps.Clone(schemas.DefaultProperties)
 	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
@@ -40,7 +40,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 }
 
 func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
-	gcpace.Start()
+	gctune.ForScannedHeap()
 
 	s, err := settings.New(settings.Config(cfg), connectapi.ShapeOf(ctx))
 	if err != nil {

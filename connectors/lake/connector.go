@@ -16,7 +16,6 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
 	"github.com/penstockio/penstock/connectors/lake/internal/sftp"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
-	"github.com/penstockio/penstock/connectors/lake/internal/validation"
 )
 
 // Sink is the connector lake.
@@ -101,7 +100,7 @@ func validate(ctx context.Context, cfg Config) error {
 	c := config.Of(cfg)
 	s, err := newSetup(c, time.Now)
 	if err == nil {
-		err = validation.Warnings[Config](c, s.formats, connectapi.ShapeOf(ctx))
+		err = warnOfIdleKeys(c, s.formats, connectapi.ShapeOf(ctx))
 	}
 	if s.store == nil {
 		return err

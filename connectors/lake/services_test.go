@@ -14,7 +14,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
-	"github.com/penstockio/penstock/connectors/lake/internal/validation"
 )
 
 // The buckets in this file stand in for cloud services.
@@ -64,7 +63,7 @@ func TestValidationWarnsOfGoogleCloudStorage(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		err = validation.Warnings[Config](c, s.formats, connectapi.RecordShape{})
+		err = warnOfIdleKeys(c, s.formats, connectapi.RecordShape{})
 
 		if strings.Contains(fmt.Sprint(err), "ignores the condition") != wantsWarning {
 			t.Errorf("with enable.conditional.writes=%s: got %v", isConditional, err)

@@ -9,7 +9,6 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
-	"github.com/penstockio/penstock/connectors/lake/internal/validation"
 	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
@@ -84,7 +83,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		store.kafka.keys store.kafka.headers directory.delim s3.credentials.provider.sts.role.arn
 		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type
 		unavailable.value.placeholder format.class`
-	conditions := validation.IdleKeys(&config.Settings{}, []*formats.Format{{}}, connectapi.RecordShape{})
+	conditions := idleKeys(&config.Settings{}, []*formats.Format{{}}, connectapi.RecordShape{})
 
 	undecided, err := idlekeys.Undecided[Config](conditions, always)
 

@@ -31,10 +31,9 @@ func Install(ctx context.Context, plugin, file string, from Source, progress io.
 	}
 
 	tool := goTool{dir: from.Dir, progress: progress}
-	pkg := path.Join(Module, "connectors/cmd", FilePrefix+plugin)
+	pkg := path.Join(Module, MainFolder(plugin))
 	if plugin == icebergName {
 		tool.dir = filepath.Join(from.Dir, icebergFolder)
-		pkg = path.Join(Module, icebergFolder, "cmd", FilePrefix+plugin)
 	}
 	build := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
 

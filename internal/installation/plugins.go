@@ -72,7 +72,7 @@ const FilePrefix = "penstock-connector-"
 // MainFolder returns the folder of a bundled plugin's main package, relative to the top of the source tree.
 func MainFolder(plugin string) string {
 	if plugin == icebergName { // it is a module of its own
-		return "connectors/iceberg/cmd/" + FilePrefix + plugin
+		return icebergFolder + "/cmd/" + FilePrefix + plugin
 	}
 	return "connectors/cmd/" + FilePrefix + plugin
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
-	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 func TestTypedRequestsAndReleasedMessagesUnderstandEachOther(t *testing.T) {
@@ -45,7 +44,7 @@ func TestTypedRequestsAndReleasedMessagesUnderstandEachOther(t *testing.T) {
 
 func TestEachRequestHasOneName(t *testing.T) {
 	for request, want := range map[string]calls.Name{
-		loadmagic.Prefix + "x":             calls.Loads,
+		calls.LoadPrefix + "x":             calls.Loads,
 		`{"op":"objects/dump"}`:            calls.Objects,
 		`{"op":"digests"}`:                 calls.Reads,
 		`{"x":{"op":"rows"}, "op":"plan"}`: "plan",

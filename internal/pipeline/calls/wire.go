@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // A message of a load has a prefix of its own. Any other request is a JSON object whose member op has its name, beside its
@@ -24,7 +23,7 @@ var opsOfReads = []tablescan.Op{
 
 // NameOf returns the name of a request, or "" if it has none.
 func NameOf(request []byte) Name {
-	if loadmagic.Has(request) {
+	if IsOfLoad(request) {
 		return Loads
 	}
 

@@ -14,7 +14,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
-	"github.com/penstockio/penstock/internal/pipeline/sink/vanished"
 )
 
 // A resync with a scope is a load in ranges that replaces only some rows.
@@ -127,7 +126,7 @@ func (ld *loader) obstacleOfScope(scope *tablestream.Scope, r *tablestream.Recor
 		compared = s.Live.SourceKey
 	}
 	for _, i := range compared {
-		if c := s.Live.Columns[i]; c.Conversion.To != "" || !vanished.CanRead(table.TypeOf(c.Schema.Schema)) {
+		if c := s.Live.Columns[i]; c.Conversion.To != "" || !survivesScan(table.TypeOf(c.Schema.Schema)) {
 			return fmt.Errorf("its column %s can't be compared in the target", c.Source)
 		}
 	}
@@ -241,7 +240,7 @@ func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *tabl
 	}
 
 	s := &ld.table.state
-	search := &vanished.Search{Table: ld.table.encoder.Table, Definition: s.Live.Definition(), Scope: f}
+	search := &vanishedKeySearch{Table: ld.table.encoder.Table, Definition: s.Live.Definition(), Scope: f}
 	search.LoadedAfter, search.LastID = s.Load.FirstID, s.LastID
 	defer search.Close()
 	scan := func(ctx context.Context, _ *contract.Step) error { return search.Scan(ctx, ld.target.ScopeScanner) }

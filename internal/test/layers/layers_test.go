@@ -80,7 +80,7 @@ var within = map[string][]string{
 var everywhere = []string{
 	"internal/stack", "internal/wait", "internal/format/javaregexp", "internal/limits/regexpsize", "internal/limits/shorten", "internal/format/avroname", "internal/format/keystore",
 	"internal/legacy", "internal/limits/cellimits", "internal/format/textfile", "internal/format/textfile/yamlfile", "internal/installation",
-	"internal/format/parquetfile", "internal/pipeline/load", "internal/pipeline/load/loadmagic", "internal/format/varint", "internal/sharedmemory",
+	"internal/format/parquetfile", "internal/pipeline/load", "internal/pipeline/copies", "internal/format/varint", "internal/sharedmemory",
 	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",
 	"internal/brokerinfo/producers", "internal/brokerinfo/topicwatch", "internal/pipeline/follow", "internal/settingname",
 	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",

@@ -14,7 +14,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/elasticsearch/internal/geo"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
@@ -125,7 +124,7 @@ var wantedTypes = map[table.Kind]string{
 
 // adapt changes a type to what is written at a place, and returns the field that its values need.
 func (b *builder) adapt(t *table.Type, at place) mapping.Field {
-	if t.Kind == table.Geometry && (at.kind == geo.PointType || at.kind == geo.ShapeType) {
+	if t.Kind == table.Geometry && (at.kind == GeoPointType || at.kind == GeoShapeType) {
 		b.writers[t] = b.placeWriter(t, at)
 		return mapping.Field{Type: t, Wanted: at.kind}
 	}
@@ -267,7 +266,7 @@ func hasOnlyObjects(value gjson.Result) bool {
 func (e *Encoder) placeWriter(t *table.Type, at place) table.AppendFunc {
 	return func(dst []byte, v connectapi.Value) ([]byte, error) {
 		shape, srid, err := t.Geometry(v)
-		if extended, isIndexed := geo.Append(dst, at.kind, shape, srid); isIndexed || err != nil {
+		if extended, isIndexed := AppendGeometry(dst, at.kind, shape, srid); isIndexed || err != nil {
 			return extended, err
 		}
 

@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connectors/elasticsearch/internal/geo"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 )
 
 // These parameters of a column's schema are only in the stored state of this target.
@@ -75,7 +75,7 @@ func withNativeType(c tablestream.Column) *connectapi.Schema {
 	t := table.TypeOf(c.Schema.Schema)
 	switch {
 	case t.Kind == table.Geometry && c.IsPoint:
-		return withParameters(t.Schema, map[string]string{nativeParameter: geo.PointType})
+		return withParameters(t.Schema, map[string]string{nativeParameter: document.GeoPointType})
 	case isSourceVector(t) && tablestream.DimensionsOf(t.Schema) == 0:
 		text, _ := t.Schema.Parameter("__debezium.source.column.length")
 		length, _ := strconv.Atoi(text)
@@ -98,9 +98,9 @@ func withNativeTypes(t *table.Type) *connectapi.Schema {
 	case embeddedIn(t) != nil:
 		return withNativeFields(t)
 	case t.Kind == table.Geometry && t.IsPoint:
-		native = geo.PointType
+		native = document.GeoPointType
 	case t.Kind == table.Geometry:
-		native = geo.ShapeType
+		native = document.GeoShapeType
 	case isSet(t):
 		native = "keyword"
 	case hasMembers(t):

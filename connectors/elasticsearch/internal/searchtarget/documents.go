@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
-	"github.com/penstockio/penstock/connectors/elasticsearch/internal/geo"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
@@ -95,7 +95,7 @@ func fieldsOf(columns []replica.Column) object {
 		case nativeDecimal:
 			field = mapping.OfType("text") // for its keyword
 			field["type"], field["ignore_malformed"] = "double", true
-		case "float", "double", "date", "integer", "short", "byte", "half_float", "scaled_float", "ip", geo.PointType, geo.ShapeType:
+		case "float", "double", "date", "integer", "short", "byte", "half_float", "scaled_float", "ip", document.GeoPointType, document.GeoShapeType:
 			field["ignore_malformed"] = true
 		case "keyword":
 			field["ignore_above"] = maxKeyword

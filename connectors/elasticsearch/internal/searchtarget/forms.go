@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connectors/elasticsearch/internal/geo"
+	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 )
 
@@ -60,7 +60,10 @@ func formOf(t *table.Type) form {
 	return usualForm
 }
 
-func isPlaceType(name string) bool  { return name == geo.PointType || name == geo.ShapeType }
+func isPlaceType(name string) bool {
+	return name == document.GeoPointType || name == document.GeoShapeType
+}
+
 func isVectorType(name string) bool { return name == vectorType || name == openSearchTypes[vectorType] }
 
 func isSet(t *table.Type) bool { return t.Schema.Name() == "io.debezium.data.EnumSet" && t.IsText() }
@@ -97,10 +100,10 @@ func placeWriter(t *table.Type) table.AppendFunc {
 	fieldType := chosenTypeOf(t)
 	return func(dst []byte, v connectapi.Value) ([]byte, error) {
 		shape, srid, err := t.Geometry(v)
-		if extended, isIndexed := geo.Append(dst, fieldType, shape, srid); isIndexed || err != nil {
+		if extended, isIndexed := document.AppendGeometry(dst, fieldType, shape, srid); isIndexed || err != nil {
 			return extended, err
 		}
-		return jsonvalue.AppendString(dst, geo.Text(shape, srid)), nil
+		return jsonvalue.AppendString(dst, document.GeometryText(shape, srid)), nil
 	}
 }
 
@@ -148,7 +151,7 @@ func usualJSON(t *table.Type, value json.RawMessage) json.RawMessage {
 	case len(value) == 0 || value[0] != '{' && value[0] != '[':
 		return value
 	case f == placeForm:
-		usual = fmt.Sprintf("%x", geo.Read(value))
+		usual = fmt.Sprintf("%x", document.ReadGeometry(value))
 	case f == objectForm:
 		usual = string(unwrapObject(value))
 	case f == setForm:

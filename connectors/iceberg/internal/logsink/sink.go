@@ -18,13 +18,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/iceberg/internal/gcpace"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/internal/buckets"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/connectors/internal/gctune"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
@@ -109,7 +109,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 			if err != nil {
 				return nil, err
 			}
-			gcpace.Start()
+			gctune.ForScannedHeap()
 			return replica.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w, Layouts: o.Layouts}), nil
 		},
 	}
@@ -230,7 +230,7 @@ func (o Options) checkStore(ctx context.Context, root filestore.Store) error {
 }
 
 func (o Options) openTask(ctx context.Context, w *logtables.Warehouse, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	gcpace.Start()
+	gctune.ForScannedHeap()
 	if o.IsEnabled {
 		target := &Replicas{Warehouse: w, BatchBytes: int(o.BufferBytes), Linger: o.Interval, Layouts: o.Layouts}
 		return replica.Open(ctx, host, o.ReplicaConfig, target)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
-	"github.com/penstockio/penstock/internal/pipeline/source/uniqueness"
 )
 
 // The database does not enforce a key that only a rule names. Each target would treat a duplicate key in its own way:
@@ -27,7 +26,7 @@ func (e *RepeatedKeyError) Error() string {
 // KeyCheck checks the key of one table. A nil check accepts all rows.
 type KeyCheck struct {
 	table *Member
-	keys  *uniqueness.Check
+	keys  *repeatFinder
 	key   []byte // reused
 }
 
@@ -37,7 +36,7 @@ func NewKeyCheck(t *Member) *KeyCheck {
 	if len(t.Key) > 0 || !t.Projection.HasKey() {
 		return nil
 	}
-	return &KeyCheck{table: t, keys: uniqueness.New(hashesInMemory)}
+	return &KeyCheck{table: t, keys: newRepeatFinder(hashesInMemory)}
 }
 
 // Add is called for each row that is sent.
@@ -70,7 +69,7 @@ func (c *KeyCheck) Close() {
 }
 
 func (c *KeyCheck) explain(err error) error {
-	if !errors.Is(err, uniqueness.ErrRepeated) {
+	if !errors.Is(err, errRepeatedKey) {
 		return err
 	}
 	return &RepeatedKeyError{table: c.table.Name.String(), columns: c.table.Projection.KeyNames()}

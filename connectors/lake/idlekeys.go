@@ -1,4 +1,4 @@
-package validation
+package lake
 
 import (
 	"errors"
@@ -17,10 +17,9 @@ import (
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
-// Warnings returns a [connectapi.ConfigWarning] for each setting that the user has changed, but that has no effect. C
-// is the struct that defines the settings.
-func Warnings[C any](c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) error {
-	warnings := idlekeys.Warnings[C](c.Raw, IdleKeys(c, all, shape))
+// warnOfIdleKeys returns a [connectapi.ConfigWarning] for each setting that the user has changed, but that has no effect.
+func warnOfIdleKeys(c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) error {
+	warnings := idlekeys.Warnings[Config](c.Raw, idleKeys(c, all, shape))
 
 	if key, address := c.Endpoint(); strings.Contains(address, "storage.googleapis.com") && c.ConditionalWrites {
 		const text = "Google Cloud Storage ignores the condition of an upload. The name is looked up first, so only two " +
@@ -36,8 +35,8 @@ func Warnings[C any](c *config.Settings, all []*formats.Format, shape connectapi
 	return warnings
 }
 
-// IdleKeys lists the keys whose effect depends on others.
-func IdleKeys(c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) []idlekeys.Condition {
+// idleKeys lists the keys whose effect depends on others.
+func idleKeys(c *config.Settings, all []*formats.Format, shape connectapi.RecordShape) []idlekeys.Condition {
 	return slices.Concat(partitioningKeys(c), rotationKeys(c), formatKeys(c, all, shape), storeKeys(c), aivenKeys(c))
 }
 

@@ -1,4 +1,4 @@
-package uniqueness
+package tableread
 
 import (
 	"cmp"
@@ -18,14 +18,14 @@ func TestARepeatIsFoundWhereverItIs(t *testing.T) {
 		}
 
 		var err error
-		check := New(1 + random.IntN(20))
+		check := newRepeatFinder(1 + random.IntN(20))
 		for _, key := range keys {
 			err = cmp.Or(err, check.Add(fmt.Append(nil, key)))
 		}
 		err = cmp.Or(err, check.Finish())
 		check.Close()
 
-		if errors.Is(err, ErrRepeated) != isRepeated || !isRepeated && err != nil {
+		if errors.Is(err, errRepeatedKey) != isRepeated || !isRepeated && err != nil {
 			t.Fatalf("seed %d: the check of %v says %v", seed, keys, err)
 		}
 	}

@@ -1,11 +1,4 @@
-// Package geo writes geometries as the values of geo_point and geo_shape fields, and reads them back.
-//
-// Well-known binary (WKB) has the longitude in x. That is so in PostGIS and MariaDB, and also in what MySQL stores and logs,
-// although its functions take the latitude first for SRID 4326.
-//
-// The fields only take degrees. A geometry in a projected reference system, or with coordinates beyond the globe, would be found at
-// a wrong place. So it has no such value, and the caller decides what to write instead.
-package geo
+package document
 
 import (
 	"bytes"
@@ -22,10 +15,18 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
+// Geometries are written as the values of geo_point and geo_shape fields.
+//
+// Well-known binary (WKB) has the longitude in x. That is so in PostGIS and MariaDB, and also in what MySQL stores and logs,
+// although its functions take the latitude first for SRID 4326.
+//
+// The fields only take degrees. A geometry in a projected reference system, or with coordinates beyond the globe, would be found at
+// a wrong place. So it has no such value, and the caller decides what to write instead.
+
 // The types of fields.
 const (
-	PointType = "geo_point"
-	ShapeType = "geo_shape"
+	GeoPointType = "geo_point"
+	GeoShapeType = "geo_shape"
 )
 
 // otherGeographicSystems are common reference systems in degrees outside of EPSG's block for them: NAD83(2011), JGD2011, GDA2020
@@ -37,13 +38,13 @@ func isInDegrees(srid int64) bool {
 	return srid == 0 || 4000 < srid && srid < 4900 || slices.Contains(otherGeographicSystems, srid)
 }
 
-// Append appends a geometry as the value of a field of one of the two types. It reports false if the field can't index it.
-func Append(dst []byte, fieldType string, shape []byte, srid int64) (_ []byte, isIndexed bool) {
+// AppendGeometry appends a geometry as the value of a field of one of the two types. It reports false if the field can't index it.
+func AppendGeometry(dst []byte, fieldType string, shape []byte, srid int64) (_ []byte, isIndexed bool) {
 	if !isInDegrees(srid) {
 		return dst, false
 	}
 	shape = table.PlainWKB(shape)
-	if fieldType == PointType {
+	if fieldType == GeoPointType {
 		return appendPoint(dst, shape)
 	}
 
@@ -52,7 +53,7 @@ func Append(dst []byte, fieldType string, shape []byte, srid int64) (_ []byte, i
 		return dst, false
 	}
 	text, err := geojson.Marshal(g)
-	if err != nil || !bytes.Equal(Read(text), shape) { // the _source must have the shape exactly
+	if err != nil || !bytes.Equal(ReadGeometry(text), shape) { // the _source must have the shape exactly
 		return dst, false
 	}
 	return append(dst, text...), true
@@ -86,11 +87,11 @@ func isOnGlobe(g geom.T) bool {
 	return isPlace(bounds.Min(0), bounds.Min(1)) && isPlace(bounds.Max(0), bounds.Max(1))
 }
 
-// Text returns a geometry as a string that no server takes for a place. Plain hexadecimal digits could pass for a geohash.
-func Text(shape []byte, srid int64) string { return fmt.Sprintf("SRID=%d;%x", srid, shape) }
+// GeometryText returns a geometry as a string that no server takes for a place. Plain hexadecimal digits could pass for a geohash.
+func GeometryText(shape []byte, srid int64) string { return fmt.Sprintf("SRID=%d;%x", srid, shape) }
 
-// Read returns the plain WKB of a value from [Append], or nil.
-func Read(value []byte) []byte {
+// ReadGeometry returns the plain WKB of a value from [AppendGeometry], or nil.
+func ReadGeometry(value []byte) []byte {
 	var point struct{ Lat, Lon *float64 }
 	if json.Unmarshal(value, &point) == nil && point.Lat != nil && point.Lon != nil {
 		shape := binary.LittleEndian.AppendUint64([]byte(pointHeader), math.Float64bits(*point.Lon))

@@ -1,9 +1,4 @@
-// Package vanished finds the keys that a history shows as present, although the resync of their scope has not brought them.
-//
-// Such a key's last row is older than the load, follows the last truncation, and is no delete. A scan returns the rows in any
-// order, and there may be billions. So they go into buckets by the hashes of their keys. Those wait in a temporary file,
-// and one at a time is read into memory.
-package vanished
+package sink
 
 import (
 	"context"
@@ -25,17 +20,22 @@ import (
 
 const (
 	bucketCount = 256
-	chunkRows   = 1024 // that a bucket keeps in memory
+	chunkRows   = 1024 // how many rows a bucket keeps in memory
 )
 
-// CanRead reports whether a key of a type is written again exactly from the text that a scan has for it.
-func CanRead(t *table.Type) bool {
+// survivesScan reports whether a key of a type is written again exactly from the text that a scan has for it.
+func survivesScan(t *table.Type) bool {
 	exact := []table.Kind{table.Bool, table.String, table.Enum, table.UUID, table.Bytes}
 	return t.Kind.IsInteger() || t.Kind.HasDate() || t.Kind == table.Decimal && t.HasScale || slices.Contains(exact, t.Kind)
 }
 
-// Search is the search in one history. It must be closed.
-type Search struct {
+// vanishedKeySearch finds the keys that a history shows as present, although the resync of their scope has not brought them.
+// It must be closed.
+//
+// Such a key's last row is older than the load, follows the last truncation, and is no delete. A scan returns the rows in any
+// order, and there may be billions. So the rows go into buckets by the hashes of their keys. The buckets wait in a temporary
+// file, and one at a time is read into memory.
+type vanishedKeySearch struct {
 	Table      *contract.Table
 	Definition *tablestream.Definition
 	Scope      *contract.Scope
@@ -44,25 +44,25 @@ type Search struct {
 	LastID      int64 // later rows are left from an interrupted write, and will be overwritten
 
 	truncatedAt int64
-	buckets     [bucketCount]bucket
+	buckets     [bucketCount]eventBucket
 	file        *os.File // with the chunks of all buckets; nil until one is full
 	size        int64
 }
 
-// event is a row of the history.
-type event struct {
+// historyEvent is a row of the history.
+type historyEvent struct {
 	Key      tablescan.Tuple
 	ID       int64
 	IsDelete bool
 }
 
-type bucket struct {
-	events []event
+type eventBucket struct {
+	events []historyEvent
 	chunks []*io.SectionReader
 }
 
 // Scan reads the rows in the scope.
-func (s *Search) Scan(ctx context.Context, target contract.ScopeScanner) error {
+func (s *vanishedKeySearch) Scan(ctx context.Context, target contract.ScopeScanner) error {
 	const idAt, opAt = 0, 1
 	read := []contract.Column{idAt: *s.Table.ColumnWith(contract.RoleID), opAt: *s.Table.ColumnWith(contract.RoleOp)}
 	var keyAt []int
@@ -85,11 +85,11 @@ func (s *Search) Scan(ctx context.Context, target contract.ScopeScanner) error {
 				return nil
 			}
 		}
-		return s.add(event{tablescan.Tuple(row.AppendKey(nil, keyAt)), id, string(row.Text(opAt)) == "d"})
+		return s.add(historyEvent{tablescan.Tuple(row.AppendKey(nil, keyAt)), id, string(row.Text(opAt)) == "d"})
 	})
 }
 
-func (s *Search) add(e event) (err error) {
+func (s *vanishedKeySearch) add(e historyEvent) (err error) {
 	b := &s.buckets[xxhash.Sum64String(string(e.Key))%bucketCount]
 	if b.events = append(b.events, e); len(b.events) < chunkRows {
 		return nil
@@ -112,13 +112,13 @@ func (s *Search) add(e event) (err error) {
 }
 
 // EachKey passes on the vanished keys, as encoded structs. Their order is the same for the same history.
-func (s *Search) EachKey(emit func(key []byte) error) error {
+func (s *vanishedKeySearch) EachKey(emit func(key []byte) error) error {
 	for i := range s.buckets {
 		last, err := s.buckets[i].lastEvents()
 		if err != nil {
 			return fmt.Errorf("reading its keys from a temporary file: %w", err)
 		}
-		maps.DeleteFunc(last, func(_ tablescan.Tuple, e event) bool {
+		maps.DeleteFunc(last, func(_ tablescan.Tuple, e historyEvent) bool {
 			return e.IsDelete || e.ID < s.truncatedAt || e.ID > s.LoadedAfter
 		})
 
@@ -135,9 +135,9 @@ func (s *Search) EachKey(emit func(key []byte) error) error {
 	return nil
 }
 
-func (b *bucket) lastEvents() (map[tablescan.Tuple]event, error) {
-	last := map[tablescan.Tuple]event{}
-	take := func(events []event) {
+func (b *eventBucket) lastEvents() (map[tablescan.Tuple]historyEvent, error) {
+	last := map[tablescan.Tuple]historyEvent{}
+	take := func(events []historyEvent) {
 		for _, e := range events {
 			if e.ID > last[e.Key].ID {
 				last[e.Key] = e
@@ -147,7 +147,7 @@ func (b *bucket) lastEvents() (map[tablescan.Tuple]event, error) {
 
 	take(b.events)
 	for _, chunk := range b.chunks {
-		var events []event
+		var events []historyEvent
 		if err := gob.NewDecoder(chunk).Decode(&events); err != nil {
 			return nil, err
 		}
@@ -157,7 +157,7 @@ func (b *bucket) lastEvents() (map[tablescan.Tuple]event, error) {
 }
 
 // Close removes the temporary file.
-func (s *Search) Close() {
+func (s *vanishedKeySearch) Close() {
 	if s.file != nil {
 		s.file.Close()
 	}

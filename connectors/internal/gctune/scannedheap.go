@@ -1,5 +1,4 @@
-// Package gcpace tunes the garbage collector of the plugin's process, which runs no other connector.
-package gcpace
+package gctune
 
 import (
 	"os"
@@ -16,13 +15,13 @@ const (
 	minGrowth = 64 << 20
 )
 
-// Start lets the heap grow between two collections by about as much as a collection has to scan, unless GOGC is set.
+// ForScannedHeap lets the heap grow between two collections by about as much as a collection has to scan, unless GOGC is set.
 //
 // While rows are written, most of the heap are buffers without pointers. Collections are cheap then, so the heap need not double
 // between them. With thousands of small tables, most of the heap is metadata, and frequent collections would be costly.
-func Start() { start() }
+func ForScannedHeap() { followScannedHeap() }
 
-var start = sync.OnceFunc(func() {
+var followScannedHeap = sync.OnceFunc(func() {
 	if os.Getenv("GOGC") != "" {
 		return
 	}

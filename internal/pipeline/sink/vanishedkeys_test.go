@@ -12,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/sink/vanished"
 )
 
 // longHistory has three rows for each of so many keys: a read, then a delete for every other key, and a new read for every third.
@@ -36,7 +35,7 @@ func (keys longHistory) ScanScope(
 
 func TestVanishedKeysAreFoundBeyondWhatMemoryHolds(t *testing.T) {
 	const keys = 180_000
-	search := &vanished.Search{
+	search := &vanishedKeySearch{
 		Table: &contract.Table{Columns: []contract.Column{{}, {Role: contract.RoleID}, {Role: contract.RoleOp}}},
 		Definition: &tablestream.Definition{
 			Columns: []tablestream.Column{{Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}},

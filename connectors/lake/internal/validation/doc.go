@@ -1,2 +1,0 @@
-// Package validation warns of the settings that have no effect because of others.
-package validation
