@@ -115,28 +115,28 @@ type commit struct {
 	tx    *tables.Transaction
 }
 
-// run commits a step to the branch of a table. plan is called again if a compaction has come between.
-func (t *Target) run(ctx context.Context, of *replica.Table, s *replica.Step, plan func(*commit) error) error {
+// commitStep commits a step to the branch of a table. fill is called again if a compaction has come between.
+func (t *Target) commitStep(ctx context.Context, of *replica.Table, s *replica.Step, fill func(*commit) error) error {
 	loaded, err := t.load(ctx, of)
 	if err != nil {
 		return err
 	}
-	return t.runAfter(ctx, loaded, s.State.Revision-1, s, plan)
+	return t.commitAfter(ctx, loaded, s.State.Revision-1, s, fill)
 }
 
-// runOnRecent is like run for a step that only adds and deletes rows. It needs no load, since its commit fails if anything has
+// commitRows is like commitStep for a step that only adds and deletes rows. It needs no load, since its commit fails if anything has
 // changed on which it depends. The other steps also go by tags and by earlier snapshots.
-func (t *Target) runOnRecent(ctx context.Context, s *replica.Step, plan func(*commit) error) error {
+func (t *Target) commitRows(ctx context.Context, s *replica.Step, fill func(*commit) error) error {
 	recent, err := t.get(ctx, s.Table, t.catalog.Recent)
 	if err != nil {
 		return err
 	}
-	return t.runAfter(ctx, recent, s.State.Revision-1, s, plan)
+	return t.commitAfter(ctx, recent, s.State.Revision-1, s, fill)
 }
 
-// redefine is like run for a step that gives the main branch other columns. It then applies the layout to those.
-func (t *Target) redefine(ctx context.Context, of *replica.Table, s *replica.Step, plan func(*commit) error) error {
-	if err := t.run(ctx, of, s, plan); err != nil || layoutProperty(s.Table.Arrangement) == "" {
+// commitColumns is like commitStep for a step that gives the main branch other columns. It then applies the layout to those.
+func (t *Target) commitColumns(ctx context.Context, of *replica.Table, s *replica.Step, fill func(*commit) error) error {
+	if err := t.commitStep(ctx, of, s, fill); err != nil || layoutProperty(s.Table.Arrangement) == "" {
 		return err
 	}
 	if loaded, err := t.load(ctx, s.Table); err == nil {
@@ -145,8 +145,8 @@ func (t *Target) redefine(ctx context.Context, of *replica.Table, s *replica.Ste
 	return nil
 }
 
-// runAfter commits a step to a table that has a revision.
-func (t *Target) runAfter(ctx context.Context, loaded *tables.Table, revision int64, s *replica.Step, plan func(*commit) error) error {
+// commitAfter commits a step to a table that has a revision.
+func (t *Target) commitAfter(ctx context.Context, loaded *tables.Table, revision int64, s *replica.Step, fill func(*commit) error) error {
 	state, isStaged := s.State, loaded.Branch == tables.StagingBranch
 
 	// A task that has lost the table must not change its layout. Before a schema change, the layout may name other columns.
@@ -170,7 +170,7 @@ func (t *Target) runAfter(ctx context.Context, loaded *tables.Table, revision in
 		}
 
 		c := &commit{Target: t, Change: &tables.Change{SnapshotID: snapshot}, table: version, tx: tx}
-		if err := plan(c); err != nil {
+		if err := fill(c); err != nil {
 			return nil, err
 		}
 
@@ -218,5 +218,5 @@ func (c *commit) removeAll(ctx context.Context) error {
 
 // Truncate removes all files in one snapshot.
 func (t *Target) Truncate(ctx context.Context, s *replica.Step) error {
-	return t.run(ctx, s.Table, s, func(c *commit) error { return c.removeAll(ctx) })
+	return t.commitStep(ctx, s.Table, s, func(c *commit) error { return c.removeAll(ctx) })
 }

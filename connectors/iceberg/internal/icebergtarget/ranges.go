@@ -229,7 +229,7 @@ func (w *rangeWriter) Close() {
 
 // CommitRanges implements [replica.RangeCommitter].
 func (t *Target) CommitRanges(ctx context.Context, s *replica.Step, receipts [][]byte, mayOverlap bool) error {
-	return t.runOnRecent(ctx, s, func(c *commit) error {
+	return t.commitRows(ctx, s, func(c *commit) error {
 		if s.Table.IsStaged && c.table.Head() == nil {
 			return errNoStaging
 		}

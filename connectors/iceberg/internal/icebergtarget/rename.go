@@ -43,7 +43,7 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 	if err != nil {
 		return err
 	}
-	if err := t.runAfter(ctx, created, 0, s, func(c *commit) error { return c.copyTable(ctx, from, s) }); err != nil {
+	if err := t.commitAfter(ctx, created, 0, s, func(c *commit) error { return c.copyTable(ctx, from, s) }); err != nil {
 		return err
 	}
 	return explain(t.catalog.Drop(ctx, from.Name))

@@ -86,7 +86,7 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 		return err
 	}
 
-	return t.run(ctx, s.Table, s, func(c *commit) error {
+	return t.commitStep(ctx, s.Table, s, func(c *commit) error {
 		layout, err := layoutOf(c.table, s.Table)
 		if err != nil {
 			return err

@@ -159,7 +159,7 @@ func checkPrepared(s *replica.Step, present *iceberg.Schema) error {
 
 // Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
-	return t.run(ctx, s.Table, s, func(c *commit) error {
+	return t.commitStep(ctx, s.Table, s, func(c *commit) error {
 		if err := checkPrepared(s, c.table.Table.Schema()); err != nil {
 			return err
 		}
@@ -212,12 +212,12 @@ func namesOf(columns []iceberg.NestedField) (names []string) {
 // Swap gives the main branch the rows and the columns of the staging branch.
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 	if s.Scope != nil {
-		return t.run(ctx, s.Table, s, func(c *commit) error { return c.replaceScope(ctx, s) })
+		return t.commitStep(ctx, s.Table, s, func(c *commit) error { return c.replaceScope(ctx, s) })
 	}
 
 	staged := *s.Table
 	staged.IsStaged = true
-	return t.redefine(ctx, &staged, s, func(c *commit) error {
+	return t.commitColumns(ctx, &staged, s, func(c *commit) error {
 		if c.Publishes = true; c.table.Head() == nil {
 			return errNoStaging
 		}
@@ -280,7 +280,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	return t.redefine(ctx, s.Table, s, func(c *commit) error {
+	return t.commitColumns(ctx, s.Table, s, func(c *commit) error {
 		if err := checkPrepared(s, c.table.Schema()); err != nil {
 			return err
 		}

@@ -44,7 +44,7 @@ type patch struct {
 
 // Write adds data files, and deletes the rows that they replace.
 func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
-	return t.runOnRecent(ctx, s, func(c *commit) error {
+	return t.commitRows(ctx, s, func(c *commit) error {
 		switch {
 		case s.Table.IsStaged && c.table.Head() == nil && (len(batches) > 0 || t.isFirstLoss(c.table)):
 			return errNoStaging

@@ -233,7 +233,7 @@ func (p *Result) addExtracted(projection *Projection, t extendedTable) {
 		case projection.indexOf(e.name) >= 0:
 			p.note(fmt.Errorf("table %s has a column %s, so its rule can't extract one. Use another name", t.Name, e.name))
 		default:
-			o := outputFor(t.Table, i, e.hidden)
+			o := outputWithMask(t.Table, i, e.hidden)
 			o.source = e.source
 			if !o.isNulled {
 				o.extracted = e.forUser()

@@ -1,12 +1,54 @@
 package rules
 
 import (
+	"encoding/hex"
 	"fmt"
 	"regexp"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/settingname"
 )
+
+// outputWithMask returns the output for a column of a source table, with the mask that the rules give it, if any.
+func outputWithMask(t *Table, column int, hidden hiding) output {
+	o := output{Column: t.Columns[column].Column, source: column}
+	o.from, o.NeedsOriginals = table.TypeOf(o.Schema.Schema), o.NeedsOriginals && hidden == shown
+
+	switch hidden {
+	case nulled:
+		o.constant, o.Schema.Schema, o.IsBackfilled = null, o.Schema.AsOptional(), false
+		o.isNulled = true
+	case hashed:
+		o.isHashed, o.isText, o.Schema.Schema = true, true, connectapi.OptionalStringSchema
+	}
+	return o
+}
+
+// noteHash makes the table's epoch depend on the secret if an output is hashed. Otherwise a target would mix hashes under the old
+// and the new secret, instead of being loaded again.
+func (p *Result) noteHash(projection *Projection, o output) {
+	if o.isHashed {
+		p.identity = append(p.identity, textForm(o.from), projection.mac.Sum(nil))
+		p.secretID = Digest("secret", projection.mac.Sum(nil))
+	}
+}
+
+// IsMasked reports whether a replicated column has a mask.
+func (p *Projection) IsMasked(column int) bool {
+	return column < len(p.outputs) && (p.outputs[column].isHashed || p.outputs[column].isNulled)
+}
+
+// appendHashMask appends the masked form of the value in p.text: its HMAC-SHA256 under the pipeline's secret, in hexadecimal digits.
+// Equal values get equal hashes, so a masked column can still be a key or be joined.
+func (p *Projection) appendHashMask(dst []byte) []byte {
+	p.mac.Reset()
+	p.mac.Write(p.text)
+	sum := p.mac.Sum(p.text[:0])
+	p.text = hex.AppendEncode(sum, sum)
+	return connectapi.AppendBytes(dst, p.text[len(sum):])
+}
 
 // minSecretBytes is the shortest secret that [CheckSecret] allows. Whoever reads a target can try guesses against its hashes.
 const minSecretBytes = 16

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"bytes"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash"
@@ -177,11 +176,6 @@ func (p *Projection) Inputs(columns []int) (inputs []int, isComplete bool) {
 	return inputs, true
 }
 
-// IsMasked reports whether a replicated column has a mask.
-func (p *Projection) IsMasked(column int) bool {
-	return column < len(p.outputs) && (p.outputs[column].isHashed || p.outputs[column].isNulled)
-}
-
 // HasFilter reports whether some rows may not match.
 func (p *Projection) HasFilter() bool {
 	return p.where != nil
@@ -333,7 +327,7 @@ func (p *Projection) appendText(dst []byte, o *output, field []byte) (_ []byte, 
 	}
 
 	if o.isHashed {
-		return p.appendHash(dst), nil
+		return p.appendHashMask(dst), nil
 	}
 	return connectapi.AppendBytes(dst, p.text), nil
 }
@@ -352,13 +346,4 @@ func quoteUnlessFinite(_ string, t *table.Type) table.AppendFunc {
 		dst, err := t.AppendText(append(dst, '"'), v)
 		return append(dst, '"'), err
 	}
-}
-
-// appendHash appends the hash of p.text.
-func (p *Projection) appendHash(dst []byte) []byte {
-	p.mac.Reset()
-	p.mac.Write(p.text)
-	sum := p.mac.Sum(p.text[:0])
-	p.text = hex.AppendEncode(sum, sum)
-	return connectapi.AppendBytes(dst, p.text[len(sum):])
 }

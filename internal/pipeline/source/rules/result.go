@@ -223,7 +223,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 			continue
 		}
 
-		o := outputFor(t, i, hidden)
+		o := outputWithMask(t, i, hidden)
 		p.noteHash(projection, o)
 
 		// Such a new column needs a load, and a hidden value must not be sent.
@@ -243,28 +243,6 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	p.addExtracted(projection, extended)
 	p.addComputed(projection, r, extended)
 	return projection
-}
-
-// noteHash makes the epoch depend on the secret if an output is hashed.
-func (p *Result) noteHash(projection *Projection, o output) {
-	if o.isHashed {
-		p.identity = append(p.identity, textForm(o.from), projection.mac.Sum(nil))
-		p.secretID = Digest("secret", projection.mac.Sum(nil))
-	}
-}
-
-func outputFor(t *Table, column int, hidden hiding) output {
-	o := output{Column: t.Columns[column].Column, source: column}
-	o.from, o.NeedsOriginals = table.TypeOf(o.Schema.Schema), o.NeedsOriginals && hidden == shown
-
-	switch hidden {
-	case nulled:
-		o.constant, o.Schema.Schema, o.IsBackfilled = null, o.Schema.AsOptional(), false
-		o.isNulled = true
-	case hashed:
-		o.isHashed, o.isText, o.Schema.Schema = true, true, connectapi.OptionalStringSchema
-	}
-	return o
 }
 
 // textForm returns a text that is equal for two types in which the same value has the same text.
