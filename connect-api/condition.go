@@ -110,6 +110,13 @@ type StatusReport struct {
 	Conditions []Condition // the oldest first
 	Resolved   []Resolution
 	Tables     []TableStatus
+	Signals    *SignalOutcomes // nil if there are none
+}
+
+// SignalOutcomes says what has become of the last signals that a source task has taken. A signal may fail after it was accepted.
+type SignalOutcomes struct {
+	Accepted []string          `json:"accepted,omitempty"` // their IDs
+	Failed   map[string]string `json:"failed,omitempty"`   // the reasons, by ID
 }
 
 // StatusReporter is a [TaskContext] that takes conditions. Connectors use it through a [Status].

@@ -31,6 +31,7 @@ type Status struct {
 	conditions  []Condition // the oldest first
 	resolutions []timedResolution
 	tables      []TableStatus
+	signals     *SignalOutcomes
 }
 
 type timedResolution struct {
@@ -50,6 +51,18 @@ func (s *Status) SetActivity(text string) {
 
 	if text != s.activity {
 		s.activity = text
+		s.report()
+	}
+}
+
+// SetSignals shows what has become of the last signals, for which commands and reloads wait. The caller does not change the
+// outcomes afterwards.
+func (s *Status) SetSignals(outcomes *SignalOutcomes) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if !reflect.DeepEqual(outcomes, s.signals) {
+		s.signals = outcomes
 		s.report()
 	}
 }
@@ -168,7 +181,7 @@ func (s *Status) report() {
 	now := time.Now()
 	s.resolutions = slices.DeleteFunc(s.resolutions, func(r timedResolution) bool { return now.After(r.expires) })
 
-	report := StatusReport{Activity: s.activity, Conditions: slices.Clone(s.conditions), Tables: s.tables}
+	report := StatusReport{Activity: s.activity, Conditions: slices.Clone(s.conditions), Tables: s.tables, Signals: s.signals}
 	for _, r := range s.resolutions {
 		report.Resolved = append(report.Resolved, r.Resolution)
 	}

@@ -32,7 +32,8 @@ func (s *Server) getHealth(c *gin.Context) (response, error) {
 	case err != nil:
 		health.Message, health.Warnings = err.Error(), s.warnings()
 	default:
-		health.Message, health.Warnings = s.describeHealthy(), append(s.warnings(), s.pipelineProblems(ctx)...)
+		health.Message, health.PipelineProblems = s.describeHealthy(), s.pipelineProblems(ctx)
+		health.Warnings = append(s.warnings(), health.PipelineProblems...)
 	}
 	return response{status: status, body: health}, nil
 }

@@ -2267,6 +2267,7 @@ components:
         status: {enum: [healthy, starting, unhealthy]}
         message: {type: string}
         warnings: {type: array, items: {type: string}}
+        pipeline_problems: {type: array, items: {type: string}, description: The warnings that are problems of pipelines}
 
     NewConnector:
       type: object
@@ -3145,6 +3146,12 @@ components:
         waiting_for: {type: string}
         waiting_since: {type: string}
         activity: {type: string}
+        signals:
+          type: object
+          description: What has become of the last signals of a source. A signal may fail after it was accepted
+          properties:
+            accepted: {type: array, items: {type: string}, description: Their ids}
+            failed: {type: object, additionalProperties: {type: string}, description: The reasons by id}
         remedy_action: {type: string, enum: [rebuild, rebuild-from-snapshot], description: What the trace advises}
         failed_record: {type: string, description: "The record at which a sink task has failed, as errors.skip.records takes it"}
         warning: {type: string, description: One warning in each line}

@@ -78,6 +78,16 @@ func withoutSecrets(status connectapi.StatusReport, hide func(string) string) co
 		r.Subject, r.MessagePrefix = hideSubject(r.Subject), forStatus(r.MessagePrefix)
 		shown.Resolved = append(shown.Resolved, r)
 	}
+
+	if s := status.Signals; s != nil {
+		shown.Signals = &connectapi.SignalOutcomes{Failed: map[string]string{}}
+		for _, id := range s.Accepted {
+			shown.Signals.Accepted = append(shown.Signals.Accepted, hide(id))
+		}
+		for id, reason := range s.Failed {
+			shown.Signals.Failed[hide(id)] = forStatus(reason)
+		}
+	}
 	return shown
 }
 

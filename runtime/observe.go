@@ -48,6 +48,7 @@ type activity struct {
 	text       string
 	warning    string                  // the conditions as text
 	conditions *[]connectapi.Condition // nil if there are none; never changed
+	signals    *connectapi.SignalOutcomes
 }
 
 // observer shows how a running task gets on, in its status, in metrics and in the log: what it is doing, what it
@@ -245,7 +246,7 @@ func (o *observer) reportActivity(status connectapi.StatusReport, now time.Time)
 	isDue := now.Sub(o.activityReportedAt) >= activityInterval
 	o.keeper.keep(status, isDue)
 
-	current := activity{text: status.Activity, warning: warningOf(status.Conditions)}
+	current := activity{text: status.Activity, warning: warningOf(status.Conditions), signals: status.Signals}
 	if conditions := fitting(status.Conditions); len(conditions) > 0 {
 		current.conditions = &conditions
 	}

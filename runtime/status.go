@@ -33,6 +33,8 @@ type Status struct {
 	// Conditions are those of a task, of which Warning is the text. It is nil if there are none, and must not be changed.
 	Conditions *[]connectapi.Condition
 
+	Signals *connectapi.SignalOutcomes // of a running source task; nil if there are none, and must not be changed
+
 	IsOutdated bool // the task is stopping, and a new one will take its place
 
 	// Of a failed unit:
@@ -74,7 +76,7 @@ func (s *statusReporter) setState(unit int, state State) {
 
 // setRunning reports that a task runs, what it is doing, and what it waits for.
 func (s *statusReporter) setRunning(task int, a activity, waits waiting.Reason) {
-	status := Status{Task: task, State: Running, Activity: a.text, Warning: a.warning, Conditions: a.conditions}
+	status := Status{Task: task, State: Running, Activity: a.text, Warning: a.warning, Conditions: a.conditions, Signals: a.signals}
 	if waits.For != "" {
 		status.WaitingFor, status.WaitingSince = waits.For, waits.Since.UnixMilli()
 		status.WaitsForServer = waits.IsForServer

@@ -35,13 +35,15 @@ type Status struct {
 	mu              sync.Mutex
 	counters        map[string]float64
 	warnedAt        map[Warning]time.Time
-	acceptedSignals []string // the last few, as parts of the activity
-	failedSignals   []string // the same
-	waitsFor        string   // as last reported
-	activity        string   // the same
+	acceptedSignals []string       // the IDs of the last few
+	failedSignals   []failedSignal // the last few
+	waitsFor        string         // as last reported
+	activity        string         // as last reported
 	reportedAt      time.Time
 	capturedUntil   time.Time // at first, the start of the task
 }
+
+type failedSignal struct{ id, reason string }
 
 // Warning is a line of the log about a table or a column.
 type Warning struct {
@@ -145,8 +147,28 @@ func (s *Status) report(activity, position string, metrics map[string]float64) {
 	s.waitsFor, s.reportedAt = "", time.Now()
 	s.host.Report("", metrics)
 
-	s.activity = activity + strings.Join(s.acceptedSignals, "") + strings.Join(s.failedSignals, "") + "; at " + position
+	outcomes, sentences := s.signalOutcomes()
+	s.activity = activity + sentences + "; at " + position
+	s.SetSignals(outcomes)
 	s.SetActivity(s.activity)
+}
+
+// signalOutcomes returns what has become of the last signals, as a value and as a part of the activity. Released workers and
+// clients look for exactly these sentences. The caller holds mu.
+func (s *Status) signalOutcomes() (_ *connectapi.SignalOutcomes, sentences string) {
+	if len(s.acceptedSignals)+len(s.failedSignals) == 0 {
+		return nil, ""
+	}
+
+	outcomes := &connectapi.SignalOutcomes{Accepted: slices.Clone(s.acceptedSignals), Failed: map[string]string{}}
+	for _, id := range s.acceptedSignals {
+		sentences += fmt.Sprintf("; signal %.50s was accepted", id)
+	}
+	for _, f := range s.failedSignals {
+		sentences += fmt.Sprintf("; signal %.50s has failed: %s", f.id, f.reason)
+		outcomes.Failed[f.id] = cmp.Or(outcomes.Failed[f.id], f.reason)
+	}
+	return outcomes, sentences
 }
 
 // Count adds one to a metric, and logs a warning as Warn does. It reports whether it has logged. So for a problem that
@@ -202,8 +224,7 @@ func (s *Status) admit(w Warning) bool {
 	return true
 }
 
-// signalAccepted shows that a signal is obeyed. `penstock connector snapshot` waits for these words, or for those of
-// signalFailed.
+// signalAccepted shows that a signal is obeyed. `penstock connector snapshot` waits for that, or for signalFailed.
 func (s *Status) signalAccepted(id string) {
 	const maxShown = 3
 	if id == "" {
@@ -212,7 +233,7 @@ func (s *Status) signalAccepted(id string) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.acceptedSignals = append(s.acceptedSignals, fmt.Sprintf("; signal %.50s was accepted", id))
+	s.acceptedSignals = append(s.acceptedSignals, id)
 	s.acceptedSignals = s.acceptedSignals[max(len(s.acceptedSignals)-maxShown, 0):]
 }
 
@@ -223,7 +244,7 @@ func (s *Status) signalFailed(id string, err error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failedSignals = append(s.failedSignals, fmt.Sprintf("; signal %.50s has failed: %.300s", cmp.Or(id, "without an id"), err))
+	s.failedSignals = append(s.failedSignals, failedSignal{cmp.Or(id, "without an id"), fmt.Sprintf("%.300s", err)})
 	s.failedSignals = s.failedSignals[max(len(s.failedSignals)-maxShown, 0):]
 }
 
@@ -231,7 +252,7 @@ func (s *Status) signalFailed(id string, err error) {
 func (s *Status) forgetFailedSignals() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failedSignals = slices.DeleteFunc(s.failedSignals, func(text string) bool {
-		return !strings.HasPrefix(text, "; signal "+reloadSignalPrefix)
+	s.failedSignals = slices.DeleteFunc(s.failedSignals, func(f failedSignal) bool {
+		return !strings.HasPrefix(f.id, reloadSignalPrefix)
 	})
 }

@@ -9,11 +9,12 @@
 package connectpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -2746,9 +2747,12 @@ type Report struct {
 	Conditions []*Condition  `protobuf:"bytes,4,rep,name=conditions,proto3" json:"conditions,omitempty"` // the oldest first
 	Resolved   []*Resolution `protobuf:"bytes,5,rep,name=resolved,proto3" json:"resolved,omitempty"`
 	// The tables that the task replicates, under the same condition. Each report repeats them. Absent: it has listed none yet.
-	Tables        *TableList `protobuf:"bytes,6,opt,name=tables,proto3" json:"tables,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Tables *TableList `protobuf:"bytes,6,opt,name=tables,proto3" json:"tables,omitempty"`
+	// What has become of a source's last signals, under the same condition. Each report repeats both.
+	AcceptedSignals []string          `protobuf:"bytes,7,rep,name=accepted_signals,json=acceptedSignals,proto3" json:"accepted_signals,omitempty"`                                                                     // their ids
+	FailedSignals   map[string]string `protobuf:"bytes,8,rep,name=failed_signals,json=failedSignals,proto3" json:"failed_signals,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the reasons, by id. A signal may fail after it was accepted
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -2819,6 +2823,20 @@ func (x *Report) GetResolved() []*Resolution {
 func (x *Report) GetTables() *TableList {
 	if x != nil {
 		return x.Tables
+	}
+	return nil
+}
+
+func (x *Report) GetAcceptedSignals() []string {
+	if x != nil {
+		return x.AcceptedSignals
+	}
+	return nil
+}
+
+func (x *Report) GetFailedSignals() map[string]string {
+	if x != nil {
+		return x.FailedSignals
 	}
 	return nil
 }
@@ -5296,7 +5314,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x04DATA\x10\x02\x12\r\n" +
 	"\tTRANSIENT\x10\x03\x12\x11\n" +
 	"\rNOT_CONNECTED\x10\x04\x12\x10\n" +
-	"\fEND_OF_INPUT\x10\x05\"\xfa\x02\n" +
+	"\fEND_OF_INPUT\x10\x05\"\xbe\x04\n" +
 	"\x06Report\x12\x1f\n" +
 	"\vwaiting_for\x18\x01 \x01(\tR\n" +
 	"waitingFor\x12B\n" +
@@ -5306,10 +5324,15 @@ const file_connect_proto_rawDesc = "" +
 	"conditions\x18\x04 \x03(\v2\x1e.penstock.connect.v1.ConditionR\n" +
 	"conditions\x12;\n" +
 	"\bresolved\x18\x05 \x03(\v2\x1f.penstock.connect.v1.ResolutionR\bresolved\x126\n" +
-	"\x06tables\x18\x06 \x01(\v2\x1e.penstock.connect.v1.TableListR\x06tables\x1a:\n" +
+	"\x06tables\x18\x06 \x01(\v2\x1e.penstock.connect.v1.TableListR\x06tables\x12)\n" +
+	"\x10accepted_signals\x18\a \x03(\tR\x0facceptedSignals\x12U\n" +
+	"\x0efailed_signals\x18\b \x03(\v2..penstock.connect.v1.Report.FailedSignalsEntryR\rfailedSignals\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"E\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a@\n" +
+	"\x12FailedSignalsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
 	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xc2\x06\n" +
 	"\vTableStatus\x12\x14\n" +
@@ -5497,78 +5520,82 @@ func file_connect_proto_rawDescGZIP() []byte {
 	return file_connect_proto_rawDescData
 }
 
-var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
-var file_connect_proto_goTypes = []any{
-	(Description_Kind)(0),         // 0: penstock.connect.v1.Description.Kind
-	(Metric_Kind)(0),              // 1: penstock.connect.v1.Metric.Kind
-	(Key_Type)(0),                 // 2: penstock.connect.v1.Key.Type
-	(Key_Importance)(0),           // 3: penstock.connect.v1.Key.Importance
-	(RecordShape_Extent)(0),       // 4: penstock.connect.v1.RecordShape.Extent
-	(RecordShape_Action)(0),       // 5: penstock.connect.v1.RecordShape.Action
-	(Schema_Type)(0),              // 6: penstock.connect.v1.Schema.Type
-	(Position_Mark)(0),            // 7: penstock.connect.v1.Position.Mark
-	(Failure_Kind)(0),             // 8: penstock.connect.v1.Failure.Kind
-	(Condition_Severity)(0),       // 9: penstock.connect.v1.Condition.Severity
-	(*ScanRequest)(nil),           // 10: penstock.connect.v1.ScanRequest
-	(*ScanReply)(nil),             // 11: penstock.connect.v1.ScanReply
-	(*DescribeRequest)(nil),       // 12: penstock.connect.v1.DescribeRequest
-	(*Descriptions)(nil),          // 13: penstock.connect.v1.Descriptions
-	(*Description)(nil),           // 14: penstock.connect.v1.Description
-	(*OtherKey)(nil),              // 15: penstock.connect.v1.OtherKey
-	(*Metric)(nil),                // 16: penstock.connect.v1.Metric
-	(*Key)(nil),                   // 17: penstock.connect.v1.Key
-	(*Config)(nil),                // 18: penstock.connect.v1.Config
-	(*RecordShape)(nil),           // 19: penstock.connect.v1.RecordShape
-	(*Validation)(nil),            // 20: penstock.connect.v1.Validation
-	(*Finding)(nil),               // 21: penstock.connect.v1.Finding
-	(*TasksRequest)(nil),          // 22: penstock.connect.v1.TasksRequest
-	(*TasksReply)(nil),            // 23: penstock.connect.v1.TasksReply
-	(*Changed)(nil),               // 24: penstock.connect.v1.Changed
-	(*AlterRequest)(nil),          // 25: penstock.connect.v1.AlterRequest
-	(*AlterReply)(nil),            // 26: penstock.connect.v1.AlterReply
-	(*LocateRequest)(nil),         // 27: penstock.connect.v1.LocateRequest
-	(*LocateReply)(nil),           // 28: penstock.connect.v1.LocateReply
-	(*DeleteRequest)(nil),         // 29: penstock.connect.v1.DeleteRequest
-	(*DeleteReply)(nil),           // 30: penstock.connect.v1.DeleteReply
-	(*Schema)(nil),                // 31: penstock.connect.v1.Schema
-	(*Parameter)(nil),             // 32: penstock.connect.v1.Parameter
-	(*Field)(nil),                 // 33: penstock.connect.v1.Field
-	(*Route)(nil),                 // 34: penstock.connect.v1.Route
-	(*Batch)(nil),                 // 35: penstock.connect.v1.Batch
-	(*Position)(nil),              // 36: penstock.connect.v1.Position
-	(*PartitionOffset)(nil),       // 37: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),                // 38: penstock.connect.v1.Credit
-	(*Shared)(nil),                // 39: penstock.connect.v1.Shared
-	(*Failure)(nil),               // 40: penstock.connect.v1.Failure
-	(*Report)(nil),                // 41: penstock.connect.v1.Report
-	(*TableList)(nil),             // 42: penstock.connect.v1.TableList
-	(*TableStatus)(nil),           // 43: penstock.connect.v1.TableStatus
-	(*Condition)(nil),             // 44: penstock.connect.v1.Condition
-	(*Subject)(nil),               // 45: penstock.connect.v1.Subject
-	(*Remedy)(nil),                // 46: penstock.connect.v1.Remedy
-	(*Resolution)(nil),            // 47: penstock.connect.v1.Resolution
-	(*Open)(nil),                  // 48: penstock.connect.v1.Open
-	(*ReadTopic)(nil),             // 49: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),          // 50: penstock.connect.v1.TopicRecords
-	(*Done)(nil),                  // 51: penstock.connect.v1.Done
-	(*Flush)(nil),                 // 52: penstock.connect.v1.Flush
-	(*Ack)(nil),                   // 53: penstock.connect.v1.Ack
-	(*Produced)(nil),              // 54: penstock.connect.v1.Produced
-	(*ToSource)(nil),              // 55: penstock.connect.v1.ToSource
-	(*FromSource)(nil),            // 56: penstock.connect.v1.FromSource
-	(*ToSink)(nil),                // 57: penstock.connect.v1.ToSink
-	(*FromSink)(nil),              // 58: penstock.connect.v1.FromSink
-	(*Offsets)(nil),               // 59: penstock.connect.v1.Offsets
-	(*Failed)(nil),                // 60: penstock.connect.v1.Failed
-	nil,                           // 61: penstock.connect.v1.Config.ValuesEntry
-	(*RecordShape_Markers)(nil),   // 62: penstock.connect.v1.RecordShape.Markers
-	(*RecordShape_Dropper)(nil),   // 63: penstock.connect.v1.RecordShape.Dropper
-	(*RecordShape_TopicRule)(nil), // 64: penstock.connect.v1.RecordShape.TopicRule
-	nil,                           // 65: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                           // 66: penstock.connect.v1.Report.MetricsEntry
-	nil,                           // 67: penstock.connect.v1.Remedy.SettingsEntry
-}
+var (
+	file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+	file_connect_proto_msgTypes  = make([]protoimpl.MessageInfo, 59)
+	file_connect_proto_goTypes   = []any{
+		Description_Kind(0),           // 0: penstock.connect.v1.Description.Kind
+		Metric_Kind(0),                // 1: penstock.connect.v1.Metric.Kind
+		Key_Type(0),                   // 2: penstock.connect.v1.Key.Type
+		Key_Importance(0),             // 3: penstock.connect.v1.Key.Importance
+		RecordShape_Extent(0),         // 4: penstock.connect.v1.RecordShape.Extent
+		RecordShape_Action(0),         // 5: penstock.connect.v1.RecordShape.Action
+		Schema_Type(0),                // 6: penstock.connect.v1.Schema.Type
+		Position_Mark(0),              // 7: penstock.connect.v1.Position.Mark
+		Failure_Kind(0),               // 8: penstock.connect.v1.Failure.Kind
+		Condition_Severity(0),         // 9: penstock.connect.v1.Condition.Severity
+		(*ScanRequest)(nil),           // 10: penstock.connect.v1.ScanRequest
+		(*ScanReply)(nil),             // 11: penstock.connect.v1.ScanReply
+		(*DescribeRequest)(nil),       // 12: penstock.connect.v1.DescribeRequest
+		(*Descriptions)(nil),          // 13: penstock.connect.v1.Descriptions
+		(*Description)(nil),           // 14: penstock.connect.v1.Description
+		(*OtherKey)(nil),              // 15: penstock.connect.v1.OtherKey
+		(*Metric)(nil),                // 16: penstock.connect.v1.Metric
+		(*Key)(nil),                   // 17: penstock.connect.v1.Key
+		(*Config)(nil),                // 18: penstock.connect.v1.Config
+		(*RecordShape)(nil),           // 19: penstock.connect.v1.RecordShape
+		(*Validation)(nil),            // 20: penstock.connect.v1.Validation
+		(*Finding)(nil),               // 21: penstock.connect.v1.Finding
+		(*TasksRequest)(nil),          // 22: penstock.connect.v1.TasksRequest
+		(*TasksReply)(nil),            // 23: penstock.connect.v1.TasksReply
+		(*Changed)(nil),               // 24: penstock.connect.v1.Changed
+		(*AlterRequest)(nil),          // 25: penstock.connect.v1.AlterRequest
+		(*AlterReply)(nil),            // 26: penstock.connect.v1.AlterReply
+		(*LocateRequest)(nil),         // 27: penstock.connect.v1.LocateRequest
+		(*LocateReply)(nil),           // 28: penstock.connect.v1.LocateReply
+		(*DeleteRequest)(nil),         // 29: penstock.connect.v1.DeleteRequest
+		(*DeleteReply)(nil),           // 30: penstock.connect.v1.DeleteReply
+		(*Schema)(nil),                // 31: penstock.connect.v1.Schema
+		(*Parameter)(nil),             // 32: penstock.connect.v1.Parameter
+		(*Field)(nil),                 // 33: penstock.connect.v1.Field
+		(*Route)(nil),                 // 34: penstock.connect.v1.Route
+		(*Batch)(nil),                 // 35: penstock.connect.v1.Batch
+		(*Position)(nil),              // 36: penstock.connect.v1.Position
+		(*PartitionOffset)(nil),       // 37: penstock.connect.v1.PartitionOffset
+		(*Credit)(nil),                // 38: penstock.connect.v1.Credit
+		(*Shared)(nil),                // 39: penstock.connect.v1.Shared
+		(*Failure)(nil),               // 40: penstock.connect.v1.Failure
+		(*Report)(nil),                // 41: penstock.connect.v1.Report
+		(*TableList)(nil),             // 42: penstock.connect.v1.TableList
+		(*TableStatus)(nil),           // 43: penstock.connect.v1.TableStatus
+		(*Condition)(nil),             // 44: penstock.connect.v1.Condition
+		(*Subject)(nil),               // 45: penstock.connect.v1.Subject
+		(*Remedy)(nil),                // 46: penstock.connect.v1.Remedy
+		(*Resolution)(nil),            // 47: penstock.connect.v1.Resolution
+		(*Open)(nil),                  // 48: penstock.connect.v1.Open
+		(*ReadTopic)(nil),             // 49: penstock.connect.v1.ReadTopic
+		(*TopicRecords)(nil),          // 50: penstock.connect.v1.TopicRecords
+		(*Done)(nil),                  // 51: penstock.connect.v1.Done
+		(*Flush)(nil),                 // 52: penstock.connect.v1.Flush
+		(*Ack)(nil),                   // 53: penstock.connect.v1.Ack
+		(*Produced)(nil),              // 54: penstock.connect.v1.Produced
+		(*ToSource)(nil),              // 55: penstock.connect.v1.ToSource
+		(*FromSource)(nil),            // 56: penstock.connect.v1.FromSource
+		(*ToSink)(nil),                // 57: penstock.connect.v1.ToSink
+		(*FromSink)(nil),              // 58: penstock.connect.v1.FromSink
+		(*Offsets)(nil),               // 59: penstock.connect.v1.Offsets
+		(*Failed)(nil),                // 60: penstock.connect.v1.Failed
+		nil,                           // 61: penstock.connect.v1.Config.ValuesEntry
+		(*RecordShape_Markers)(nil),   // 62: penstock.connect.v1.RecordShape.Markers
+		(*RecordShape_Dropper)(nil),   // 63: penstock.connect.v1.RecordShape.Dropper
+		(*RecordShape_TopicRule)(nil), // 64: penstock.connect.v1.RecordShape.TopicRule
+		nil,                           // 65: penstock.connect.v1.Route.TopicConfigEntry
+		nil,                           // 66: penstock.connect.v1.Report.MetricsEntry
+		nil,                           // 67: penstock.connect.v1.Report.FailedSignalsEntry
+		nil,                           // 68: penstock.connect.v1.Remedy.SettingsEntry
+	}
+)
+
 var file_connect_proto_depIdxs = []int32{
 	18,  // 0: penstock.connect.v1.ScanRequest.config:type_name -> penstock.connect.v1.Config
 	14,  // 1: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
@@ -5610,87 +5637,88 @@ var file_connect_proto_depIdxs = []int32{
 	44,  // 37: penstock.connect.v1.Report.conditions:type_name -> penstock.connect.v1.Condition
 	47,  // 38: penstock.connect.v1.Report.resolved:type_name -> penstock.connect.v1.Resolution
 	42,  // 39: penstock.connect.v1.Report.tables:type_name -> penstock.connect.v1.TableList
-	43,  // 40: penstock.connect.v1.TableList.tables:type_name -> penstock.connect.v1.TableStatus
-	45,  // 41: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
-	9,   // 42: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
-	46,  // 43: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
-	67,  // 44: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
-	45,  // 45: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
-	18,  // 46: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	36,  // 47: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	39,  // 48: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	35,  // 49: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	40,  // 50: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	48,  // 51: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	38,  // 52: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	53,  // 53: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	51,  // 54: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	50,  // 55: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	31,  // 56: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	34,  // 57: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	54,  // 58: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
-	51,  // 59: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	31,  // 60: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	34,  // 61: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	35,  // 62: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	40,  // 63: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	41,  // 64: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	51,  // 65: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	49,  // 66: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	38,  // 67: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	51,  // 68: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
-	48,  // 69: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	59,  // 70: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	59,  // 71: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	59,  // 72: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	31,  // 73: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	34,  // 74: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	35,  // 75: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	52,  // 76: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	51,  // 77: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	51,  // 78: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	51,  // 79: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	38,  // 80: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	59,  // 81: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	60,  // 82: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	59,  // 83: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	51,  // 84: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	40,  // 85: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	41,  // 86: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	51,  // 87: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	59,  // 88: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	59,  // 89: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	51,  // 90: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	51,  // 91: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	37,  // 92: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	37,  // 93: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	40,  // 94: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	5,   // 95: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
-	12,  // 96: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	18,  // 97: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	22,  // 98: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	18,  // 99: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	25,  // 100: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	27,  // 101: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	29,  // 102: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
-	55,  // 103: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	57,  // 104: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	10,  // 105: penstock.connect.v1.Tables.Scan:input_type -> penstock.connect.v1.ScanRequest
-	13,  // 106: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	20,  // 107: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	23,  // 108: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	24,  // 109: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	26,  // 110: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	28,  // 111: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	30,  // 112: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
-	56,  // 113: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	58,  // 114: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	11,  // 115: penstock.connect.v1.Tables.Scan:output_type -> penstock.connect.v1.ScanReply
-	106, // [106:116] is the sub-list for method output_type
-	96,  // [96:106] is the sub-list for method input_type
-	96,  // [96:96] is the sub-list for extension type_name
-	96,  // [96:96] is the sub-list for extension extendee
-	0,   // [0:96] is the sub-list for field type_name
+	67,  // 40: penstock.connect.v1.Report.failed_signals:type_name -> penstock.connect.v1.Report.FailedSignalsEntry
+	43,  // 41: penstock.connect.v1.TableList.tables:type_name -> penstock.connect.v1.TableStatus
+	45,  // 42: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
+	9,   // 43: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
+	46,  // 44: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
+	68,  // 45: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
+	45,  // 46: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
+	18,  // 47: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	36,  // 48: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	39,  // 49: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	35,  // 50: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	40,  // 51: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	48,  // 52: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	38,  // 53: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	53,  // 54: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	51,  // 55: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	50,  // 56: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	31,  // 57: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	34,  // 58: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	54,  // 59: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	51,  // 60: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	31,  // 61: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	34,  // 62: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	35,  // 63: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	40,  // 64: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	41,  // 65: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	51,  // 66: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	49,  // 67: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	38,  // 68: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	51,  // 69: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	48,  // 70: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	59,  // 71: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	59,  // 72: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	59,  // 73: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	31,  // 74: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	34,  // 75: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	35,  // 76: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	52,  // 77: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	51,  // 78: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	51,  // 79: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	51,  // 80: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	38,  // 81: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	59,  // 82: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	60,  // 83: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	59,  // 84: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	51,  // 85: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	40,  // 86: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	41,  // 87: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	51,  // 88: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	59,  // 89: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	59,  // 90: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	51,  // 91: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	51,  // 92: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	37,  // 93: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	37,  // 94: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	40,  // 95: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	5,   // 96: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
+	12,  // 97: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	18,  // 98: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	22,  // 99: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	18,  // 100: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	25,  // 101: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	27,  // 102: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	29,  // 103: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
+	55,  // 104: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	57,  // 105: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	10,  // 106: penstock.connect.v1.Tables.Scan:input_type -> penstock.connect.v1.ScanRequest
+	13,  // 107: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	20,  // 108: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	23,  // 109: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	24,  // 110: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	26,  // 111: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	28,  // 112: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	30,  // 113: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
+	56,  // 114: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	58,  // 115: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	11,  // 116: penstock.connect.v1.Tables.Scan:output_type -> penstock.connect.v1.ScanReply
+	107, // [107:117] is the sub-list for method output_type
+	97,  // [97:107] is the sub-list for method input_type
+	97,  // [97:97] is the sub-list for extension type_name
+	97,  // [97:97] is the sub-list for extension extendee
+	0,   // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -5757,7 +5785,7 @@ func file_connect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -66,3 +66,14 @@ func TestTheTableOfCapabilitiesIsWellFormed(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAReleasedServerHasItsPipelineProblemsFoundByText(t *testing.T) {
+	const problem, other = "pipeline shop: it has failed", "pipeline files are unreadable"
+
+	if !IsPipelineProblem(nil, problem) || IsPipelineProblem(nil, "the disk is almost full") {
+		t.Error("the warnings of a released server are misread")
+	}
+	if listed := []string{problem}; !IsPipelineProblem(listed, problem) || IsPipelineProblem(listed, other) {
+		t.Error("the text counts although the problems are listed")
+	}
+}

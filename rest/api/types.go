@@ -103,6 +103,9 @@ type TaskState struct {
 	// Not in Kafka Connect: what a running task is doing, in the words of its connector.
 	Activity string `json:"activity,omitempty"`
 
+	// Not in Kafka Connect: what has become of the last signals of a running source task. See [TaskState.SignalFailure].
+	Signals *SignalOutcomes `json:"signals,omitempty"`
+
 	// Not in Kafka Connect: what went wrong since the task's start without making it fail, and what to do. Each warning
 	// has a line of its own.
 	Warning string `json:"warning,omitempty"`
@@ -342,4 +345,7 @@ type Health struct {
 	Status   string   `json:"status"` // healthy, starting or unhealthy
 	Message  string   `json:"message"`
 	Warnings []string `json:"warnings,omitempty"` // what an operator has to look at
+
+	// PipelineProblems repeats those of the warnings that are problems of pipelines, and not of the node.
+	PipelineProblems []string `json:"pipeline_problems,omitempty"`
 }

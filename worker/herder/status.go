@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -97,6 +98,7 @@ func (s *statusReader) states(name string, connector topics.Connector, status to
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
+			Signals:         (*api.SignalOutcomes)(legacy.SignalsOf(task.Signals, task.Activity)),
 			Warning:         taskWarning(name, task.Status),
 			IsOutdated:      task.IsOutdated || isOutdated,
 		})

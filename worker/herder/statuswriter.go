@@ -131,6 +131,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		WaitingSince:    s.WaitingSince,
 		WaitsForServer:  s.WaitsForServer,
 		Activity:        s.Activity,
+		Signals:         s.Signals,
 		Warning:         s.Warning,
 		IsOutdated:      s.IsOutdated,
 		Version:         s.Version,

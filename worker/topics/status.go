@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -55,8 +56,9 @@ type Status struct {
 
 	WaitsForServer bool `json:"waits_for_server,omitempty"` // of the connector
 
-	// For a running task: what it is doing.
-	Activity string `json:"activity,omitempty"`
+	// For a running task: what it is doing, and what has become of its last signals.
+	Activity string                     `json:"activity,omitempty"`
+	Signals  *connectapi.SignalOutcomes `json:"signals,omitempty"`
 
 	// For a task: what went wrong without making it fail. For a connector: the warnings about its configuration, one in
 	// each line.

@@ -3,6 +3,7 @@ package wire
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,9 +23,13 @@ const (
 
 var wellFormedCode = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`)
 
-// EncodeStatus puts the conditions, resolutions and tables of a status into a report.
+// EncodeStatus puts the conditions, resolutions, tables and signals of a status into a report.
 func EncodeStatus(m *connectpb.Report, status connectapi.StatusReport) {
 	m.Tables = encodeTables(status.Tables)
+	if s := status.Signals; s != nil {
+		s = boundedSignals(s.Accepted, s.Failed)
+		m.AcceptedSignals, m.FailedSignals = s.Accepted, s.Failed
+	}
 
 	for _, c := range status.Conditions[:min(len(status.Conditions), connectapi.MaxConditions)] {
 		c = bounded(c)
@@ -89,6 +94,10 @@ func DecodeStatus(m *connectpb.Report) (connectapi.StatusReport, error) {
 		}))
 	}
 
+	if len(m.GetAcceptedSignals())+len(m.GetFailedSignals()) > 0 {
+		status.Signals = boundedSignals(m.AcceptedSignals, m.FailedSignals)
+	}
+
 	var err error
 	status.Tables, err = decodeTables(m.GetTables())
 	return status, err
@@ -132,6 +141,20 @@ func isWithinLimits(r connectapi.Remedy) bool {
 
 	all := strings.Join(texts, " ")
 	return len(all) <= maxRemedyBytes && utf8.ValidString(all)
+}
+
+// boundedSignals returns outcomes that fit into a task's status, and whose texts are valid UTF-8.
+func boundedSignals(accepted []string, failed map[string]string) *connectapi.SignalOutcomes {
+	const maxSignals = 10 // of each kind
+
+	s := &connectapi.SignalOutcomes{Failed: map[string]string{}}
+	for _, id := range accepted[:min(len(accepted), maxSignals)] {
+		s.Accepted = append(s.Accepted, prefixOf(id, maxSubjectBytes))
+	}
+	for _, id := range slices.Sorted(maps.Keys(failed))[:min(len(failed), maxSignals)] {
+		s.Failed[prefixOf(id, maxSubjectBytes)] = prefixOf(failed[id], connectapi.MaxConditionBytes)
+	}
+	return s
 }
 
 func boundedResolution(r connectapi.Resolution) connectapi.Resolution {

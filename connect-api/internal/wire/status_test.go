@@ -1,6 +1,9 @@
 package wire
 
 import (
+	"fmt"
+	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -66,5 +69,23 @@ func TestUnusableCapabilitiesAreRefused(t *testing.T) {
 		if _, err := DecodeCapabilities(&connectpb.Description{Capabilities: text}); (err == nil) != isUsable {
 			t.Errorf("%.60s: %v", text, err)
 		}
+	}
+}
+
+func TestOutcomesOfSignalsSurviveTheProtocolAndAreBounded(t *testing.T) {
+	want := &connectapi.SignalOutcomes{Accepted: []string{"a"}, Failed: map[string]string{"b": "no key"}}
+	report := &connectpb.Report{}
+	EncodeStatus(report, connectapi.StatusReport{Signals: want})
+	if got, err := DecodeStatus(report); err != nil || !reflect.DeepEqual(got.Signals, want) {
+		t.Errorf("got %+v and %v", got.Signals, err)
+	}
+
+	for i := range 1000 {
+		id := strconv.Itoa(i) + strings.Repeat("x", 5000)
+		report.AcceptedSignals, report.FailedSignals[id] = append(report.AcceptedSignals, id), id
+	}
+	got, err := DecodeStatus(report)
+	if size := len(fmt.Sprint(*got.Signals)); err != nil || size > 32<<10 {
+		t.Errorf("the outcomes have %d bytes, and the error is %v", size, err)
 	}
 }

@@ -2,7 +2,6 @@ package connectors
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
@@ -11,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// awaitSignal waits until the activity of a task tells what has become of a signal. It returns an error if the signal
+// awaitSignal waits until the status of a task tells what has become of a signal. It returns an error if the signal
 // has failed, or if there is no answer within the limit. With a limit of 0 it does nothing.
 func (s *Session) awaitSignal(ctx context.Context, connector, id string, limit time.Duration) error {
 	if limit == 0 {
@@ -40,7 +39,7 @@ func answerToSignal(status api.StateInfo, id string) (isAnswered bool, err error
 		if reason, hasFailed := task.SignalFailure(id); hasFailed {
 			return true, exit.Errorf(exit.Refused, "signal %s has failed: %s", id, reason)
 		}
-		if strings.Contains(task.Activity, "signal "+id+" was accepted") {
+		if task.HasAcceptedSignal(id) {
 			return true, nil
 		}
 	}

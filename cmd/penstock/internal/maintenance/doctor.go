@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/connectors"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -92,7 +93,7 @@ func (d *doctor) checkWorker(ctx context.Context) {
 	if err == nil {
 		d.report("health", connectors.SeverityOK, "%s", health.Message)
 		for _, warning := range health.Warnings {
-			if !strings.HasPrefix(warning, api.PipelineProblemPrefix) { // checkPipelines asks the leader, which knows more
+			if !legacy.IsPipelineProblem(health.PipelineProblems, warning) { // checkPipelines asks the leader, which knows more
 				d.report("health", connectors.SeverityWarn, "%s", warning)
 			}
 		}

@@ -57,6 +57,7 @@ export interface Task {
   failed_record?: string;
   waiting_for?: string;
   activity?: string;
+  signals?: { accepted?: string[]; failed?: Record<string, string> };
   warning?: string;
   remedy_action?: Remedy['action'];
 }

@@ -36,14 +36,14 @@ export function RebuildButton({ connector, action }: { connector: Details; actio
   );
 }
 
-/** awaitSignal waits some seconds until the activity of the task names a signal, and fails unless it was accepted. */
+/** awaitSignal waits some seconds until the status of the task names a signal, and fails unless it was accepted. */
 export async function awaitSignal(connector: string, id: string) {
   for (let looks = 0; looks < 20; looks++) {
     await new Promise((resolve) => setTimeout(resolve, 500));
     const { tasks } = await call<Details['status']>('GET', path`/connectors/${connector}/status`);
-    const [, outcome] = (tasks[0]?.activity ?? '').split(`signal ${id} `);
-    if (outcome?.startsWith('has failed: ')) throw new Error(outcome.replace(/^has failed: |; (signal|at) .*/g, ''));
-    if (outcome) return;
+    const { accepted, failed } = tasks[0]?.signals ?? {};
+    if (failed?.[id]) throw new Error(failed[id]);
+    if (accepted?.includes(id)) return;
   }
   throw new Error(t('The source has not responded yet. The request waits for it: check that its task is running.'));
 }
