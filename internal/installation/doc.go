@@ -5,5 +5,5 @@
 // module of the Iceberg plugin, whose go.mod has to replace the main module by the folder around it.
 //
 // The table of bundled plugins serves only that, the hints in errors, and the choice of which plugins to start first.
-// What a plugin can do is up to the plugin.
+// The table of systems (systems.go) has the schemes of their URLs. What a plugin can do is up to the plugin.
 package installation

@@ -6,62 +6,34 @@ import (
 	"slices"
 )
 
-// Plugin is a plugin that is part of Penstock.
+// Plugin is a plugin that is part of Penstock. [Systems] says which URLs it takes in a pipeline.
 type Plugin struct {
 	Name    string
 	Classes []string
-
-	// These begin the URLs that it takes in a pipeline.
-	SourceSchemes, SinkSchemes []string
 }
 
 // Plugins lists the bundled plugins.
 var Plugins = []Plugin{
-	{Name: "clickhouse", Classes: []string{"clickhouse"}, SinkSchemes: []string{"clickhouse+http", "clickhouse+https"}},
+	{Name: "clickhouse", Classes: []string{"clickhouse"}},
 	{Name: "datagen", Classes: []string{"blackhole", "datagen"}},
 	{Name: "doris", Classes: []string{"doris", "starrocks"}},
-	{
-		Name:        "elasticsearch",
-		Classes:     []string{"elasticsearch"},
-		SinkSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
-	},
-	{Name: "events", Classes: []string{"events", "topics"}, SourceSchemes: []string{"kafka"}, SinkSchemes: []string{"kafka"}},
+	{Name: "elasticsearch", Classes: []string{"elasticsearch"}},
+	{Name: "events", Classes: []string{"events", "topics"}},
 	{Name: "file", Classes: []string{"file-sink", "file-source"}},
-	{Name: "files", Classes: []string{"files"}, SourceSchemes: []string{"azure", "file", "gs", "s3", "sftp"}},
-	{Name: "http", Classes: []string{"http-sink", "http-source"}, SinkSchemes: []string{"webhook+http", "webhook+https"}},
-	{
-		Name:    "iceberg",
-		Classes: []string{"delta", "hudi", "iceberg"},
-		SinkSchemes: []string{
-			"delta", "delta+azure", "delta+gs", "delta+s3", "hudi", "hudi+s3", "iceberg", "iceberg+azure", "iceberg+glue", "iceberg+gs",
-			"iceberg+rest+http", "iceberg+rest+https", "iceberg+s3",
-		},
-	},
+	{Name: "files", Classes: []string{"files"}},
+	{Name: "http", Classes: []string{"http-sink", "http-source"}},
+	{Name: "iceberg", Classes: []string{"delta", "hudi", "iceberg"}},
 	{Name: "java"},
-	{
-		Name:          "jdbc",
-		Classes:       []string{"jdbc-sink", "jdbc-source", "sqlite"},
-		SourceSchemes: []string{"sqlite"},
-		SinkSchemes:   []string{"mariadb", "mysql", "oceanbase", "postgres", "postgresql", "sqlite"},
-	},
-	{Name: "lake", Classes: []string{"lake", "sftp-sink"}, SinkSchemes: []string{"parquet", "parquet+azure", "parquet+gs", "parquet+s3"}},
-	{Name: "meilisearch", Classes: []string{"meilisearch"}, SinkSchemes: []string{"meilisearch+http", "meilisearch+https"}},
-	{
-		Name:          "mongodb",
-		Classes:       []string{"mongodb", "mongodb-sink"},
-		SourceSchemes: []string{"mongodb", "mongodb+srv"},
-		SinkSchemes:   []string{"mongodb", "mongodb+srv"},
-	},
-	{Name: "mysql", Classes: []string{"mysql"}, SourceSchemes: []string{"mariadb", "mysql"}},
-	{Name: "postgres", Classes: []string{"postgres"}, SourceSchemes: []string{"postgres", "postgresql"}},
+	{Name: "jdbc", Classes: []string{"jdbc-sink", "jdbc-source", "sqlite"}},
+	{Name: "lake", Classes: []string{"lake", "sftp-sink"}},
+	{Name: "meilisearch", Classes: []string{"meilisearch"}},
+	{Name: "mongodb", Classes: []string{"mongodb", "mongodb-sink"}},
+	{Name: "mysql", Classes: []string{"mysql"}},
+	{Name: "postgres", Classes: []string{"postgres"}},
 	{Name: "queues", Classes: []string{
 		"amqp-sink", "amqp-source", "mqtt-sink", "mqtt-source", "nats-sink", "nats-source", "rabbitmq-sink", "rabbitmq-source",
 	}},
-	{
-		Name:        "redis",
-		Classes:     []string{"redis-sink", "redis-stream-source"},
-		SinkSchemes: []string{"redis", "rediss", "valkey", "valkeys"},
-	},
+	{Name: "redis", Classes: []string{"redis-sink", "redis-stream-source"}},
 	{Name: "replicator", Classes: []string{"replicator", "replicator-checkpoint", "replicator-heartbeat", "replicator-source"}},
 	{Name: "rocketmq", Classes: []string{"rocketmq-sink", "rocketmq-source"}},
 }
@@ -107,22 +79,10 @@ func commandFor(plugin string) string {
 
 // PluginForClass returns the name of the bundled plugin that has a connector class, or "".
 func PluginForClass(class string) string {
-	return pluginWhere(func(p Plugin) bool { return slices.Contains(p.Classes, class) })
-}
-
-// PluginForScheme returns the name of the bundled plugin that has the "source" or "sink" for a kind of URL, or "".
-func PluginForScheme(classType, scheme string) string {
-	return pluginWhere(func(p Plugin) bool {
-		if classType == "source" {
-			return slices.Contains(p.SourceSchemes, scheme)
+	for _, p := range Plugins {
+		if slices.Contains(p.Classes, class) {
+			return p.Name
 		}
-		return slices.Contains(p.SinkSchemes, scheme)
-	})
-}
-
-func pluginWhere(isWanted func(Plugin) bool) string {
-	if i := slices.IndexFunc(Plugins, isWanted); i >= 0 {
-		return Plugins[i].Name
 	}
 	return ""
 }

@@ -58,3 +58,28 @@ func TestAProgramInACloneNamesTheTargetOfMake(t *testing.T) {
 		t.Errorf("the command is %q", got)
 	}
 }
+
+func TestEachSchemeHasOneSystemWhosePluginsAreBundled(t *testing.T) {
+	isBundled := func(name string) bool {
+		return name == "" || slices.ContainsFunc(Plugins, func(p Plugin) bool { return p.Name == name })
+	}
+
+	for _, system := range Systems {
+		if system.Source+system.Target == "" || !isBundled(system.Source) || !isBundled(system.Target) {
+			t.Errorf("%s has the plugins %q and %q", system.Name, system.Source, system.Target)
+		}
+		for _, scheme := range system.Schemes {
+			if SystemOf(scheme) != system || FamilyOf(scheme) != system {
+				t.Errorf("%s leads to %q and %q, want %q", scheme, SystemOf(scheme).Name, FamilyOf(scheme).Name, system.Name)
+			}
+		}
+	}
+}
+
+func TestAnUnknownSchemeIsNamedByItsFirstPart(t *testing.T) {
+	for scheme, want := range map[string]string{"clickhouse": "ClickHouse", "iceberg+ftp": "Iceberg", "acme+https": "acme"} {
+		if family, system := FamilyOf(scheme).Name, SystemOf(scheme).Name; family != want || system != "" {
+			t.Errorf("%s has the family %q and the system %q", scheme, family, system)
+		}
+	}
+}

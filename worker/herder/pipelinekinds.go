@@ -24,7 +24,7 @@ func pipelineKindsOf(class *plugins.ConnectorClass) (kinds []api.PipelineKind) {
 		}
 
 		for _, scheme := range endpoint.Schemes {
-			kind.Systems = append(kind.Systems, installation.SystemOf(scheme))
+			kind.Systems = append(kind.Systems, installation.FamilyOf(scheme).Name)
 		}
 		if len(endpoint.Schemes) > 0 {
 			addFeatures(&kind, class)

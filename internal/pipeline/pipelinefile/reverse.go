@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -30,12 +31,10 @@ func WayBackName(p api.Pipeline) string {
 	return name[:min(len(name), MaxNameBytes-len(suffix))] + suffix
 }
 
-func (u *URL) isOfPostgreSQL() bool { return strings.HasPrefix(u.Scheme, "postgres") }
-
 // hasLog reports whether a URL is that of a database which can be both a source and a target.
 func hasLog(text string) bool {
 	u, err := ParseURL(text)
-	return err == nil && (u.isOfPostgreSQL() || u.Scheme == "mysql" || u.Scheme == "mariadb")
+	return err == nil && u.System().Kind == installation.SQLServer
 }
 
 // IsSamePlace reports whether two URLs name the same place, whoever logs in.
@@ -91,7 +90,7 @@ func Reverse(p api.Pipeline, tables []api.PlannedTable) (api.Pipeline, error) {
 			Types:       types,
 		}},
 	}
-	if u, _ := ParseURL(target.URL); u.isOfPostgreSQL() {
+	if u, _ := ParseURL(target.URL); u.IsPostgreSQL() {
 		back.Source.ReplicaIdentity = "auto"
 	}
 	return back, nil
@@ -186,7 +185,7 @@ func invertNames(p api.Pipeline, tables []api.PlannedTable, target string) (rule
 	patterns := map[string]bool{}
 	for _, t := range tables {
 		oldName, newName := oldNameOf(t), t.Targets[target].Table
-		if !u.isOfPostgreSQL() && u.Database() != "" {
+		if !u.IsPostgreSQL() && u.Database() != "" {
 			patterns["*"] = true
 		} else {
 			namespace, _, _ := strings.Cut(newName, ".")

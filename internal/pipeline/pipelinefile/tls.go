@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -23,7 +24,7 @@ var verifyParameter = regexp.MustCompile(`([?&])` + VerifyParameter + `=true(&|$
 // tlsMode returns the parameter with a URL's TLS mode, and that mode in lower case.
 func (u *URL) tlsMode() (parameter, mode string) {
 	parameter = "ssl-mode"
-	if strings.HasPrefix(u.Scheme, "postgres") {
+	if u.IsPostgreSQL() {
 		parameter = "sslmode"
 	}
 	for name := range u.Query {
@@ -39,8 +40,8 @@ func (u *URL) impliedMode() string {
 	_, mode := u.tlsMode()
 	isTrue := func(name string) bool { return strings.EqualFold(u.Query[name], "true") }
 
-	switch u.Scheme {
-	case "postgres", "postgresql":
+	switch u.System() {
+	case installation.PostgreSQL:
 		switch root := u.Query["sslrootcert"]; {
 		case root == "system" && slices.Contains([]string{"", "allow", "prefer", "require", "verify-ca"}, mode):
 			return "verify-full" // anybody can get a certificate from those authorities
@@ -48,11 +49,11 @@ func (u *URL) impliedMode() string {
 			return "verify-ca"
 		}
 
-	case "mysql", "mariadb":
+	case installation.MySQL, installation.MariaDB:
 		switch {
 		case isTrue("trustServerCertificate"), strings.EqualFold(u.Query["useSSL"], "false"):
 		case isTrue(VerifyParameter) && slices.Contains([]string{"", "preferred", "required"}, mode),
-			u.Scheme == "mariadb" && isTrue("useSSL") && mode == "":
+			u.System() == installation.MariaDB && isTrue("useSSL") && mode == "":
 			return "verify_identity"
 		case u.Query["ssl-ca"] != "" && mode == "" && !isTrue("verifyServerCertificate"):
 			return "verify_ca"

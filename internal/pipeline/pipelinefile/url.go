@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 // URL is the address of a source or a target. Each part but the scheme may have references to secrets, such as ${env:PASSWORD}.
@@ -114,3 +116,9 @@ func unescape(part string) (decoded string, ok bool) {
 
 // Database returns the path without its first slash.
 func (u *URL) Database() string { return strings.TrimPrefix(u.Path, "/") }
+
+// System returns the system that the URL's scheme names.
+func (u *URL) System() *installation.System { return installation.SystemOf(u.Scheme) }
+
+// IsPostgreSQL reports whether the URL is that of PostgreSQL.
+func (u *URL) IsPostgreSQL() bool { return u.System() == installation.PostgreSQL }

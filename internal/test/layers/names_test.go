@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -52,6 +53,42 @@ func TestTheCoreNamesNoConnector(t *testing.T) {
 
 	if checked[".go"] == 0 || checked[".tsx"] == 0 {
 		t.Errorf("only this was checked: %v", checked)
+	}
+}
+
+// The command line and pipeline files name systems in their help and their errors. But they must not compare or list schemes, or a
+// new system would have to be added to each such place.
+func TestTheCoreTakesSchemesFromTheTableOfSystems(t *testing.T) {
+	var names []string
+	for _, system := range installation.Systems {
+		for _, scheme := range system.Schemes {
+			// These are ordinary words too. Topics and webhooks are served by the worker itself.
+			if name, _, _ := strings.Cut(scheme, "+"); !slices.Contains([]string{"file", "kafka", "webhook"}, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	name := "(" + strings.Join(names, "|") + ")"
+	scheme := regexp.MustCompile(`^.` + name + `(\+[a-z+]*)?(:/*)?.$|[(|]` + name + `\|` + name + `[|)]`)
+
+	checked := 0
+	for _, folder := range []string{"cmd/penstock", "internal/pipeline/pipelinefile", "internal/pipeline/features"} {
+		err := fs.WalkDir(os.DirFS(projectRoot), folder, func(path string, _ fs.DirEntry, err error) error {
+			for _, text := range codeOf(t, path) {
+				isString := strings.HasPrefix(text, `"`) || strings.HasPrefix(text, "`")
+				if checked++; isString && scheme.MatchString(text) {
+					t.Errorf("%s has the scheme %s: take it from internal/installation/systems.go", path, text)
+				}
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if checked == 0 || !scheme.MatchString(`"meilisearch+http"`) || !scheme.MatchString("`^(mysql|mariadb)`") {
+		t.Errorf("the test can't find a scheme; it has checked %d texts", checked)
 	}
 }
 

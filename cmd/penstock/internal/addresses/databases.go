@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
 var (
 	// otherScheme matches the schemes of JDBC and SQLAlchemy. Its group is ours.
-	otherScheme = regexp.MustCompile(`^(?:jdbc:)?(postgres|postgresql|mysql|mariadb|sqlite)` +
+	otherScheme = regexp.MustCompile(`^(?:jdbc:)?(` + strings.Join(sqlSchemes(), "|") + `)` +
 		`(?:\+(?:psycopg\w*|asyncpg|pg8000|\w*mysql\w*|asyncmy|mariadbconnector|pysqlite|aiosqlite))?://`)
 
 	// These are for a connection string of libpq, such as "host=db dbname=shop".
@@ -21,15 +22,24 @@ var (
 	backslashed   = regexp.MustCompile(`\\(.)`)
 )
 
+func sqlSchemes() (schemes []string) {
+	for _, system := range installation.Systems {
+		if system.IsSQL() {
+			schemes = append(schemes, system.Schemes...)
+		}
+	}
+	return schemes
+}
+
 // fromOtherForms returns our URL for a database that is written as for JDBC, SQLAlchemy or libpq. It returns any other text as it is.
 func fromOtherForms(text string) string {
-	if path, isSQLite := strings.CutPrefix(strings.TrimPrefix(text, "jdbc:"), "sqlite:"); isSQLite {
-		return "sqlite://" + strings.TrimPrefix(path, "//")
+	if path, isSQLite := strings.CutPrefix(strings.TrimPrefix(text, "jdbc:"), sqlite+":"); isSQLite {
+		return sqlite + "://" + strings.TrimPrefix(path, "//")
 	}
 
 	converted := otherScheme.ReplaceAllString(text, "$1://")
 	if keywordsStart.MatchString(text) {
-		converted = "postgres://"
+		converted = installation.PostgreSQL.Scheme() + "://"
 		for _, found := range keyword.FindAllStringSubmatch(text, -1) {
 			converted = pipelinefile.WithParameter(converted, found[1], backslashed.ReplaceAllString(found[2]+found[3], "$1"))
 		}
@@ -50,7 +60,7 @@ func fromOtherForms(text string) string {
 // editParameters edits the URL of PostgreSQL or MySQL. It keeps the text unless the parameters change.
 func editParameters(text string, edit func(*pipelinefile.URL)) string {
 	u, err := pipelinefile.ParseURL(text)
-	if err != nil || !otherScheme.MatchString(text) || u.Scheme == "sqlite" {
+	if err != nil || !otherScheme.MatchString(text) || u.Scheme == sqlite {
 		return text
 	}
 
@@ -93,7 +103,7 @@ func withSourceParameters(text string) string {
 				u.Query[to] = cmp.Or(u.Query[to], values[value], value)
 			}
 		}
-		if strings.HasPrefix(u.Scheme, "postgres") {
+		if u.IsPostgreSQL() {
 			rename("ssl", "sslmode", map[string]string{"true": "verify-full", "false": "disable"})
 			rename("channelBinding", "channel_binding", nil)
 			return
@@ -102,7 +112,7 @@ func withSourceParameters(text string) string {
 		rename("sslMode", "ssl-mode", nil)
 		rename("serverSslCert", "ssl-ca", nil)
 		isTrusted := take(u, "trustServerCertificate") == "true"
-		if u.Scheme == "mariadb" && u.Query["useSSL"] == "true" && u.Query["ssl-mode"] == "" && !isTrusted {
+		if u.System() == installation.MariaDB && u.Query["useSSL"] == "true" && u.Query["ssl-mode"] == "" && !isTrusted {
 			u.Query[pipelinefile.VerifyParameter] = "true" // MariaDB's driver verifies the server, unlike MySQL's
 		}
 		rename("useSSL", "ssl-mode", map[string]string{"true": "required", "false": "disabled"})

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
@@ -31,7 +31,7 @@ var nearestWays = map[string]string{
 
 var (
 	formatsByExtension = map[string]string{
-		"parquet": copies.Parquet, "pq": copies.Parquet,
+		copies.Parquet: copies.Parquet, "pq": copies.Parquet,
 		"csv": copies.CSV, "tsv": copies.TSV,
 		"jsonl": copies.JSONLines, "ndjson": copies.JSONLines, "json": copies.JSONLines,
 	}
@@ -50,7 +50,7 @@ type Export struct {
 // ExportOf returns what a URL from [Target] and the value of --format mean, or nil if that target gets no plain files.
 func ExportOf(text, formatFlag string) (*Export, error) {
 	u, err := pipelinefile.ParseURL(text)
-	if err != nil || text != Stdout && u.Scheme != "file" && !slices.Contains(bucketSchemes, u.Scheme) {
+	if err != nil || text != Stdout && u.Scheme != "file" && u.System().Kind != installation.Bucket {
 		return nil, nil // the plan reports a malformed URL
 	}
 
@@ -75,12 +75,12 @@ func ExportOf(text, formatFlag string) (*Export, error) {
 		text, u.Path = withoutLastName(text), path.Dir(u.Path)
 	}
 
-	e.Format, e.URL = cmp.Or(e.Format, copies.Parquet), "parquet+"+text
+	e.Format, e.URL = cmp.Or(e.Format, copies.Parquet), parquet+"+"+text
 	if u.Scheme == "file" {
 		if u.Host != "" || u.RawQuery != "" {
 			return nil, errors.New("a local target is a path without parameters, such as ./export. Choose the format with --format")
 		}
-		e.Folder, e.URL = path.Clean(u.Path), LocalURL("parquet", path.Clean(u.Path))
+		e.Folder, e.URL = path.Clean(u.Path), LocalURL(parquet, path.Clean(u.Path))
 	}
 	return e, nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
@@ -21,8 +22,10 @@ const Stdout = "stdout://"
 const FileNamespace = "public"
 
 var (
+	// These are the schemes of two systems, and also the names of their file formats.
+	sqlite, parquet = installation.SQLite.Scheme(), installation.Parquet.Scheme()
+
 	sqliteExtensions = []string{".db", ".db3", ".sqlite", ".sqlite3"}
-	bucketSchemes    = []string{"s3", "gs", "azure"}
 
 	// readableName matches the names from which the source for files knows their format.
 	readableName = regexp.MustCompile(`(?i)\.((csv|tsv|psv|txt|jsonl?|ndjson|avro|parquet)(\.(gz|gzip|zst|bz2|snappy))?|xls[xm]|zip)$`)
@@ -38,7 +41,7 @@ var (
 func PathOf(text string) (string, error) {
 	scheme, rest, isURL := strings.Cut(text, "://")
 	switch {
-	case isURL && (scheme == "file" || scheme == "sqlite") && !strings.HasPrefix(rest, "/") && !strings.ContainsAny(rest, "?$@"):
+	case isURL && (scheme == "file" || scheme == sqlite) && !strings.HasPrefix(rest, "/") && !strings.ContainsAny(rest, "?$@"):
 		text = rest
 	case isURL, text == "":
 		return "", nil
@@ -79,7 +82,7 @@ func Source(text string) (string, error) {
 		return "", errFromDuckDB
 	}
 	text = withSourceParameters(fromOtherForms(text))
-	if relative, isSQLite := strings.CutPrefix(text, "sqlite:///"); isSQLite && !exists("/"+relative) && exists(relative) {
+	if relative, isSQLite := strings.CutPrefix(text, sqlite+":///"); isSQLite && !exists("/"+relative) && exists(relative) {
 		text = "./" + relative // as in SQLAlchemy
 	}
 
@@ -122,8 +125,8 @@ func sourceAt(path, query string) (string, error) {
 	switch format, err := formatOfContent(path); {
 	case err != nil:
 		return "", err
-	case format == "sqlite":
-		return LocalURL("sqlite", path), nil
+	case format == sqlite:
+		return LocalURL(sqlite, path), nil
 	default:
 		return pipelinefile.WithParameter(entry, "format", format), nil
 	}
@@ -147,9 +150,9 @@ func formatOfContent(path string) (string, error) {
 	head, extension := string(start), extensionOf(path)
 	switch {
 	case strings.HasPrefix(head, "SQLite format 3\x00"):
-		return "sqlite", nil
+		return sqlite, nil
 	case strings.HasPrefix(head, "PAR1\x15"):
-		return "parquet", nil
+		return parquet, nil
 	case strings.HasPrefix(head, "Obj\x01"):
 		return "avro", nil
 	case jsonStart.MatchString(head):
@@ -161,7 +164,7 @@ func formatOfContent(path string) (string, error) {
 	case strings.HasPrefix(head, "PGDMP"), strings.HasSuffix(strings.TrimSuffix(path, ".gz"), ".sql"):
 		return "", fmt.Errorf("%s is a dump. Restore it with the database's own client, and use that database as the source", path)
 	case slices.Contains(sqliteExtensions, extension):
-		return "sqlite", nil
+		return sqlite, nil
 	case strings.HasPrefix(head, "<"), strings.Contains(head, "\x00\x00"):
 		return "", fmt.Errorf("%s has a format that can't be read. Save it as .csv, .xlsx, .jsonl, .avro or .parquet", path)
 	}
@@ -173,7 +176,7 @@ var jsonStart = regexp.MustCompile(`^\x{FEFF}?\s*(\[\s*)?\{\s*"`)
 // IsOfFiles reports whether the URL of a source names files.
 func IsOfFiles(text string) bool {
 	u, err := pipelinefile.ParseURL(text)
-	return err == nil && (u.Scheme == "file" || u.Scheme == "sftp" || slices.Contains(bucketSchemes, u.Scheme))
+	return err == nil && (u.System().Kind == installation.Folder || u.System().Kind == installation.Bucket)
 }
 
 // GlobTable is the name of the table that all files of a pattern make together.
@@ -202,10 +205,10 @@ func hasOnlyPartitions(folder string) bool {
 // CheckSourceOfCopy returns the way to read a source that a copy has no plugin for.
 func CheckSourceOfCopy(text string) error {
 	scheme, _, _ := strings.Cut(text, "://")
-	switch scheme, _, _ = strings.Cut(scheme, "+"); scheme {
-	case "http", "https":
+	switch system := installation.FamilyOf(scheme); {
+	case system.Name == "http", system.Name == "https":
 		return errors.New("read a file on the web from standard input, as in: curl -fsSL URL | penstock copy - TARGET")
-	case "iceberg", "delta", "hudi":
+	case system.Kind == installation.Lake:
 		return errors.New("a lake can only be a target. Export its table with a reader such as DuckDB or Spark")
 	}
 	return nil
@@ -242,11 +245,11 @@ func Target(text string) (string, error) {
 	switch {
 	case path == "":
 		return text, err
-	case strings.HasPrefix(text, "sqlite://"), slices.Contains(sqliteExtensions, extensionOf(path)) && !isFolder(path):
+	case strings.HasPrefix(text, sqlite+"://"), slices.Contains(sqliteExtensions, extensionOf(path)) && !isFolder(path):
 		if _, err := formatOfContent(path); errors.Is(err, errFromDuckDB) {
 			return "", errors.New(intoDuckDB)
 		}
-		return LocalURL("sqlite", path), nil
+		return LocalURL(sqlite, path), nil
 	}
 	return LocalURL("file", path), nil
 }

@@ -182,7 +182,7 @@ func (s *Session) checkIsStopped(ctx context.Context, connector string) error {
 }
 
 func checkLakeConfig(connector string, config map[string]string) error {
-	if class := config["connector.class"]; !strings.Contains(strings.ToLower(class), "iceberg") {
+	if class := config["connector.class"]; !strings.Contains(strings.ToLower(class), installation.Iceberg.Scheme()) {
 		return exit.UsageErrorf("connector %s has the class %s, and writes no Iceberg tables", connector, class)
 	}
 
@@ -198,7 +198,7 @@ func checkLakeConfig(connector string, config map[string]string) error {
 }
 
 func runLakePlugin(ctx context.Context, plugin string, config map[string]string, args []string) ([]lakeTable, error) {
-	plugin = cmp.Or(plugin, installation.PathOf("iceberg"))
+	plugin = cmp.Or(plugin, installation.PathOf(installation.Iceberg.Target))
 	input, err := json.Marshal(config)
 	if err != nil {
 		return nil, err
@@ -211,7 +211,7 @@ func runLakePlugin(ctx context.Context, plugin string, config map[string]string,
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, exit.UsageErrorf("the plugin %s does not exist: run `%s`, or name it with --plugin",
-			plugin, installation.Command("iceberg"))
+			plugin, installation.Command(installation.Iceberg.Target))
 	case err != nil && problem.Len() > 0:
 		return nil, errors.New(strings.TrimSpace(problem.String()))
 	case err != nil:

@@ -24,6 +24,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -126,7 +127,7 @@ func (r *copyRun) prepareExports(p api.Pipeline) error {
 		e.Namespace, e.EscapesFormulas = usualNamespaceOf(pipelinefile.FirstSource(p).URL), r.options.escapesFormulas
 		e.KeepsOrder, e.NullText = addresses.IsOfFiles(p.Source.URL), null.text
 		if e.isStdout {
-			e.shown, e.Folder, e.URL, r.Stdout = "standard output", r.folder, addresses.LocalURL("parquet", r.folder), r.Stderr
+			e.shown, e.Folder, e.URL, r.Stdout = "standard output", r.folder, addresses.LocalURL(installation.Parquet.Scheme(), r.folder), r.Stderr
 		}
 		if err := r.checkExport(e, pipelinefile.FirstSource(p).URL, target); err != nil {
 			return err

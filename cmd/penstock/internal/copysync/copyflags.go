@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -151,7 +152,7 @@ func (o copyOptions) withTargetSchema(p api.Pipeline) (api.Pipeline, error) {
 
 	for name, t := range p.Targets {
 		l := logins.Parse(t.URL)
-		if schemeOf(t.URL) == "sqlite" || t.Config[copies.ExportKey] != "" || l != nil && !l.IsPostgreSQL() && l.Database() != "" {
+		if systemOf(t.URL) == installation.SQLite || t.Config[copies.ExportKey] != "" || l != nil && !l.IsPostgreSQL() && l.Database() != "" {
 			return p, exit.UsageErrorf("target %s has no schemas: leave out --target-schema, "+
 				"and name the database or the folder in the target", name)
 		}

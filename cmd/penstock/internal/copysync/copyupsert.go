@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -48,13 +49,9 @@ func (f addFlags) mode() string {
 	return ""
 }
 
-func schemeOf(url string) string {
+func systemOf(url string) *installation.System {
 	scheme, _, _ := strings.Cut(url, "://")
-	return strings.ToLower(scheme)
-}
-
-func isSQL(t api.PipelineTarget) bool {
-	return slices.Contains([]string{"postgres", "postgresql", "mysql", "mariadb", "sqlite"}, schemeOf(t.URL))
+	return installation.SystemOf(strings.ToLower(scheme))
 }
 
 // checkAdding returns an error if the flags for existing tables do not fit each other, or the targets.
@@ -73,12 +70,12 @@ func (o copyOptions) checkAdding(p api.Pipeline) error {
 
 	for _, t := range p.Targets {
 		switch {
-		case !isSQL(t):
+		case !systemOf(t.URL).IsSQL():
 			return exit.UsageErrorf("--%s needs PostgreSQL, MySQL, MariaDB or SQLite as the target. "+
 				"To keep another target up to date, use penstock sync", mode)
 		case cmp.Or(t.Schema, tablestream.RowsSchema) != tablestream.RowsSchema || len(t.Types) > 0:
 			return exit.UsageErrorf("with --%s, tables keep their definitions: leave out --schema, --types and types", mode)
-		case schemeOf(t.URL) == "sqlite" && isSameDatabase(p.Source.URL, t.URL):
+		case systemOf(t.URL) == installation.SQLite && isSameDatabase(p.Source.URL, t.URL):
 			return exit.UsageErrorf("the target is the source's own file. Use INSERT INTO … SELECT in SQLite")
 		}
 	}
@@ -93,7 +90,7 @@ func (o copyOptions) markExisting(p api.Pipeline) {
 	}
 
 	for name, t := range p.Targets {
-		if mode != "" && isSQL(t) {
+		if mode != "" && systemOf(t.URL).IsSQL() {
 			t.Config = pipelineclient.WithSetting(t.Config, copies.ExistingKey, mode)
 			t.Config[copies.UpsertKey] = strings.Join(o.adding.key, ",")
 			p.Targets[name] = t

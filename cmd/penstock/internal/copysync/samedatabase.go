@@ -24,8 +24,7 @@ func isSameDatabase(first, second string) bool {
 		return errA == nil && errB == nil && os.SameFile(fileA, fileB)
 	}
 
-	usualPorts := map[string]string{"postgres": "5432", "postgresql": "5432", "mysql": "3306", "mariadb": "3306"}
-	portOf := func(u *pipelinefile.URL) string { return cmp.Or(u.Port, usualPorts[u.Scheme], u.Scheme) }
+	portOf := func(u *pipelinefile.URL) string { return cmp.Or(u.Port, u.System().Port, u.Scheme) }
 	isLoopback := func(host string) bool {
 		return strings.EqualFold(host, "localhost") || net.ParseIP(strings.Trim(host, "[]")).IsLoopback()
 	}

@@ -9,9 +9,9 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
@@ -24,21 +24,13 @@ type Login struct {
 // Parse returns the login of a URL, or nil if it is of another system.
 func Parse(text string) *Login {
 	u, err := pipelinefile.ParseURL(text)
-	if err != nil || !slices.Contains([]string{"postgres", "postgresql", "mysql", "mariadb"}, u.Scheme) {
+	if err != nil || u.System().Kind != installation.SQLServer {
 		return nil
 	}
 	return &Login{u, text}
 }
 
-// IsPostgreSQL reports whether the login is for PostgreSQL, and not for MySQL or MariaDB.
-func (l *Login) IsPostgreSQL() bool { return strings.HasPrefix(l.Scheme, "postgres") }
-
-func (l *Login) port() string {
-	if l.IsPostgreSQL() {
-		return cmp.Or(l.Port, "5432")
-	}
-	return cmp.Or(l.Port, "3306")
-}
+func (l *Login) port() string { return cmp.Or(l.Port, l.System().Port) }
 
 // Account returns the user with the server's address.
 func (l *Login) Account() string { return l.User + "@" + l.Host + ":" + l.port() }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -68,7 +69,7 @@ var fileExtensions = regexp.MustCompile(`\.\w+(\.(gz|zst|bz2|zip))?$`)
 // databaseOf returns the name of a source's database. That of SQLite or of a single file is the name of the file.
 func databaseOf(source *pipelinefile.URL) string {
 	switch {
-	case source.Scheme == "sqlite":
+	case source.System() == installation.SQLite:
 		return strings.TrimSuffix(filepath.Base(source.Path), filepath.Ext(source.Path))
 	case source.Query["entry"] != "":
 		return fileExtensions.ReplaceAllString(source.Query["entry"], "")

@@ -1,8 +1,11 @@
 package versions
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/installation"
 )
 
 // Dialect is the SQL of an engine. Its methods return the parts of the query in which engines differ.
@@ -10,27 +13,18 @@ type Dialect string
 
 // The dialects.
 const (
-	PostgreSQL Dialect = "postgres" // also that of DuckDB
-	MySQL      Dialect = "mysql"    // also that of MariaDB
-	SQLite     Dialect = "sqlite"
-	ClickHouse Dialect = "clickhouse"
+	PostgreSQL Dialect = installation.PostgreSQLDialect // also that of DuckDB
+	MySQL      Dialect = installation.MySQLDialect      // also that of MariaDB
+	SQLite     Dialect = installation.SQLiteDialect
+	ClickHouse Dialect = installation.ClickHouseDialect
 )
 
 // DialectOf returns the dialect of an engine, which is given by its name or by a URL. For any other system, such as a
 // lake, it returns that of DuckDB and false.
 func DialectOf(engine string) (_ Dialect, isKnown bool) {
 	scheme, _, _ := strings.Cut(strings.ToLower(engine), ":")
-	switch name, _, _ := strings.Cut(scheme, "+"); name {
-	case "postgres", "postgresql", "duckdb":
-		return PostgreSQL, true
-	case "mysql", "mariadb", "oceanbase":
-		return MySQL, true
-	case "sqlite":
-		return SQLite, true
-	case "clickhouse":
-		return ClickHouse, true
-	}
-	return PostgreSQL, false
+	system := installation.FamilyOf(scheme)
+	return cmp.Or(Dialect(system.Dialect), PostgreSQL), system.Dialect != "" || system.Name == "duckdb"
 }
 
 // From returns the SQL that reads a table, whose name may begin with its schema and a dot.
