@@ -14,21 +14,21 @@ import (
 // A small table goes first if all copiers are busy with far larger ones. Otherwise a copier stays with its load until it commits. It
 // then takes the oldest load of those targets that have the fewest copiers, so that few tables are loaded at once, and a slow target
 // does not get all copiers.
-func (s *Scheduler) choose(request leaseRequest, now time.Time) (best *load) {
-	copiers, fewestServed := s.leases.countCopiers(copierID{request.Worker, request.Copier})
+func (d *Dispatcher) choose(request leaseRequest, now time.Time) (best *load) {
+	copiers, fewestServed := d.leases.countCopiers(copierID{request.Worker, request.Copier})
 	hasFewerCopiers := func(l, than *load) bool {
 		return than == nil || len(copiers[l.targetsKey()]) < len(copiers[than.targetsKey()])
 	}
 
 	var continued, large, smallest *load
-	for _, l := range s.begun {
-		if l.isForGroup && request.LeavesGroups || !s.hasWork(l, now) {
+	for _, l := range d.loads.begun {
+		if l.isForGroup && request.LeavesGroups || !d.hasWork(l, now) {
 			continue
 		}
 		if l.id == request.Continues {
 			continued, fewestServed = l, min(fewestServed, l.size())
 		}
-		if l.isSmall() && s.hasFreeRange(l) && (smallest == nil || l.size() < smallest.size()) {
+		if l.isSmall() && d.hasFreeRange(l) && (smallest == nil || l.size() < smallest.size()) {
 			smallest = l
 		}
 		if hasFewerCopiers(l, best) {
@@ -47,12 +47,12 @@ func (s *Scheduler) choose(request leaseRequest, now time.Time) (best *load) {
 }
 
 // chooseTiny returns a load that probably has a single small range, or nil. A copier without sessions is only worth it for many.
-func (s *Scheduler) chooseTiny(hasSessions bool, now time.Time) (first *load) {
+func (d *Dispatcher) chooseTiny(hasSessions bool, now time.Time) (first *load) {
 	const maxRows = 10 * tinyRows
 	count := 0
-	for _, l := range s.begun {
+	for _, l := range d.loads.begun {
 		isTiny := l.size() < maxRows && l.SplitRows == 0 && !l.hasVectors()
-		if isTiny && !l.isForGroup && s.hasWork(l, now) && s.hasFreeRange(l) {
+		if isTiny && !l.isForGroup && d.hasWork(l, now) && d.hasFreeRange(l) {
 			if first, count = cmp.Or(first, l), count+1; hasSessions || count >= minTinyTables {
 				return first
 			}
@@ -62,20 +62,20 @@ func (s *Scheduler) chooseTiny(hasSessions bool, now time.Time) (first *load) {
 }
 
 // hasWork reports whether a load has a range to hand out now, or is about to have one.
-func (s *Scheduler) hasWork(l *load, now time.Time) bool {
+func (d *Dispatcher) hasWork(l *load, now time.Time) bool {
 	const splitPatience = 500 * time.Millisecond
-	isWaiting := now.Before(l.problem.retryAt) || l.problem.isLasting() && l.leases > 0 || s.outages.holdsUp(l, now) || l.awaitsSnapshot()
-	if l.description == nil || l.table.revoked > 0 || isWaiting || s.workers.settings.isRoundOver(l, now) || l.isSpoiled() {
+	isWaiting := now.Before(l.problem.retryAt) || l.problem.isLasting() && l.leases > 0 || d.outages.holdsUp(l, now) || l.awaitsSnapshot()
+	if l.description == nil || l.table.revoked > 0 || isWaiting || d.workers.settings.isRoundOver(l, now) || l.isSpoiled() {
 		return false
 	}
 
 	// The first range of a small table is probably all of it.
 	isAboutToHaveRange := l.splitter != nil && !l.isSmall() && now.Sub(l.splitter.grantedAt) < splitPatience
-	return s.hasFreeRange(l) || isAboutToHaveRange
+	return d.hasFreeRange(l) || isAboutToHaveRange
 }
 
-func (s *Scheduler) hasFreeRange(l *load) bool {
-	hasRoom := len(l.Open) == 0 || len(l.Open) < MaxOpenRanges && len(s.journal.progress) < maxProgressBytes
+func (d *Dispatcher) hasFreeRange(l *load) bool {
+	hasRoom := len(l.Open) == 0 || len(l.Open) < MaxOpenRanges && len(d.journal.progress) < maxProgressBytes
 	return l.freeRange() != nil || !l.IsSplit && l.splitter == nil && hasRoom
 }
 

@@ -2,6 +2,7 @@ package load
 
 import (
 	"cmp"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -52,8 +53,14 @@ type comparison struct {
 	failure string // of the last attempt, unless it has made progress since; it is not stored
 }
 
-// comparisonSet has the comparisons of a scheduler.
-type comparisonSet struct {
+// Comparisons has the comparisons that take the place of loads. Its methods belong to the goroutine of the stream.
+type Comparisons struct {
+	log     *slog.Logger
+	mu      *monitor
+	loads   *Loads
+	workers *workerSet
+	journal *journal
+
 	offered      []*load // queued loads, some of whose targets may get a comparison
 	byGeneration map[int64]*load
 
@@ -61,15 +68,15 @@ type comparisonSet struct {
 	isListed bool      // a worker has asked for the list of comparisons
 }
 
-func (c *comparisonSet) sorted() []*load {
-	return slices.SortedFunc(maps.Values(c.byGeneration), func(a, b *load) int {
+func (cs *Comparisons) sorted() []*load {
+	return slices.SortedFunc(maps.Values(cs.byGeneration), func(a, b *load) int {
 		return cmp.Compare(a.Comparison.Generation, b.Comparison.Generation)
 	})
 }
 
 // resumable returns the progress of the comparisons that have finished some ranges. The others begin again after a restart.
-func (c *comparisonSet) resumable() (all []progress) {
-	for _, l := range c.sorted() {
+func (cs *Comparisons) resumable() (all []progress) {
+	for _, l := range cs.sorted() {
 		if l.Comparison.Done != "" {
 			all = append(all, l.progress)
 		}
@@ -77,9 +84,16 @@ func (c *comparisonSet) resumable() (all []progress) {
 	return all
 }
 
-// beginComparisons takes the targets that may be compared out of the queued loads, and begins their comparisons.
-func (s *Scheduler) beginComparisons(now time.Time, stream Stream) {
-	s.compared.offered = slices.DeleteFunc(s.compared.offered, func(l *load) bool {
+// offer notes a queued load if some of its targets may get a comparison instead.
+func (cs *Comparisons) offer(queued *load) {
+	if queued.Compares != ComparesNone {
+		cs.offered = append(cs.offered, queued)
+	}
+}
+
+// beginOffered takes the targets that may be compared out of the queued loads, and begins their comparisons.
+func (cs *Comparisons) beginOffered(now time.Time, stream Stream) {
+	cs.offered = slices.DeleteFunc(cs.offered, func(l *load) bool {
 		if l.isEnded || l.Compares == ComparesNone {
 			return true
 		}
@@ -88,24 +102,24 @@ func (s *Scheduler) beginComparisons(now time.Time, stream Stream) {
 		}
 
 		var loaded []string
-		for _, name := range s.workers.settings.targetsAmong(l.Targets, l.table) {
-			if s.workers.settings.mayCompare(l, name) {
-				s.beginComparison(l, name, stream)
+		for _, name := range cs.workers.settings.targetsAmong(l.Targets, l.table) {
+			if cs.workers.settings.mayCompare(l, name) {
+				cs.begin(l, name, stream)
 			} else {
 				loaded = append(loaded, name)
 			}
 		}
 
 		l.Targets, l.Compares, l.Loaded = loaded, ComparesNone, nil
-		s.journal.noteQueue(l.Topic)
+		cs.journal.noteQueue(l.Topic)
 		if len(loaded) == 0 {
-			s.end(l)
+			cs.loads.end(l)
 		}
 		return true
 	})
 
-	if len(s.compared.byGeneration) > 0 {
-		s.compared.firstAt = cmp.Or(s.compared.firstAt, now)
+	if len(cs.byGeneration) > 0 {
+		cs.firstAt = cmp.Or(cs.firstAt, now)
 	}
 }
 
@@ -116,30 +130,27 @@ func (s Settings) mayCompare(l *load, name string) bool {
 	})
 }
 
-func (s *Scheduler) beginComparison(queued *load, target string, stream Stream) {
+func (cs *Comparisons) begin(queued *load, target string, stream Stream) {
 	l := &load{table: queued.table}
-	l.Topic, l.expectedRows, l.Comparison = queued.Topic, queued.expectedRows, &comparison{Generation: s.nextTime()}
+	l.Topic, l.expectedRows, l.Comparison = queued.Topic, queued.expectedRows, &comparison{Generation: cs.loads.nextTime()}
 	l.Request = Request{Targets: []string{target}, Reason: queued.Reason, Compares: ComparesAny}
-	s.addComparison(l)
+	cs.add(l)
 
 	h := l.comparisonMark(tablestream.StepCompare)
 	h.Reason, h.ExpectedRows = l.Reason, l.expectedRows
 	stream.Send(l.Topic, h, nil)
-	s.journal.hasMarks = true
+	cs.journal.hasMarks = true
 }
 
-func (s *Scheduler) addComparison(l *load) {
-	if s.compared.byGeneration == nil {
-		s.compared.byGeneration = map[int64]*load{}
-	}
-	l.table.loads, s.compared.byGeneration[l.Comparison.Generation] = append(l.table.loads, l), l
-	s.clock = max(s.clock, l.Comparison.Generation)
+func (cs *Comparisons) add(l *load) {
+	l.table.loads, cs.byGeneration[l.Comparison.Generation] = append(l.table.loads, l), l
+	cs.loads.clock = max(cs.loads.clock, l.Comparison.Generation)
 }
 
-func (s *Scheduler) forgetComparison(l *load) {
+func (cs *Comparisons) forget(l *load) {
 	if c := l.Comparison; c != nil {
-		delete(s.compared.byGeneration, c.Generation)
-		s.journal.isOutdated = s.journal.isOutdated || c.Done != ""
+		delete(cs.byGeneration, c.Generation)
+		cs.journal.isOutdated = cs.journal.isOutdated || c.Done != ""
 	}
 }
 
@@ -148,26 +159,26 @@ func (l *load) comparisonMark(step tablestream.Step) tablestream.Header {
 	return tablestream.Header{Kind: tablestream.Describe, Generation: l.Comparison.Generation, Targets: l.Targets, Ranges: mark}
 }
 
-// reviewComparisons follows edits of the pipeline's targets, and loads the tables that no worker compares.
-func (s *Scheduler) reviewComparisons(now time.Time) {
-	c, settings := &s.compared, s.workers.settings
-	isAbandoned := !c.isListed && !c.firstAt.IsZero() && now.Sub(c.firstAt) > comparerPatience
-	for _, l := range c.byGeneration {
+// review follows edits of the pipeline's targets, and loads the tables that no worker compares.
+func (cs *Comparisons) review(now time.Time) {
+	settings := cs.workers.settings
+	isAbandoned := !cs.isListed && !cs.firstAt.IsZero() && now.Sub(cs.firstAt) > comparerPatience
+	for _, l := range cs.byGeneration {
 		switch {
 		case settings.Targets == nil:
 		case len(settings.targetsAmong(l.Targets, l.table)) == 0:
-			s.end(l)
+			cs.loads.end(l)
 		case !settings.mayCompare(l, l.Targets[0]):
-			s.loadInstead(l, "its target takes no more comparisons")
+			cs.loadInstead(l, "its target takes no more comparisons")
 		case isAbandoned:
-			s.loadInstead(l, "the worker of the source does not compare tables")
+			cs.loadInstead(l, "the worker of the source does not compare tables")
 		}
 	}
 }
 
-func (s *Scheduler) loadInstead(l *load, why string) {
-	s.end(l)
-	s.queue(l.table, Request{Targets: l.Targets, Reason: l.Reason + ". It is loaded, since " + why})
+func (cs *Comparisons) loadInstead(l *load, why string) {
+	cs.loads.end(l)
+	cs.loads.queue(l.table, Request{Targets: l.Targets, Reason: l.Reason + ". It is loaded, since " + why})
 }
 
 func (l *load) describeComparison() Progress {
@@ -179,30 +190,30 @@ func (l *load) describeComparison() Progress {
 	return p
 }
 
-// HasComparisons reports whether any table is compared.
-func (s *Scheduler) HasComparisons() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.compared.byGeneration) > 0
+// HasAny reports whether any table is compared.
+func (cs *Comparisons) HasAny() bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return len(cs.byGeneration) > 0
 }
 
 // MayBeCompared reports whether a table is compared in some target, or may be about to be. After a restart, a sink is still in a
 // comparison that is only queued here.
-func (s *Scheduler) MayBeCompared(topic string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (cs *Comparisons) MayBeCompared(topic string) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	t := s.tables[topic]
+	t := cs.loads.tables[topic]
 	return t != nil && slices.ContainsFunc(t.loads, func(l *load) bool { return l.Compares != ComparesNone })
 }
 
-// ListComparisons returns the comparisons for a worker that carries them out, the oldest first.
-func (s *Scheduler) ListComparisons() (all []comparisons.Comparison) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// List returns the comparisons for a worker that carries them out, the oldest first.
+func (cs *Comparisons) List() (all []comparisons.Comparison) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	s.compared.isListed = true
-	for _, l := range s.compared.sorted() {
+	cs.isListed = true
+	for _, l := range cs.sorted() {
 		all = append(all, comparisons.Comparison{
 			Topic:        l.Topic,
 			Target:       l.Targets[0],
@@ -214,22 +225,22 @@ func (s *Scheduler) ListComparisons() (all []comparisons.Comparison) {
 	return all
 }
 
-// HasComparison reports whether a table has the comparison with a generation.
-func (s *Scheduler) HasComparison(topic string, generation int64) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// Has reports whether a table has the comparison with a generation.
+func (cs *Comparisons) Has(topic string, generation int64) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	l := s.compared.byGeneration[generation]
+	l := cs.byGeneration[generation]
 	return l != nil && l.Topic == topic
 }
 
 // CheckMark returns the mark for a barrier of a table's comparison, or false if that has ended. Other targets that have a load
 // ignore the barrier.
-func (s *Scheduler) CheckMark(topic string, generation int64) (tablestream.Header, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (cs *Comparisons) CheckMark(topic string, generation int64) (tablestream.Header, bool) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	l := s.compared.byGeneration[generation]
+	l := cs.byGeneration[generation]
 	if l == nil || l.Topic != topic {
 		return tablestream.Header{}, false
 	}
@@ -240,46 +251,46 @@ func (s *Scheduler) CheckMark(topic string, generation int64) (tablestream.Heade
 	return h, true
 }
 
-// NoteCompared stores how far a comparison has got. Its repairs so far must precede the next checkpoint.
-func (s *Scheduler) NoteCompared(generation int64, p comparisons.Progress) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// NoteProgress stores how far a comparison has got. Its repairs so far must precede the next checkpoint.
+func (cs *Comparisons) NoteProgress(generation int64, p comparisons.Progress) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	if l := s.compared.byGeneration[generation]; l != nil {
-		s.journal.isOutdated = s.journal.isOutdated || p.Done != l.Comparison.Done
+	if l := cs.byGeneration[generation]; l != nil {
+		cs.journal.isOutdated = cs.journal.isOutdated || p.Done != l.Comparison.Done
 		l.Comparison.Progress, l.expectedRows = p, max(l.expectedRows, p.Rows)
 		l.Comparison.failure = ""
 	}
 }
 
-// NoteComparisonFailure makes the status of a comparison show an error.
-func (s *Scheduler) NoteComparisonFailure(f comparisons.Failure) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// NoteFailure makes the status of a comparison show an error.
+func (cs *Comparisons) NoteFailure(f comparisons.Failure) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	if l := s.compared.byGeneration[f.Generation]; l != nil {
+	if l := cs.byGeneration[f.Generation]; l != nil {
 		l.Comparison.failure = f.Message
 	}
 }
 
-// EndComparison ends a comparison, unless it has ended already.
-func (s *Scheduler) EndComparison(o comparisons.Outcome, stream Stream) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// End ends a comparison, unless it has ended already.
+func (cs *Comparisons) End(o comparisons.Outcome, stream Stream) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 
-	switch l := s.compared.byGeneration[o.Generation]; {
+	switch l := cs.byGeneration[o.Generation]; {
 	case l == nil:
 	case o.Result == comparisons.Equal:
 		stream.NoteLoaded(l.Topic, l.Targets)
 		stream.Send(l.Topic, l.comparisonMark(tablestream.StepCompared), nil)
-		s.log.Info("a table is compared", "table", l.table.name.String(), "target", l.Targets[0], "rows", l.Comparison.Rows,
+		cs.log.Info("a table is compared", "table", l.table.name.String(), "target", l.Targets[0], "rows", l.Comparison.Rows,
 			"repaired", l.Comparison.Repaired, "reason", l.Reason)
-		s.end(l)
+		cs.loads.end(l)
 	case o.Result == comparisons.Declined:
-		s.end(l)
+		cs.loads.end(l)
 	case o.Result == comparisons.Ignored && l.isRestored: // the sink may have had its last mark from the earlier task
-		s.restart(l)
+		cs.loads.restart(l)
 	default:
-		s.loadInstead(l, o.Why)
+		cs.loadInstead(l, o.Why)
 	}
 }

@@ -50,7 +50,7 @@ func (k *comparingTask) Send(topic string, h tablestream.Header, _ *Place) {
 }
 
 func (k *comparingTask) request(topic string, r Request) {
-	k.Queue(topic, tablestream.Name{Table: topic}, r)
+	k.Loads.Queue(topic, tablestream.Name{Table: topic}, r)
 }
 
 // expectMarks lets some time pass, and fails the test unless the next step sends just some marks.
@@ -75,7 +75,7 @@ func TestAllComparisonsBeginAtOnceWhileLargeLoadsTakeTurns(t *testing.T) {
 	k.request("orders", Request{Compares: ComparesAny})
 
 	k.expectMarks(t, 0, "items compare lake", "items compare search", "orders compare lake", "orders compare search", "items begin history")
-	if loadsFor := k.LoadsFor("orders"); loadsFor != "history,lake,search" {
+	if loadsFor := k.Loads.LoadsFor("orders"); loadsFor != "history,lake,search" {
 		t.Errorf("barriers wait for the targets %q", loadsFor)
 	}
 }
@@ -96,7 +96,7 @@ func TestARequestForALoadWinsOverOneForAComparison(t *testing.T) {
 	k.expectMarks(t, 0, "orders compare search", "orders begin lake")
 
 	k.request("orders", Request{Targets: []string{"search"}})
-	if left := k.ListComparisons(); len(left) > 0 {
+	if left := k.Comparisons.List(); len(left) > 0 {
 		t.Errorf("a load has not replaced %+v", left)
 	}
 }
@@ -112,10 +112,10 @@ func TestEachOutcomeOfAComparisonHasItsSequel(t *testing.T) {
 		k.request("orders", Request{Targets: []string{"lake"}, Compares: ComparesAny})
 		k.expectMarks(t, 0, "orders compare lake")
 
-		k.EndComparison(comparisons.Outcome{Generation: k.ListComparisons()[0].Generation, Result: result}, k)
+		k.Comparisons.End(comparisons.Outcome{Generation: k.Comparisons.List()[0].Generation, Result: result}, k)
 
 		k.expectMarks(t, 0, want...)
-		if k.HasComparisons() {
+		if k.Comparisons.HasAny() {
 			t.Errorf("the result %s has not ended the comparison", result)
 		}
 		if result == comparisons.Equal && !slices.Equal(k.loaded, []string{"lake"}) {
@@ -128,11 +128,11 @@ func TestTheStatusShowsTheErrorOfAComparisonUntilItMakesProgress(t *testing.T) {
 	k := newComparingTask()
 	k.request("orders", Request{Targets: []string{"lake"}, Compares: ComparesAny})
 	k.expectMarks(t, 0, "orders compare lake")
-	generation := k.ListComparisons()[0].Generation
+	generation := k.Comparisons.List()[0].Generation
 
-	k.NoteComparisonFailure(comparisons.Failure{Generation: generation, Message: "too many connections"})
+	k.Comparisons.NoteFailure(comparisons.Failure{Generation: generation, Message: "too many connections"})
 	failing := k.Status("orders", k.now).Loads[0]
-	k.NoteCompared(generation, comparisons.Progress{Rows: 1})
+	k.Comparisons.NoteProgress(generation, comparisons.Progress{Rows: 1})
 
 	if later := k.Status("orders", k.now).Loads[0]; !strings.HasSuffix(failing.Cause, ": too many connections") || later.Cause != "" {
 		t.Errorf("the causes are %q and then %q", failing.Cause, later.Cause)
@@ -152,9 +152,9 @@ func TestTheNextTaskResumesAComparisonWithProgressAndRepeatsAnyOther(t *testing.
 	k := newComparingTask()
 	k.request("orders", Request{Compares: ComparesAny})
 	k.expectMarks(t, 0, "orders compare lake", "orders compare search", "orders begin history")
-	lake := k.ListComparisons()[0]
+	lake := k.Comparisons.List()[0]
 	lake.Progress = comparisons.Progress{Done: "1-3", Rows: 300}
-	k.NoteCompared(lake.Generation, lake.Progress)
+	k.Comparisons.NoteProgress(lake.Generation, lake.Progress)
 	stored := k.Checkpoint()
 
 	next := newComparingTask()
@@ -164,7 +164,7 @@ func TestTheNextTaskResumesAComparisonWithProgressAndRepeatsAnyOther(t *testing.
 	}
 
 	next.expectMarks(t, 0, "orders compare search", "orders begin history")
-	if resumed := next.ListComparisons()[0]; resumed.Generation != lake.Generation || resumed.Progress != lake.Progress {
+	if resumed := next.Comparisons.List()[0]; resumed.Generation != lake.Generation || resumed.Progress != lake.Progress {
 		t.Errorf("the comparison goes on as %+v, want %+v", resumed, lake)
 	}
 }

@@ -11,8 +11,8 @@
 //
 // # The parts
 //
-//   - The [Scheduler] runs in the source's task. It queues loads (queue.go), hands out ranges to the copiers that
-//     call it (calls.go, choices.go and leases.go), and sends the marks.
+//   - The [Scheduler] runs in the source's task. It begins the queued [Loads] and sends their marks. Its [Dispatcher] hands out
+//     ranges to the copiers that call it (dispatcher.go, choices.go and leases.go).
 //   - A [Worker] runs on each worker of the group. Each of its copiers acquires a range, reads it in one plugin and writes it in the
 //     others. Rows never pass the broker, and only small messages reach the scheduler.
 //   - A [Reader] is a session with a source's plugin, which internal/pipeline/source/tableread implements.

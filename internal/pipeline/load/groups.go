@@ -45,7 +45,7 @@ type GroupResult struct {
 }
 
 // formGroup reserves the tiny ones among some loads that have just begun, if there are enough of them.
-func (s *Scheduler) formGroup(begun []*load) {
+func formGroup(begun []*load) {
 	tiny := slices.DeleteFunc(slices.Clone(begun), func(l *load) bool {
 		return l.size() >= maxGroupedRows || l.Members != 1 || l.hasVectors() || l.restarts > 0 || l.Scope != nil
 	})
@@ -55,13 +55,13 @@ func (s *Scheduler) formGroup(begun []*load) {
 }
 
 // acquireGroup returns the ranges of some reserved loads that have the same targets.
-func (s *Scheduler) acquireGroup(ctx context.Context, request leaseRequest) (group []assignment) {
-	s.mu.await(ctx, func(now time.Time) bool {
+func (d *Dispatcher) acquireGroup(ctx context.Context, request leaseRequest) (group []assignment) {
+	d.mu.await(ctx, func(now time.Time) bool {
 		var rows int64
-		for _, l := range s.begun {
+		for _, l := range d.loads.begun {
 			hasRoom := len(group) < maxSmallAhead && rows < maxGroupRows
-			if l.isForGroup && hasRoom && s.hasWork(l, now) && (group == nil || slices.Equal(l.Targets, group[0].Targets)) {
-				group, rows = append(group, s.grant(l, request, now)), rows+l.size()
+			if l.isForGroup && hasRoom && d.hasWork(l, now) && (group == nil || slices.Equal(l.Targets, group[0].Targets)) {
+				group, rows = append(group, d.grant(l, request, now)), rows+l.size()
 			}
 		}
 		return group != nil

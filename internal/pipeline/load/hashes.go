@@ -38,8 +38,8 @@ type Hashes struct {
 // error of ctx, and is called again.
 type HashFunc func(ctx context.Context, h Hashes) error
 
-// StoreHashesWith sets the function that gets the hashes of all ranges. It is called before [Scheduler.Serve].
-func (s *Scheduler) StoreHashesWith(store HashFunc) { s.storeHashes = store }
+// StoreHashesWith sets the function that gets the hashes of all ranges. It is called before [Dispatcher.Serve].
+func (d *Dispatcher) StoreHashesWith(store HashFunc) { d.storeHashes = store }
 
 // TargetsOf returns the targets that keep a table. It reports false if no worker has named the targets yet.
 func (s *Scheduler) TargetsOf(name tablestream.Name) (targets []string, areKnown bool) {
@@ -106,9 +106,9 @@ func (c *copier) passHashes(j *job, m message) error {
 }
 
 // takeHashes responds to opHashes. The caller holds the lock.
-func (s *Scheduler) takeHashes(ctx context.Context, h Hashes, entries []byte) (_ verdict, err error) {
-	le := s.leases.byID[h.Lease]
-	if le == nil || le.isRevoked || le.isReturned || s.storeHashes == nil {
+func (d *Dispatcher) takeHashes(ctx context.Context, h Hashes, entries []byte) (_ verdict, err error) {
+	le := d.leases.byID[h.Lease]
+	if le == nil || le.isRevoked || le.isReturned || d.storeHashes == nil {
 		return verdict{Failure: Fail(Released, errRevoked)}, nil
 	}
 
@@ -120,7 +120,7 @@ func (s *Scheduler) takeHashes(ctx context.Context, h Hashes, entries []byte) (_
 
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()
-	if s.mu.unlocked(func() { err = s.storeHashes(ctx, h) }); errors.Is(err, context.DeadlineExceeded) {
+	if d.mu.unlocked(func() { err = d.storeHashes(ctx, h) }); errors.Is(err, context.DeadlineExceeded) {
 		return verdict{}, nil
 	}
 	return verdict{IsCleared: err == nil}, err

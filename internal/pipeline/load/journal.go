@@ -147,15 +147,15 @@ func (s *Scheduler) Checkpoint() Checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	j := &s.journal
+	j := s.journal
 	if j.isOutdated {
 		var all []progress
-		for _, l := range s.begun {
+		for _, l := range s.Loads.begun {
 			if l.hasSeveralRanges() {
 				all = append(all, l.progress)
 			}
 		}
-		all = append(all, s.compared.resumable()...)
+		all = append(all, s.Comparisons.resumable()...)
 		j.progress = ""
 		if all != nil {
 			text, _ := json.Marshal(all) // texts and numbers always can be
@@ -172,7 +172,7 @@ func (s *Scheduler) Checkpoint() Checkpoint {
 		c.Requests = map[string]*Request{}
 	}
 	for topic := range j.queue {
-		c.Requests[topic] = s.tables[topic].wholeRequest()
+		c.Requests[topic] = s.Loads.tables[topic].wholeRequest()
 	}
 	clear(j.queue)
 	return c
@@ -190,7 +190,7 @@ func (s *Scheduler) Acknowledge(version int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if j := &s.journal; j.stored < version && version <= j.flushed {
+	if j := s.journal; j.stored < version && version <= j.flushed {
 		j.stored = version
 		s.mu.wake()
 	}
@@ -209,7 +209,7 @@ func (s *Scheduler) Restore(requests map[string]Request, text string, nameOf fun
 	for _, p := range all {
 		hasBegun := p.Generation != 0 || p.Comparison != nil
 		if name, exists := nameOf(p.Topic); exists && hasBegun && len(p.Targets) > 0 && !slices.Contains(p.Open, nil) {
-			s.resume(s.tableFor(p.Topic, name), p)
+			s.resume(s.Loads.tableFor(p.Topic, name), p)
 			resumed[p.Topic] = append(resumed[p.Topic], p.Targets...)
 		}
 	}
@@ -218,7 +218,7 @@ func (s *Scheduler) Restore(requests map[string]Request, text string, nameOf fun
 		r, hasResumed := requests[topic], resumed[topic] != nil
 		r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(name string) bool { return slices.Contains(resumed[topic], name) })
 		if name, exists := nameOf(topic); exists && (len(r.Targets) > 0 || !hasResumed) {
-			s.queue(s.tableFor(topic, name), r)
+			s.Loads.queue(s.Loads.tableFor(topic, name), r)
 		}
 		s.journal.noteQueue(topic)
 	}
@@ -229,7 +229,7 @@ func (s *Scheduler) Restore(requests map[string]Request, text string, nameOf fun
 func (s *Scheduler) resume(t *table, p progress) {
 	l := &load{progress: p, table: t, id: newID(), isRestored: true}
 	if l.Comparison != nil {
-		s.addComparison(l)
+		s.Comparisons.add(l)
 		return
 	}
 
@@ -237,7 +237,7 @@ func (s *Scheduler) resume(t *table, p progress) {
 		r.isRepeated, r.isRestored = true, true
 	}
 
-	s.queued.add(l)
-	s.begun, s.undescribed = append(s.begun, l), append(s.undescribed, l)
-	s.clock = max(s.clock, p.Generation)
+	s.Loads.queued.add(l)
+	s.Loads.begun, s.Loads.undescribed = append(s.Loads.begun, l), append(s.Loads.undescribed, l)
+	s.Loads.clock = max(s.Loads.clock, p.Generation)
 }

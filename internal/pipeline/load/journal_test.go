@@ -34,7 +34,7 @@ func expectReadWhole(t *testing.T, path string) {
 	if err != nil || c.Progress != want.String() {
 		t.Errorf("it is written again as %s, want %s: %v", c.Progress, &want, err)
 	}
-	if request, isListed := c.Requests["gone"]; !isListed || request != nil || s.LoadsFor("orders") != "copy,lake,search" {
-		t.Errorf("the requests are %v, and the table is loaded for %s", c.Requests, s.LoadsFor("orders"))
+	if request, isListed := c.Requests["gone"]; !isListed || request != nil || s.Loads.LoadsFor("orders") != "copy,lake,search" {
+		t.Errorf("the requests are %v, and the table is loaded for %s", c.Requests, s.Loads.LoadsFor("orders"))
 	}
 }

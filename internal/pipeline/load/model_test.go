@@ -267,7 +267,7 @@ func TestALateSinkDoesNotLeaveTheFirstLargeRangeToOneReader(t *testing.T) {
 func TestMalformedMessagesAreRefused(t *testing.T) {
 	s := NewScheduler(nil)
 	for _, request := range []string{"", "{}", magic, magic + "\xff", string(encode(nil, "other", 1)), string(encode(nil, opAcquire, "text"))} {
-		if _, err := s.Serve(t.Context(), []byte(request)); err == nil {
+		if _, err := s.Dispatcher.Serve(t.Context(), []byte(request)); err == nil {
 			t.Errorf("%q is accepted", request)
 		}
 	}

@@ -61,7 +61,7 @@ func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream
 	f := o.Failure
 	if f.Kind == TargetDone { // an earlier task has ended the load, and has not stored that
 		stream.NoteLoaded(l.Topic, []string{f.Target})
-		s.removeTargets(l, []string{f.Target})
+		s.Loads.removeTargets(l, []string{f.Target})
 		return nil
 	}
 	if f.Kind == NotInGroup { // it waits for a copier again, so further loads should not begin
@@ -79,13 +79,13 @@ func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream
 
 	isOverdue := now.Sub(l.problem.since) >= l.detachWait() || f.Kind == TargetLost
 	if f.Target != "" && f.Kind != Released && len(l.Targets) > 1 && isOverdue {
-		l = s.detach(l, f.Target)
+		l = s.Loads.detach(l, f.Target)
 	}
 
 	hasMissedMark := f.Kind == TargetBehind && now.Sub(l.problem.since) > doubled(markPatience, l.restarts, maxMarkPatience)
 	isVoid := f.Kind == TargetLost || f.Kind == OrderChanged || f.Kind == SnapshotLost
 	if isVoid || hasMissedMark || l.shrinkLargeRanges(o) {
-		s.beginAgain(l, now)
+		s.Loads.beginAgain(l, now)
 	}
 
 	if f.Kind == SourceChanged || f.Kind == SourceFailed || f.Kind == KeyRepeated {
@@ -95,7 +95,7 @@ func (s *Scheduler) fail(l *load, o returnedLeases, now time.Time, stream Stream
 }
 
 // beginAgain queues a load in the place of one that can't go on. It keeps the problem, for the status and for the backoff.
-func (s *Scheduler) beginAgain(l *load, now time.Time) {
+func (ls *Loads) beginAgain(l *load, now time.Time) {
 	const firstPause, maxPause = 100 * time.Millisecond, 5 * time.Minute
 	again := &load{progress: progress{Topic: l.Topic, Request: l.Request}, table: l.table, problem: l.problem, restarts: l.restarts + 1}
 	again.problem.since, again.losses, again.lossText = now, l.losses, l.lossText
@@ -113,8 +113,8 @@ func (s *Scheduler) beginAgain(l *load, now time.Time) {
 		again.problem.retryAt = at
 	}
 
-	s.queued.add(again)
-	s.end(l)
+	ls.queued.add(again)
+	ls.end(l)
 }
 
 // isSpoiled reports whether a table has no key, and a target may have rows of an attempt that has failed. Another attempt would
@@ -130,24 +130,24 @@ func (l *load) detachWait() time.Duration {
 }
 
 // detach moves a target of a load, with the load's problem, into a new load, and returns that.
-func (s *Scheduler) detach(l *load, target string) *load {
-	s.removeTargets(l, []string{target})
+func (ls *Loads) detach(l *load, target string) *load {
+	ls.removeTargets(l, []string{target})
 
 	own := &load{progress: l.clone(), table: l.table, id: newID(), isTried: true, problem: l.problem, restarts: l.restarts}
 	own.Targets, own.rangeRows, own.largeRows, own.hint = []string{target}, l.rangeRows, l.largeRows, l.hint
 	own.isRestored, own.task, own.losses, own.lossText = l.isRestored, l.task, l.losses, l.lossText
-	l.table.loads, s.begun = append(l.table.loads, own), append(s.begun, own)
-	own.reading, s.undescribed = l.reading, append(s.undescribed, own)
+	l.table.loads, ls.begun = append(l.table.loads, own), append(ls.begun, own)
+	own.reading, ls.undescribed = l.reading, append(ls.undescribed, own)
 	l.problem, l.seconds = problem{}, nil
 
-	s.journal.noteSplit(l)
-	s.journal.noteSplit(own)
-	s.log.Info("a target goes on with the load of a table by itself", "table", l.table.name.String(), "target", target)
+	ls.journal.noteSplit(l)
+	ls.journal.noteSplit(own)
+	ls.log.Info("a target goes on with the load of a table by itself", "table", l.table.name.String(), "target", target)
 	return own
 }
 
 // detachSlow adds up the time that each target has taken, and detaches one that takes far longer than all others.
-func (s *Scheduler) detachSlow(l *load, seconds map[string]float64) {
+func (ls *Loads) detachSlow(l *load, seconds map[string]float64) {
 	const minSeconds, factor = 60, 3
 	if len(l.Targets) < 2 {
 		return
@@ -162,7 +162,7 @@ func (s *Scheduler) detachSlow(l *load, seconds map[string]float64) {
 	for _, target := range l.Targets {
 		isClose := func(other string) bool { return other != target && factor*l.seconds[other] > l.seconds[target] }
 		if l.seconds[target] > minSeconds && !slices.ContainsFunc(l.Targets, isClose) {
-			s.detach(l, target)
+			ls.detach(l, target)
 			return
 		}
 	}
@@ -172,7 +172,7 @@ func (s *Scheduler) detachSlow(l *load, seconds map[string]float64) {
 func (s *Scheduler) detachAbsent(l *load, now time.Time) {
 	for _, target := range l.Targets {
 		if outage := s.outages[target]; outage != nil && len(l.Targets) > 1 && now.Sub(outage.since) >= l.detachWait() {
-			s.detach(l, target)
+			s.Loads.detach(l, target)
 		}
 	}
 }

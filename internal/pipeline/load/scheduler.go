@@ -73,98 +73,46 @@ type Description struct {
 	NeedsRows string // why a reader would take no [Offer]; may be empty
 }
 
-// Scheduler decides which ranges are loaded when. Serve and Acknowledge may be called from any goroutine. The other methods belong
-// to the goroutine of the stream, and only they begin, publish or end anything. So the marks and the offset always agree.
+// Scheduler begins loads, sends their marks, and publishes the ranges that copiers have written. Acknowledge may be called from any
+// goroutine. The other methods belong to the goroutine of the stream, and only they begin, publish or end anything. Otherwise an
+// offset could be stored that does not agree with the marks before it.
 type Scheduler struct {
-	log         *slog.Logger
-	storeHashes HashFunc // nil unless the source is polled
+	Loads       *Loads
+	Comparisons *Comparisons
+	Dispatcher  *Dispatcher
 
-	mu monitor // it guards the other fields
+	log *slog.Logger
+	mu  *monitor // it guards the scheduler and all its parts
 
-	// These parts own their state, and do not know the scheduler.
-	workers workerSet
-	queued  loadQueue
-	leases  leaseTable
+	// These parts own their state, and do not know the others.
+	workers *workerSet
+	leases  *leaseTable
 	outages outages
-	journal journal
-
-	compared comparisonSet
-
-	tables      map[string]*table // by topic
-	begun       []*load           // the oldest first
-	undescribed []*load           // that have begun
-	reviewAt    time.Time
-	clock       int64 // see nextTime
-}
-
-// table is a table that has loads. No two of them have the same target.
-type table struct {
-	topic string
-	name  tablestream.Name
-	loads []*load
-
-	revoked int // leases that their copiers may still write (I4)
-}
-
-// reading is what a source has said about the rows of a load.
-type reading struct {
-	expectedRows  int64
-	expectedBytes int64
-	description   *Description // nil while it is outdated
-	specID        int64
-
-	members []string // those of the last description
-	mayGoOn bool     // with the next description, even if that has another digest; see [Scheduler.GoOn]
-}
-
-// load is the load of a table into some targets.
-type load struct {
-	progress
-	table *table
-	id    int64 // changes when its open commits can't go on
-	reading
-
-	isEnded    bool
-	isSized    bool // expectedRows is set
-	isTried    bool // a copier has had a range of it
-	isForGroup bool // see formGroup
-	leases     int
-	splitter   *lease // that is finding the end of the next range
-	version    int64  // of the journal, which must be stored before a range is written (I2)
-
-	rangeRows, hint int   // for the next range; see ReadRequest
-	isWide          bool  // see wideranges.go
-	largeRows       int64 // see LargeRanges.MaxRows
-	snapshot        *Place
-	avoidsSharing   bool               // its shared snapshot has failed
-	seconds         map[string]float64 // that each target has taken
-
-	// A load that an earlier task has begun gets a StepResume before its next range, with the number task.
-	isRestored bool
-	task       int64
-
-	problem  problem
-	restarts int // in a row
-	losses   int // restarts in a row that a target has caused with the same error, even if ranges were written in between
-	lossText string
+	journal *journal
 }
 
 // NewScheduler returns a scheduler without loads.
 func NewScheduler(log *slog.Logger) *Scheduler {
+	mu := &monitor{changed: make(chan struct{})}
 	s := &Scheduler{
 		log:     log,
-		mu:      monitor{changed: make(chan struct{})},
-		workers: workerSet{calledAt: map[string]time.Time{}, failedAt: map[string]time.Time{}},
+		mu:      mu,
+		workers: &workerSet{calledAt: map[string]time.Time{}, failedAt: map[string]time.Time{}},
+		leases:  &leaseTable{byID: map[int64]*lease{}, wake: mu.wake},
 		outages: outages{},
-		journal: journal{queue: map[string]bool{}},
-		tables:  map[string]*table{},
+		journal: &journal{queue: map[string]bool{}},
 	}
-	s.leases = leaseTable{byID: map[int64]*lease{}, wake: s.mu.wake, onRevokedEnded: func(t *table) {
-		s.forgetIfIdle(t)
-		s.reviewAt = time.Time{}
-	}}
+	s.Loads = &Loads{log: log, mu: mu, leases: s.leases, journal: s.journal, tables: map[string]*table{}}
+	s.Comparisons = &Comparisons{log: log, mu: mu, loads: s.Loads, workers: s.workers, journal: s.journal, byGeneration: map[int64]*load{}}
+	s.Dispatcher = &Dispatcher{mu: mu, loads: s.Loads, workers: s.workers, leases: s.leases, outages: s.outages, journal: s.journal}
 
-	s.journal.version = s.nextTime()
+	s.Loads.onQueued, s.Loads.onEnded = s.Comparisons.offer, s.Comparisons.forget
+	s.leases.onRevokedEnded = func(t *table) {
+		s.Loads.forgetIfIdle(t)
+		s.Loads.reviewAt = time.Time{}
+	}
+
+	s.journal.version = s.Loads.nextTime()
 	s.journal.stored = s.journal.version
 	return s
 }
@@ -172,181 +120,11 @@ func NewScheduler(log *slog.Logger) *Scheduler {
 // newID returns the ID of a load, a spec or a lease. It is random, since a copier may still have those of an earlier task.
 func newID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
 
-// nextTime returns the time in microseconds, and never the same twice.
-func (s *Scheduler) nextTime() int64 {
-	s.clock = max(s.clock+1, time.Now().UnixMicro())
-	return s.clock
-}
-
-// IsBusy reports whether Step should be called every few milliseconds.
-func (s *Scheduler) IsBusy() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.tables) > 0
-}
-
-// Queue has a table loaded from its start. Without targets it is loaded into all. A target leaves the load that it is in,
-// unless the request has a scope.
-func (s *Scheduler) Queue(topic string, name tablestream.Name, r Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.queue(s.tableFor(topic, name), r)
-}
-
-func (s *Scheduler) tableFor(topic string, name tablestream.Name) *table {
-	if s.tables[topic] == nil {
-		s.tables[topic] = &table{topic: topic, name: name}
-	}
-	return s.tables[topic]
-}
-
-func (s *Scheduler) queue(t *table, r Request) {
-	if r.Scope != nil {
-		s.queueScope(t, r)
-		return
-	}
-
-	var queued *load
-	for _, l := range slices.Clone(t.loads) {
-		if l.Generation == 0 && l.Comparison == nil && l.problem.Kind == "" && l.Scope == nil {
-			queued = l
-		} else {
-			s.removeTargets(l, r.Targets)
-		}
-	}
-
-	if queued == nil {
-		queued = &load{progress: progress{Topic: t.topic, Request: r}, table: t}
-		s.queued.add(queued)
-	}
-	queued.Request = queued.join(r)
-	if queued.Compares != ComparesNone {
-		s.compared.offered = append(s.compared.offered, queued)
-	}
-	s.tables[t.topic] = t
-	s.journal.noteQueue(t.topic)
-}
-
-// Restart makes the loads of a table begin again, if it has any.
-func (s *Scheduler) Restart(topic string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if t := s.tables[topic]; t != nil && len(t.loads) > 0 {
-		s.restart(slices.Clone(t.loads)...)
-	}
-}
-
-func (s *Scheduler) restart(loads ...*load) {
-	for _, l := range loads {
-		s.end(l)
-	}
-	for _, l := range loads {
-		s.queue(l.table, l.Request)
-	}
-}
-
-// Refresh has a table described again before another of its ranges is handed out or written.
-func (s *Scheduler) Refresh(topic string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if t := s.tables[topic]; t != nil {
-		s.refresh(t)
-	}
-}
-
-// RefreshAll is like Refresh for all tables.
-func (s *Scheduler) RefreshAll() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	for _, t := range s.tables {
-		s.refresh(t)
-	}
-}
-
-func (s *Scheduler) refresh(t *table) {
-	for _, l := range t.loads {
-		if l.description != nil {
-			l.description, s.undescribed = nil, append(s.undescribed, l)
-		}
-	}
-}
-
-// RequestOf returns for whom a table is loaded, and whether it has a load.
-func (s *Scheduler) RequestOf(topic string) (Request, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if t := s.tables[topic]; t != nil && len(t.loads) > 0 {
-		return t.request(), true
-	}
-	return Request{}, false
-}
-
-// Cancel ends the loads of a table.
-func (s *Scheduler) Cancel(topic string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if t := s.tables[topic]; t != nil {
-		for _, l := range slices.Clone(t.loads) {
-			s.end(l)
-		}
-	}
-}
-
-// NoteChanges counts the bytes of changes that the stream has sent for a table.
-func (s *Scheduler) NoteChanges(topic string, bytes int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if t := s.tables[topic]; t != nil {
-		for _, l := range t.loads {
-			l.ChangeBytes += int64(bytes)
-		}
-	}
-}
-
-// removeTargets takes some targets out of a load, or all if there are none. The load ends if it has no others.
-func (s *Scheduler) removeTargets(l *load, names []string) {
-	left := slices.DeleteFunc(slices.Clone(l.Targets), func(name string) bool { return slices.Contains(names, name) })
-	switch {
-	case len(names) == 0 || len(left) == 0:
-		s.end(l)
-	case len(left) < len(l.Targets):
-		l.Targets = left
-		s.leases.revoke(l)
-		s.journal.noteQueue(l.Topic)
-		s.journal.noteProgress(l)
-	}
-}
-
-// end forgets a load.
-func (s *Scheduler) end(l *load) {
-	isSame := func(other *load) bool { return other == l }
-	l.isEnded, l.table.loads, s.begun = true, slices.DeleteFunc(l.table.loads, isSame), slices.DeleteFunc(s.begun, isSame)
-	s.leases.revoke(l)
-	l.releaseSnapshot()
-	s.forgetComparison(l)
-	s.journal.noteQueue(l.Topic)
-	s.journal.noteProgress(l)
-	s.forgetIfIdle(l.table)
-	s.reviewAt = time.Time{}
-}
-
-func (s *Scheduler) forgetIfIdle(t *table) {
-	if len(t.loads) == 0 && t.revoked == 0 && s.tables[t.topic] == t {
-		delete(s.tables, t.topic)
-	}
-}
-
 // Step does the work that is due. It is called between two transactions of the stream, and reports whether the task should flush.
 func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.tables) == 0 && !s.leases.hasReturned() {
+	if len(s.Loads.tables) == 0 && !s.leases.hasReturned() {
 		return s.journal.needsFlush(), nil
 	}
 
@@ -361,13 +139,13 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 	}
 	s.leases.passFences(stream)
 
-	if !now.Before(s.reviewAt) {
-		s.reviewAt = now.Add(reviewInterval)
+	if !now.Before(s.Loads.reviewAt) {
+		s.Loads.reviewAt = now.Add(reviewInterval)
 		s.leases.expire(now)
-		for _, l := range slices.Clone(s.begun) {
+		for _, l := range slices.Clone(s.Loads.begun) {
 			s.review(l, now, stream)
 		}
-		s.reviewComparisons(now)
+		s.Comparisons.review(now)
 		if err := s.beginQueued(now, stream); err != nil {
 			return false, err
 		}
@@ -377,11 +155,11 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 
 // estimate sorts queued loads by their sizes.
 func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
-	return s.queued.sortSome(now, func(l *load) error {
+	return s.Loads.queued.sortSome(now, func(l *load) error {
 		var size tablescan.Size
 		if s.mu.unlocked(func() { size, err = stream.EstimateSize(l.Topic, l.Scope) }); err == nil {
 			l.expectedRows, l.expectedBytes = size.Rows, size.Bytes
-			l.isSized, s.reviewAt = true, time.Time{}
+			l.isSized, s.Loads.reviewAt = true, time.Time{}
 		}
 		return err
 	})
@@ -390,7 +168,7 @@ func (s *Scheduler) estimate(now time.Time, stream Stream) (err error) {
 // describeAgain renews the descriptions that are outdated, and restarts the loads whose ranges no longer fit them.
 func (s *Scheduler) describeAgain(stream Stream) error {
 	isSettled := func(l *load) bool { return l.isEnded || l.description != nil }
-	for _, l := range slices.Clone(s.undescribed) {
+	for _, l := range slices.Clone(s.Loads.undescribed) {
 		if isSettled(l) {
 			continue
 		}
@@ -401,8 +179,8 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 			return err
 		case d == nil:
 			continue
-		case l.Digest != d.Digest && !s.carryOver(l, d):
-			s.restart(l)
+		case l.Digest != d.Digest && !s.Loads.carryOver(l, d):
+			s.Loads.restart(l)
 			continue
 		}
 
@@ -414,7 +192,7 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 		s.mu.wake()
 	}
 
-	s.undescribed = slices.DeleteFunc(s.undescribed, isSettled)
+	s.Loads.undescribed = slices.DeleteFunc(s.Loads.undescribed, isSettled)
 	return nil
 }
 
@@ -423,7 +201,7 @@ func (s *Scheduler) describe(l *load, stream Stream) (d *Description, err error)
 	s.mu.unlocked(func() { d, err = stream.Describe(l.Topic, l.Scope) })
 	if errors.Is(err, ErrNoScope) {
 		l.widen(err.Error())
-		s.restart(l)
+		s.Loads.restart(l)
 		return nil, nil
 	}
 	return d, err
@@ -439,10 +217,10 @@ func (s *Scheduler) beginQueued(now time.Time, stream Stream) error {
 	if !s.workers.hasAny(now) {
 		return nil
 	}
-	s.beginComparisons(now, stream)
+	s.Comparisons.beginOffered(now, stream)
 
 	smallAhead, largeAhead := 0, 0
-	for _, l := range s.begun {
+	for _, l := range s.Loads.begun {
 		switch {
 		case l.isTried || s.outages.hasAllTargetsOf(l):
 		case l.isSmall():
@@ -452,7 +230,7 @@ func (s *Scheduler) beginQueued(now time.Time, stream Stream) error {
 		}
 	}
 
-	return s.queued.beginSome(maxLargeAhead-largeAhead, maxSmallAhead-smallAhead, func(queue []*load, count int) ([]*load, error) {
+	return s.Loads.queued.beginSome(maxLargeAhead-largeAhead, maxSmallAhead-smallAhead, func(queue []*load, count int) ([]*load, error) {
 		return s.beginSome(queue, count, now, stream)
 	})
 }
@@ -474,8 +252,8 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 			count--
 		}
 	}
-	s.formGroup(begun)
-	s.begun = append(s.begun, slices.DeleteFunc(begun, func(l *load) bool { return l.isEnded })...)
+	formGroup(begun)
+	s.Loads.begun = append(s.Loads.begun, slices.DeleteFunc(begun, func(l *load) bool { return l.isEnded })...)
 	if len(begun) > 0 {
 		s.mu.wake()
 	}
@@ -489,7 +267,7 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 // begin sends the first mark of a load. The table is described only now, so that readers prove that they see all before the mark.
 func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 	if l.Targets = s.workers.settings.targetsAmong(l.Targets, l.table); len(l.Targets) == 0 {
-		s.end(l)
+		s.Loads.end(l)
 		return nil
 	}
 	d, err := s.describe(l, stream)
@@ -498,7 +276,7 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 	}
 
 	l.useDescription(d)
-	l.id, l.Generation, l.ChangeBytes, l.RoundMillis = newID(), s.nextTime(), 0, now.UnixMilli()
+	l.id, l.Generation, l.ChangeBytes, l.RoundMillis = newID(), s.Loads.nextTime(), 0, now.UnixMilli()
 	if d.IsExact {
 		l.useSingleRange()
 	}
@@ -542,7 +320,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 	if s.workers.settings.Targets != nil {
 		kept := s.workers.settings.targetsAmong(l.Targets, l.table)
 		if gone := slices.DeleteFunc(slices.Clone(l.Targets), func(name string) bool { return slices.Contains(kept, name) }); len(gone) > 0 {
-			s.removeTargets(l, gone)
+			s.Loads.removeTargets(l, gone)
 		}
 	}
 	if l.isEnded {
@@ -550,7 +328,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 	}
 	if isStalled := s.workers.settings.wastesSnapshot(l, now); isStalled || l.isSpoiled() {
 		l.avoidsSharing = l.avoidsSharing || isStalled && l.problem.Kind != "" // else it has only waited for its turn
-		s.beginAgain(l, now)
+		s.Loads.beginAgain(l, now)
 		return
 	}
 	if l.shared != nil && l.shared.isFailed { // a single reader tries again, and shows what it waits for
@@ -564,7 +342,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
 		l.id, l.Round, l.ChangeBytes, l.RoundMillis = newID(), l.Round+1, 0, now.UnixMilli()
 		l.hasProgressed = false
-		s.refresh(l.table) // a range must not replace a row by one that is older than the replayed changes
+		s.Loads.refresh(l.table) // a range must not replace a row by one that is older than the replayed changes
 		s.journal.noteProgress(l)
 		s.mu.wake()
 	}
@@ -582,6 +360,31 @@ func (s Settings) isRoundOver(l *load, now time.Time) bool {
 func (l *load) size() int64 { return max(l.expectedRows, l.Rows, 1) }
 
 func (l *load) isSmall() bool { return l.size() <= smallRows }
+
+// takeReturned publishes the ranges that are written, and handles the failures of the others.
+func (s *Scheduler) takeReturned(now time.Time, stream Stream) error {
+	for s.leases.hasReturned() {
+		r := s.leases.nextReturned()
+		l, isRevoked := r.leases[0].load, false
+		isWhole := len(r.leases) == len(r.Reports) // else a lease has expired, and a commit has rows that another copier has too
+		for _, le := range r.leases {
+			isRevoked, isWhole = isRevoked || le.isRevoked, isWhole && le.load == l && le.open != nil
+			s.leases.release(le, r.Failure == nil || r.HasWritten)
+		}
+
+		switch {
+		case isRevoked:
+		case r.Failure == nil && isWhole:
+			s.publish(l, r.leases, r.outcome, stream)
+		case r.Failure != nil:
+			s.workers.blame(r.leases[0].copier.worker, r.Failure, now)
+			if err := s.fail(l, r, now, stream); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
 
 // publish tells the sinks that some ranges are written, and ends the load after the last one.
 func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) {
@@ -611,13 +414,13 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 	s.journal.noteProgress(l)
 
 	if !l.IsSplit || len(l.Open) > 0 {
-		s.detachSlow(l, o.Seconds)
+		s.Loads.detachSlow(l, o.Seconds)
 		return
 	}
 	stream.NoteLoaded(l.Topic, l.Targets)
 	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepEnd, Count: l.SplitRanges})
 	s.log.Info("a table is loaded", "table", l.table.name.String(), "rows", l.Rows, "ranges", l.SplitRanges, "reason", l.Reason)
-	s.end(l)
+	s.Loads.end(l)
 }
 
 // adapt sizes the next ranges by one that was read. They should take about a second, and fit into the memory of a copier.

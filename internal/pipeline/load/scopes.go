@@ -23,18 +23,18 @@ func (l *load) widen(cause string) {
 
 // queueScope queues a load of a scope for those targets that have no load. The others ask again when theirs has ended.
 // For the same reason the queue of such loads is not stored.
-func (s *Scheduler) queueScope(t *table, r Request) {
+func (ls *Loads) queueScope(t *table, r Request) {
 	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(name string) bool {
 		return tablestream.NamesTarget(t.loadsFor(), name)
 	})
 	if len(r.Targets) == 0 {
-		s.forgetIfIdle(t)
+		ls.forgetIfIdle(t)
 		return
 	}
 
-	s.queued.add(&load{progress: progress{Topic: t.topic, Request: r}, table: t})
-	s.tables[t.topic] = t
-	s.journal.noteQueue(t.topic)
+	ls.queued.add(&load{progress: progress{Topic: t.topic, Request: r}, table: t})
+	ls.tables[t.topic] = t
+	ls.journal.noteQueue(t.topic)
 }
 
 // wholeRequest returns the request for the loads of all rows, or nil if there are none. The table may be nil.
@@ -52,21 +52,21 @@ func (t *table) wholeRequest() (r *Request) {
 
 // GoOn is like Refresh for a table that has the same columns, and whose sinks know in which scope its rows have changed.
 // They ask for that scope later, so its loads keep their ranges. A load of many days could otherwise never end.
-func (s *Scheduler) GoOn(topic string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (ls *Loads) GoOn(topic string) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
 
-	if t := s.tables[topic]; t != nil {
+	if t := ls.tables[topic]; t != nil {
 		for _, l := range t.loads {
 			l.mayGoOn = l.Generation != 0 && !l.isRestored
 		}
-		s.refresh(t)
+		ls.refresh(t)
 	}
 }
 
 // carryOver makes the ranges of a load refer to the source tables of a new description. It reports false if they are void.
-func (s *Scheduler) carryOver(l *load, d *Description) bool {
-	s.journal.noteProgress(l)
+func (ls *Loads) carryOver(l *load, d *Description) bool {
+	ls.journal.noteProgress(l)
 	switch {
 	case !l.mayGoOn:
 		return false
@@ -83,7 +83,7 @@ func (s *Scheduler) carryOver(l *load, d *Description) bool {
 		return slices.BinarySearch(d.Members, l.members[member])
 	}
 
-	s.leases.revoke(l)
+	ls.leases.revoke(l)
 	var exists bool
 	for _, r := range l.Open {
 		if r.Member, exists = find(r.Member); !exists {

@@ -55,14 +55,14 @@ func (s *Scheduler) share(l *load) {
 
 // mayShare reports whether a load may ask for a snapshot. Each costs the source a connection, and with several tables all
 // readers have work anyway.
-func (s *Scheduler) mayShare(l *load) bool {
+func (d *Dispatcher) mayShare(l *load) bool {
 	const maxSnapshots = 2
-	if l.description.Share == nil || l.avoidsSharing || s.workers.settings.Readers == 1 {
+	if l.description.Share == nil || l.avoidsSharing || d.workers.settings.Readers == 1 {
 		return false
 	}
 
 	count := 0
-	for _, other := range s.begun {
+	for _, other := range d.loads.begun {
 		if other.shared != nil {
 			count++
 		}
@@ -92,11 +92,11 @@ func (l *load) releaseSnapshot() {
 }
 
 // Close releases all snapshots. It is called when the source's task ends.
-func (s *Scheduler) Close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (ls *Loads) Close() {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
 
-	for _, l := range s.begun {
+	for _, l := range ls.begun {
 		if l.shared != nil {
 			l.shared.release()
 		}

@@ -70,10 +70,10 @@ type Status struct {
 }
 
 // LoadsFor returns the targets of a table's loads as in [Status.For], without the cost of a whole status.
-func (s *Scheduler) LoadsFor(topic string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.tables[topic].loadsFor()
+func (ls *Loads) LoadsFor(topic string) string {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.tables[topic].loadsFor()
 }
 
 func (t *table) loadsFor() string {
@@ -88,7 +88,7 @@ func (s *Scheduler) IsLoadingEverywhere(topic string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	t := s.tables[topic]
+	t := s.Loads.tables[topic]
 	r := t.wholeRequest()
 	return r != nil && len(s.workers.settings.targetsAmong(r.Targets, t)) == len(s.workers.settings.targetsAmong(nil, t))
 }
@@ -98,7 +98,7 @@ func (s *Scheduler) Status(topic string, now time.Time) (status Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	t := s.tables[topic]
+	t := s.Loads.tables[topic]
 	if status.For = t.loadsFor(); status.For == "" {
 		return status
 	}

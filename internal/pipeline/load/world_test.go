@@ -146,7 +146,7 @@ func (w *world) runTask(ctx context.Context) {
 	}
 	w.locked(func() { w.scheduler = s })
 	defer w.locked(func() { w.scheduler = nil })
-	defer s.Close()
+	defer s.Loads.Close()
 
 	for wait.Sleep(ctx, 20*time.Millisecond) {
 		k.readLog(s)
@@ -165,11 +165,11 @@ func (k *task) readLog(s *Scheduler) {
 		k.position++
 		switch {
 		case e.request != nil:
-			s.Queue(e.table, tablestream.Name{Table: e.table}, *e.request)
+			s.Loads.Queue(e.table, tablestream.Name{Table: e.table}, *e.request)
 		case e.isRedefined:
-			s.Restart(e.table)
+			s.Loads.Restart(e.table)
 		default:
-			s.NoteChanges(e.table, 1)
+			s.Loads.NoteChanges(e.table, 1)
 			k.unsent = append(k.unsent, record{table: e.table, position: k.position})
 		}
 	}
@@ -268,7 +268,7 @@ func (w *world) runWorker(ctx context.Context, id string, settings Settings) {
 		if s == nil || errors.Is(context.Cause(ctx), errAway) {
 			return nil, errAway
 		}
-		if response, err = s.Serve(callCtx, request); isLost {
+		if response, err = s.Dispatcher.Serve(callCtx, request); isLost {
 			return nil, errAway
 		}
 		return response, err

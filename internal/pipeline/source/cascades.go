@@ -117,7 +117,7 @@ func (cs *Cascades) IsLoading(topic string) bool {
 }
 
 // LoadsFor implements [cascades.Tables].
-func (cs *Cascades) LoadsFor(topic string) string { return cs.scheduler.LoadsFor(topic) }
+func (cs *Cascades) LoadsFor(topic string) string { return cs.scheduler.Loads.LoadsFor(topic) }
 
 // noteChange queues what a change of the log may have done to other rows. t is its table, or nil.
 func (cs *Cascades) noteChange(t *sourceTable, c *Change) {

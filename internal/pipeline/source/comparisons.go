@@ -32,7 +32,7 @@ func (s *scanSession) handleComparisons() {
 
 // showComparisons asks the worker to carry out the comparisons that have begun.
 func (st *StatusTable) showComparisons() {
-	if !st.scheduler.HasComparisons() {
+	if !st.scheduler.Comparisons.HasAny() {
 		st.status.Clear(comparisons.CodeComparing, connectapi.Subject{})
 		return
 	}
@@ -59,7 +59,7 @@ func (s *tableStream) noteWholeRow(c *tablestream.Change) {
 
 // listComparisons fails during an outage, so that the worker makes no attempts that would fail too.
 func (s *scanSession) listComparisons(context.Context, calls.None) (comparisons.Comparisons, error) {
-	all := s.engine.scheduler.ListComparisons()
+	all := s.engine.scheduler.Comparisons.List()
 	if outage := s.engine.requests.outage.Load(); outage != nil {
 		return comparisons.Comparisons{}, *outage
 	}
@@ -80,7 +80,7 @@ func (s *scanSession) watchSettled(ctx context.Context, _ calls.None) (none call
 
 // checkCompared returns an error unless the session's table has a comparison with a generation.
 func (s *scanSession) checkCompared(generation int64) error {
-	if !s.engine.scheduler.HasComparison(s.topic, generation) {
+	if !s.engine.scheduler.Comparisons.Has(s.topic, generation) {
 		return tablescan.ErrChanged
 	}
 	return nil
@@ -90,7 +90,7 @@ func (s *scanSession) sendCheck(ctx context.Context, b comparisons.Barrier) (com
 	e := s.engine
 	afterDocuments := request{needsEnd: true, drainedTopic: s.topic}
 	return onStream(ctx, s, afterDocuments, func(ctx context.Context, _ Log, stream *tableStream) (comparisons.Barrier, error) {
-		header, isCompared := e.scheduler.CheckMark(s.topic, b.Generation)
+		header, isCompared := e.scheduler.Comparisons.CheckMark(s.topic, b.Generation)
 		if !isCompared || stream.awaitsSnapshot { // a scan could miss the rows of transactions that only the snapshot waits for
 			return b, tablescan.ErrChanged
 		}
@@ -178,7 +178,7 @@ func (s *scanSession) repairOnce(ctx context.Context, r comparisons.Keys, keys [
 
 func (s *scanSession) noteCompared(ctx context.Context, c comparisons.Comparison) (calls.None, error) {
 	return onStream(ctx, s, atOnce, func(context.Context, Log, *tableStream) (none calls.None, _ error) {
-		s.engine.scheduler.NoteCompared(c.Generation, c.Progress)
+		s.engine.scheduler.Comparisons.NoteProgress(c.Generation, c.Progress)
 		return none, s.checkCompared(c.Generation)
 	})
 }
@@ -186,7 +186,7 @@ func (s *scanSession) noteCompared(ctx context.Context, c comparisons.Comparison
 func (s *scanSession) noteComparisonFailure(ctx context.Context, f comparisons.Failure) (calls.None, error) {
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(context.Context, Log) (none calls.None, _ error) {
-		e.scheduler.NoteComparisonFailure(f)
+		e.scheduler.Comparisons.NoteFailure(f)
 		e.Statuses.markOutdated()
 		return none, nil
 	})
@@ -200,7 +200,7 @@ func (s *scanSession) endComparison(ctx context.Context, o comparisons.Outcome) 
 			return none, nil
 		}
 
-		e.scheduler.EndComparison(o, scheduledStream{loader, log})
+		e.scheduler.Comparisons.End(o, scheduledStream{loader, log})
 		if err := e.streams.describeChanged(ctx); err != nil {
 			return none, err
 		}

@@ -94,7 +94,7 @@ func (e *Engine) Open(ctx context.Context) error {
 }
 
 // Close is called when the task has ended.
-func (e *Engine) Close() { e.scheduler.Close() }
+func (e *Engine) Close() { e.scheduler.Loads.Close() }
 
 // NoteConnected is called when the task has connected to its database.
 func (e *Engine) NoteConnected() {

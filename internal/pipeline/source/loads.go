@@ -119,7 +119,7 @@ func (l *Loads) Use(loader Loader) { l.loader = loader }
 // IsLoading reports whether a table has a load that is queued or running.
 func (l *Loads) IsLoading(name tablestream.Name) bool {
 	t := l.tables.find(name, 0)
-	return t != nil && t.stream != nil && (t.stream.load.hasJobs() || l.scheduler.LoadsFor(t.stream.route.Topic) != "")
+	return t != nil && t.stream != nil && (t.stream.load.hasJobs() || l.scheduler.Loads.LoadsFor(t.stream.route.Topic) != "")
 }
 
 // Request starts or queues loads of the streams with the given topics, or of all streams if topics is empty.
@@ -147,7 +147,7 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 		l.streams.noteWholeLoad(s, r.Targets)
 	}
 
-	wasLoading := l.scheduler.LoadsFor(s.route.Topic) != ""
+	wasLoading := l.scheduler.Loads.LoadsFor(s.route.Topic) != ""
 	isDefined := !s.load.hasJobs() && (s.canBeRead() || s.document != nil)
 	r.Reason = shortReason(r.Reason)
 	if !l.mayCompare(s) {
@@ -228,7 +228,7 @@ func (l *Loads) require(s *tableStream, reason string) {
 // queue queues a load of the whole stream. A load that is already queued or running is merged into the new one.
 func (l *Loads) queue(s *tableStream, next Load) {
 	old, isRepeated := s.load, s.isSent
-	running, isRunning := l.scheduler.RequestOf(s.route.Topic)
+	running, isRunning := l.scheduler.Loads.RequestOf(s.route.Topic)
 	if isRunning {
 		old.Targets, old.Reason, old.isNotCompared = running.Targets, running.Reason, running.Compares == load.ComparesNone
 	}
@@ -256,7 +256,7 @@ func (l *Loads) queue(s *tableStream, next Load) {
 
 // cancel ends the load of a stream, if it has one.
 func (l *Loads) cancel(s *tableStream) {
-	l.scheduler.Cancel(s.route.Topic)
+	l.scheduler.Loads.Cancel(s.route.Topic)
 	if s.awaitsSnapshot {
 		s.awaitsSnapshot = false
 		l.jobs.Remove(func(topic string) bool { return topic == s.route.Topic+awaitSuffix })
@@ -272,7 +272,7 @@ func (l *Loads) restart(s *tableStream) {
 	if s.load.hasJobs() {
 		l.queue(s, Load{Targets: s.load.Targets, Reason: s.load.Reason})
 	} else {
-		l.scheduler.Restart(s.route.Topic)
+		l.scheduler.Loads.Restart(s.route.Topic)
 	}
 }
 
@@ -287,7 +287,7 @@ func (l *Loads) keep(s *tableStream, hasOtherRows bool) {
 	if hasOtherRows || s.load.hasJobs() && slices.ContainsFunc(l.jobs.TablesOf(s.route.Topic), isRenamed) {
 		l.restart(s)
 	} else {
-		l.scheduler.Refresh(s.route.Topic)
+		l.scheduler.Loads.Refresh(s.route.Topic)
 	}
 }
 

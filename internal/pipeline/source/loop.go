@@ -72,7 +72,7 @@ func (e *Engine) beginStream(ctx context.Context, _ Log) error {
 		s.mismatch.isReached = nil
 	}
 
-	e.scheduler.RefreshAll() // the server may have been restarted
+	e.scheduler.Loads.RefreshAll() // the server may have been restarted
 	return e.documents.Survey(ctx, false)
 }
 
@@ -80,7 +80,7 @@ func (e *Engine) beginStream(ctx context.Context, _ Log) error {
 func (e *Engine) readNext(ctx context.Context, log Log) error {
 	now := time.Now()
 	patience := signalPatience(now.Sub(e.signalExpectedAt))
-	if e.scheduler.IsBusy() {
+	if e.scheduler.Loads.IsBusy() {
 		e.signalExpectedAt, patience = now, outbox.FlushInterval
 	} else if e.requests.areFrequent() || e.documents.IsBusy() {
 		patience = min(patience, outbox.FlushInterval)

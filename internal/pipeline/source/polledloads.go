@@ -52,11 +52,11 @@ type polledLoads struct {
 // UseHashes sets the keeper of a polled source. It is called before [Engine.Open].
 func (e *Engine) UseHashes(k HashKeeper) {
 	e.loads.hashes = k
-	e.scheduler.StoreHashesWith(k.StoreHashes)
+	e.scheduler.Dispatcher.StoreHashesWith(k.StoreHashes)
 }
 
 // HasRangesToLoad reports whether any table has a load in ranges.
-func (e *Engine) HasRangesToLoad() bool { return e.scheduler.IsBusy() }
+func (e *Engine) HasRangesToLoad() bool { return e.scheduler.Loads.IsBusy() }
 
 // NeedsNoPoll reports whether a load of a table into all targets has yet to begin.
 func (f *Feed) NeedsNoPoll() bool {
@@ -64,7 +64,7 @@ func (f *Feed) NeedsNoPoll() bool {
 	if s.load.hasJobs() {
 		return len(s.load.Targets) == 0
 	}
-	return scheduler.LoadsFor(s.route.Topic) == connectapi.AllTargets
+	return scheduler.Loads.LoadsFor(s.route.Topic) == connectapi.AllTargets
 }
 
 // HasNoTarget reports whether no target kept the table during the last load. A target that gets it later asks for its own load.

@@ -63,7 +63,7 @@ func NewRangeLoader(e *Engine) *RangeLoader {
 func (r *RangeLoader) Start(topic string, request load.Request) bool {
 	s := r.streams.byTopic[topic]
 	s.wasScheduled = true
-	r.scheduler.Queue(topic, s.name, request)
+	r.scheduler.Loads.Queue(topic, s.name, request)
 	return true
 }
 
@@ -81,7 +81,7 @@ func (r *RangeLoader) Restore(requests map[string]load.Request) error {
 
 // Serve implements [Loader].
 func (r *RangeLoader) Serve(ctx context.Context, request []byte) ([]byte, error) {
-	return r.scheduler.Serve(ctx, request)
+	return r.scheduler.Dispatcher.Serve(ctx, request)
 }
 
 // RunJobs moves the queued loads to the scheduler. It follows [Engine.DefineTables], and reads no rows from the snapshot.

@@ -243,7 +243,7 @@ func (s *scanSession) read(
 	ctx context.Context, read tableread.Request, rowsPerSecond int, each func(tablestream.Change, *tablescan.Row) error,
 ) error {
 	read.ChunkRows = tablescan.ChunkRows(rowsPerSecond)
-	if s.engine.scheduler.MayBeCompared(s.topic) { // the target has skipped changes, which only this read can bring back
+	if s.engine.scheduler.Comparisons.MayBeCompared(s.topic) { // the target has skipped changes, which only this read can bring back
 		read.NeedsStreamed, read.NeedsUnstreamed = true, true
 	}
 

@@ -222,9 +222,9 @@ func (set *Streams) announce(s *tableStream, r *rescoping, before *tablestream.D
 
 	set.loads.awaitSnapshot(s, r.awaited)
 	if d := s.definition; rules.Digest(before.Columns, before.Key) == rules.Digest(d.Columns, d.Key) {
-		set.scheduler.GoOn(s.route.Topic)
+		set.scheduler.Loads.GoOn(s.route.Topic)
 	} else {
-		set.scheduler.Restart(s.route.Topic)
+		set.scheduler.Loads.Restart(s.route.Topic)
 	}
 }
 

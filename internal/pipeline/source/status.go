@@ -70,7 +70,7 @@ func (st *StatusTable) publishIfDue(now time.Time) {
 	minInterval := max(250*time.Millisecond, time.Duration(len(st.streams.byTopic))*timePerTable)
 	maxInterval := max(5*time.Second, 8*minInterval)
 
-	isLoading := st.scheduler.IsBusy()
+	isLoading := st.scheduler.Loads.IsBusy()
 	isAwaited := st.wasLoading != isLoading // copiers wait for the first load, and a command may wait for the last
 	st.wasLoading = isLoading
 

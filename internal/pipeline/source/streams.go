@@ -248,7 +248,7 @@ func (set *Streams) move(t *sourceTable, from *tableStream) {
 	}
 
 	from.movedTo, to.isSent, t.FormerStream = to.route.Topic, true, from.name
-	t.IsStale = t.IsStale || from.load.hasJobs() || set.scheduler.LoadsFor(from.route.Topic) != ""
+	t.IsStale = t.IsStale || from.load.hasJobs() || set.scheduler.Loads.LoadsFor(from.route.Topic) != ""
 	for _, left := range set.tables.gone {
 		if left.Stream == from.name {
 			left.Stream = tablestream.Name{}
@@ -464,7 +464,7 @@ func (set *Streams) NeedsWholeRows(name tablestream.Name, number uint32) bool {
 		return false
 	}
 
-	mayMeetMissingRow := t.stream != nil && t.stream.wasScheduled && set.scheduler.MayBeCompared(t.stream.route.Topic)
+	mayMeetMissingRow := t.stream != nil && t.stream.wasScheduled && set.scheduler.Comparisons.MayBeCompared(t.stream.route.Topic)
 	return t.projection.NeedsWholeRows() || t.projection.HasVectors() || set.wholeRows || mayMeetMissingRow
 }
 

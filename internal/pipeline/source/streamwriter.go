@@ -88,7 +88,7 @@ func (w *streamWriter) enterLog(place load.Place) bool {
 	isOther := w.state.Log != ""
 	w.state.Era, w.state.Log = w.state.Era+1, place.Log
 	w.nameLog()
-	w.scheduler.RefreshAll() // their readers compare their servers with a place in the log
+	w.scheduler.Loads.RefreshAll() // their readers compare their servers with a place in the log
 	return isOther
 }
 
@@ -154,7 +154,7 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 		header.Position = w.aboveFloor(header.Position)
 	}
 	if header.Kind == tablestream.Describe && header.Ranges == nil {
-		header.LoadsFor = w.scheduler.LoadsFor(s.route.Topic)
+		header.LoadsFor = w.scheduler.Loads.LoadsFor(s.route.Topic)
 	}
 	if header.Kind == tablestream.Describe {
 		header.Hidden = s.hidden
@@ -271,7 +271,7 @@ func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestrea
 	p.data = tablestream.AppendChange(p.data, c)
 	w.pendingBytes += len(p.data) - size
 	if s.wasScheduled {
-		w.scheduler.NoteChanges(s.route.Topic, len(p.data)-size)
+		w.scheduler.Loads.NoteChanges(s.route.Topic, len(p.data)-size)
 	}
 }
 
