@@ -6,20 +6,16 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 )
 
-// Commands returns the commands of this package, to be added to the root command.
+// Commands returns the commands of this package, to be added to the root command. At most one of them runs, so the commands of
+// a group share the fields for their flags.
 func Commands() []*cobra.Command {
-	s := NewSession()
-	return []*cobra.Command{s.connectorCommand(), s.pluginCommand(), s.dlqCommand(), s.lakeCommand()}
-}
+	c := &cluster{client.NewSession()}
+	checker := NewChecker(c.Session)
 
-// Session is what a command for connectors works with.
-type Session struct {
-	*client.Session
-
-	passwordKeys map[string][]string // by connector class, as far as the worker was asked
-}
-
-// NewSession returns a session for commands that read or change connectors.
-func NewSession() *Session {
-	return &Session{Session: client.NewSession(), passwordKeys: map[string][]string{}}
+	return []*cobra.Command{
+		(&connectorCommands{c, checker}).connectorCommand(),
+		(&pluginCommands{c.Session}).pluginCommand(),
+		(&deadLetterCommands{cluster: c}).dlqCommand(),
+		(&lakeCommands{cluster: c}).lakeCommand(),
+	}
 }

@@ -99,19 +99,19 @@ func describeRemedy(r *api.Remedy) string {
 	return r.Action
 }
 
-func (s *Session) fixCommand() *cobra.Command {
-	command := s.commandForConnectors("fix CONNECTOR CODE",
+func (cc *connectorCommands) fixCommand() *cobra.Command {
+	command := cc.commandForConnectors("fix CONNECTOR CODE",
 		"Carry out the remedy of a condition in the status: a rebuild, a resync or a change of settings", cobra.ExactArgs(2))
 	command.Example = "  penstock connector fix search target-lost --wait 1h"
 	limit := addWaitFlag(command)
-	s.AddYesFlag(command)
+	cc.AddYesFlag(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
-		if err := s.requirePenstock(ctx, "connector fix"); err != nil {
+	return cc.Remote(command, func(ctx context.Context, args []string) error {
+		if err := cc.requirePenstock(ctx, "connector fix"); err != nil {
 			return err
 		}
 		name, code := args[0], args[1]
-		status, err := s.readStatus(ctx, name)
+		status, err := cc.readStatus(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -120,10 +120,10 @@ func (s *Session) fixCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.Confirm(ctx, client.OneLine(describeRemedy(remedy))+" for "+name+" at "+s.Worker.Base); err != nil {
+		if err := cc.Confirm(ctx, client.OneLine(describeRemedy(remedy))+" for "+name+" at "+cc.Worker.Base); err != nil {
 			return err
 		}
-		return s.applyRemedy(ctx, name, remedy, *limit)
+		return cc.applyRemedy(ctx, name, remedy, *limit)
 	})
 }
 
@@ -143,65 +143,65 @@ func findRemedy(status api.StateInfo, code string) (*api.Remedy, error) {
 }
 
 // applyRemedy makes the request that a remedy stands for, so it needs the same permissions as that.
-func (s *Session) applyRemedy(ctx context.Context, name string, remedy *api.Remedy, limit time.Duration) error {
+func (cc *connectorCommands) applyRemedy(ctx context.Context, name string, remedy *api.Remedy, limit time.Duration) error {
 	switch remedy.Action {
 	case api.RemedyRebuild, api.RemedyRebuildFromSnapshot:
 		var request api.ReloadRequest
 		if remedy.Action == api.RemedyRebuildFromSnapshot {
 			request.FromSnapshot = api.AutoSource
 		}
-		info, err := s.Worker.StartReload(ctx, name, request)
+		info, err := cc.Worker.StartReload(ctx, name, request)
 		if err != nil {
 			return err
 		}
 
-		s.NoteWarnings(info.Warnings)
-		s.Notef("The rebuild has begun. To see how far it is: penstock connector reload %s --status", name)
+		cc.NoteWarnings(info.Warnings)
+		cc.Notef("The rebuild has begun. To see how far it is: penstock connector reload %s --status", name)
 		if limit > 0 {
-			_, err = s.awaitReload(ctx, name, limit)
+			_, err = cc.awaitReload(ctx, name, limit)
 		}
 		return err
 
 	case api.RemedyResync:
-		info, err := s.Worker.Resync(ctx, name, *remedy.Resync)
+		info, err := cc.Worker.Resync(ctx, name, *remedy.Resync)
 		if err != nil {
 			return err
 		}
-		s.Notef("Connector %s has got the signal %s. Its status shows the progress.", info.Source, info.Signal)
-		return s.awaitSignal(ctx, info.Source, info.Signal, limit)
+		cc.Notef("Connector %s has got the signal %s. Its status shows the progress.", info.Source, info.Signal)
+		return cc.awaitSignal(ctx, info.Source, info.Signal, limit)
 
 	case api.RemedyConfigure:
 		patch := api.Patch{}
 		for key, value := range remedy.Settings {
 			patch[key] = &value
 		}
-		info, err := s.Worker.PatchConfig(ctx, name, patch)
+		info, err := cc.Worker.PatchConfig(ctx, name, patch)
 		if err != nil {
 			return err
 		}
 
-		s.NoteWarnings(info.Warnings)
-		s.Notef("The configuration of %s is changed.", name)
-		return s.await(ctx, []string{name}, healthyAgain, limit)
+		cc.NoteWarnings(info.Warnings)
+		cc.Notef("The configuration of %s is changed.", name)
+		return cc.await(ctx, []string{name}, healthyAgain, limit)
 	}
 	return exit.Errorf(exit.Refused, "this version of penstock does not know the remedy %q: use that of the worker", remedy.Action)
 }
 
-func (s *Session) acknowledgeCommand() *cobra.Command {
-	command := s.commandForConnectors("acknowledge CONNECTOR...",
+func (cc *connectorCommands) acknowledgeCommand() *cobra.Command {
+	command := cc.commandForConnectors("acknowledge CONNECTOR...",
 		"Remove the warnings about missing or wrong data; tasks that still show some are restarted", cobra.MinimumNArgs(1))
 	code := command.Flags().String("code", "", "remove only the conditions with this code")
 
-	return s.Remote(command, func(ctx context.Context, names []string) error {
-		if err := s.requirePenstock(ctx, "connector acknowledge"); err != nil {
+	return cc.Remote(command, func(ctx context.Context, names []string) error {
+		if err := cc.requirePenstock(ctx, "connector acknowledge"); err != nil {
 			return err
 		}
 
-		return s.ChangeEach(names, "acknowledged", func(name string) error {
+		return cc.ChangeEach(names, "acknowledged", func(name string) error {
 			if command.Flags().Changed("code") {
-				return s.Worker.AcknowledgeConditions(ctx, name, *code)
+				return cc.Worker.AcknowledgeConditions(ctx, name, *code)
 			}
-			return s.Worker.AcknowledgeWarnings(ctx, name)
+			return cc.Worker.AcknowledgeWarnings(ctx, name)
 		})
 	})
 }

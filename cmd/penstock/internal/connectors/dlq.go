@@ -14,12 +14,23 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) dlqCommand() *cobra.Command {
+// deadLetterCommands has the commands for the dead letters of connectors and of share groups.
+type deadLetterCommands struct {
+	*cluster
+
+	// These are the flags of list.
+	from  string
+	limit int
+
+	isDryRun bool // of replay and discard
+}
+
+func (d *deadLetterCommands) dlqCommand() *cobra.Command {
 	return client.ParentCommand("dlq", "Show and replay the dead letters of a connector or a share group",
-		s.listDeadLettersCommand(),
-		s.showDeadLetterCommand(),
-		s.replayCommand(),
-		s.discardCommand(),
+		d.listDeadLettersCommand(),
+		d.showDeadLetterCommand(),
+		d.replayCommand(),
+		d.discardCommand(),
 	)
 }
 
@@ -28,10 +39,10 @@ type queueAction func(ctx context.Context, owner string, ids []string) error
 
 // onQueue gives a command its actions. It is for the share group in --group, or else for the connector that is its
 // first argument. checkIDs checks the other arguments.
-func (s *Session) onQueue(command *cobra.Command, checkIDs cobra.PositionalArgs, ofConnector, ofGroup queueAction) *cobra.Command {
+func (d *deadLetterCommands) onQueue(command *cobra.Command, checkIDs cobra.PositionalArgs, ofConnector, ofGroup queueAction) *cobra.Command {
 	group := command.Flags().String("group", "", "a share group, in place of a connector")
 	dataDir := client.AddDataDirFlag(command)
-	command.ValidArgsFunction = s.completeConnectors()
+	command.ValidArgsFunction = d.completeConnectors()
 	command.Args = func(command *cobra.Command, args []string) error {
 		switch {
 		case *group != "":
@@ -44,13 +55,13 @@ func (s *Session) onQueue(command *cobra.Command, checkIDs cobra.PositionalArgs,
 		return checkIDs(command, args[1:])
 	}
 
-	s.AddServerFlags(command)
-	return s.Local(command, func(ctx context.Context, args []string) error {
+	d.AddServerFlags(command)
+	return d.Local(command, func(ctx context.Context, args []string) error {
 		if *group != "" {
-			return s.RunAdministrative(command, *dataDir, func() error { return ofGroup(ctx, *group, args) })
+			return d.RunAdministrative(command, *dataDir, func() error { return ofGroup(ctx, *group, args) })
 		}
-		return s.RunRemote(command, func() error {
-			if err := s.requirePenstock(ctx, "dlq"); err != nil {
+		return d.RunRemote(command, func() error {
+			if err := d.requirePenstock(ctx, "dlq"); err != nil {
 				return fmt.Errorf("%w; penstock topic consume can show the queue", err)
 			}
 			return ofConnector(ctx, args[0], args[1:])
@@ -58,31 +69,24 @@ func (s *Session) onQueue(command *cobra.Command, checkIDs cobra.PositionalArgs,
 	})
 }
 
-func (s *Session) listDeadLettersCommand() *cobra.Command {
+func (d *deadLetterCommands) listDeadLettersCommand() *cobra.Command {
 	command := &cobra.Command{Use: "list {CONNECTOR | --group GROUP}", Short: "List the records that failed, and why"}
-	from := command.Flags().String("from", "", "id of the first dead letter (default: the oldest)")
-	limit := command.Flags().Int("limit", 50, "how many to list")
+	command.Flags().StringVar(&d.from, "from", "", "id of the first dead letter (default: the oldest)")
+	command.Flags().IntVar(&d.limit, "limit", 50, "how many to list")
 
-	return s.onQueue(command, cobra.ExactArgs(0),
-		func(ctx context.Context, connector string, _ []string) error {
-			return s.listDeadLetters(ctx, connector, *from, *limit)
-		},
-		func(ctx context.Context, group string, _ []string) error {
-			return s.listGroupLetters(ctx, group, *from, *limit)
-		},
-	)
+	return d.onQueue(command, cobra.ExactArgs(0), d.listDeadLetters, d.listGroupLetters)
 }
 
-func (s *Session) listDeadLetters(ctx context.Context, connector, from string, limit int) error {
-	page, err := s.Worker.DeadLetters(ctx, connector, from, limit)
+func (d *deadLetterCommands) listDeadLetters(ctx context.Context, connector string, _ []string) error {
+	page, err := d.Worker.DeadLetters(ctx, connector, d.from, d.limit)
 	if err != nil {
 		return err
 	}
 
 	if page.Next != "" {
-		defer s.Notef("There are more: go on with --from %s.", page.Next)
+		defer d.Notef("There are more: go on with --from %s.", page.Next)
 	}
-	return s.Print(page, lettersTable(page.Items...))
+	return d.Print(page, lettersTable(page.Items...))
 }
 
 func lettersTable(letters ...api.DeadLetter) *client.Table {
@@ -101,20 +105,20 @@ func lettersTable(letters ...api.DeadLetter) *client.Table {
 	return t
 }
 
-func (s *Session) showDeadLetterCommand() *cobra.Command {
+func (d *deadLetterCommands) showDeadLetterCommand() *cobra.Command {
 	command := &cobra.Command{Use: "show {CONNECTOR | --group GROUP} ID", Short: "Show a dead letter with its content"}
-	return s.onQueue(command, cobra.ExactArgs(1), s.showDeadLetter, s.showGroupLetter)
+	return d.onQueue(command, cobra.ExactArgs(1), d.showDeadLetter, d.showGroupLetter)
 }
 
-func (s *Session) showDeadLetter(ctx context.Context, connector string, ids []string) error {
-	record, err := s.Worker.DeadLetter(ctx, connector, ids[0])
+func (d *deadLetterCommands) showDeadLetter(ctx context.Context, connector string, ids []string) error {
+	record, err := d.Worker.DeadLetter(ctx, connector, ids[0])
 	if err != nil {
 		return err
 	}
 
 	t := lettersTable(record.DeadLetter)
 	t.Footer += "\nerror:  " + record.Error + "\n" + describeContent(string(record.Key), string(record.Value), record.Headers)
-	return s.Print(record, t)
+	return d.Print(record, t)
 }
 
 func describeContent(key, value string, headers []api.RecordHeader) string {
@@ -126,12 +130,12 @@ func describeContent(key, value string, headers []api.RecordHeader) string {
 }
 
 // addSelectionFlags adds --all and --dry-run. checkIDs wants either ids or --all.
-func (s *Session) addSelectionFlags(command *cobra.Command) (isDryRun *bool, checkIDs cobra.PositionalArgs) {
+func (d *deadLetterCommands) addSelectionFlags(command *cobra.Command) (checkIDs cobra.PositionalArgs) {
 	isAll := command.Flags().Bool("all", false, "all dead letters that were not replayed yet")
-	isDryRun = command.Flags().Bool("dry-run", false, "only show what would happen")
-	s.AddYesFlag(command)
+	command.Flags().BoolVar(&d.isDryRun, "dry-run", false, "only show what would happen")
+	d.AddYesFlag(command)
 
-	return isDryRun, func(_ *cobra.Command, ids []string) error {
+	return func(_ *cobra.Command, ids []string) error {
 		if hasIDs := len(ids) > 0; hasIDs == *isAll {
 			return errors.New("give either the ids of dead letters or --all")
 		}
@@ -139,16 +143,16 @@ func (s *Session) addSelectionFlags(command *cobra.Command) (isDryRun *bool, che
 	}
 }
 
-func (s *Session) discardCommand() *cobra.Command {
+func (d *deadLetterCommands) discardCommand() *cobra.Command {
 	command := &cobra.Command{Use: "discard --group GROUP [ID...]", Short: "Remove dead letters of a share group for good"}
-	isDryRun, checkIDs := s.addSelectionFlags(command)
+	checkIDs := d.addSelectionFlags(command)
 
-	return s.onQueue(command, checkIDs, nil, func(ctx context.Context, group string, ids []string) error {
-		return s.changeGroupLetters(ctx, group, letterChange{api.Discard, ids, *isDryRun})
+	return d.onQueue(command, checkIDs, nil, func(ctx context.Context, group string, ids []string) error {
+		return d.changeGroupLetters(ctx, group, api.Discard, ids)
 	})
 }
 
-func (s *Session) replayCommand() *cobra.Command {
+func (d *deadLetterCommands) replayCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replay {CONNECTOR | --group GROUP} [ID...]",
 		Short: "Deliver dead letters again",
@@ -158,7 +162,7 @@ func (s *Session) replayCommand() *cobra.Command {
 		Example: "  penstock dlq replay search 0:17 0:18\n  penstock dlq replay search --all --dry-run\n" +
 			"  penstock dlq replay --group mailers mails:0:17",
 	}
-	isDryRun, checkIDs := s.addSelectionFlags(command)
+	checkIDs := d.addSelectionFlags(command)
 	var request api.ReplayRequest
 	flags := command.Flags()
 	flags.StringVar(&request.Topic, "topic", "", "topic to produce to (default: the original one)")
@@ -167,41 +171,37 @@ func (s *Session) replayCommand() *cobra.Command {
 
 	ofConnector := func(ctx context.Context, connector string, ids []string) error {
 		request.IDs = ids
-		return s.replay(ctx, connector, request, *isDryRun)
+		return d.replay(ctx, connector, request)
 	}
 	ofGroup := func(ctx context.Context, group string, ids []string) error {
 		if request.Topic != "" || request.Force || request.Again {
 			return exit.UsageErrorf("--topic, --force and --again are only for the dead letters of a connector")
 		}
-		return s.changeGroupLetters(ctx, group, letterChange{api.Replay, ids, *isDryRun})
+		return d.changeGroupLetters(ctx, group, api.Replay, ids)
 	}
-	return s.onQueue(command, checkIDs, ofConnector, ofGroup)
+	return d.onQueue(command, checkIDs, ofConnector, ofGroup)
 }
 
 // replay replays the dead letters of a request, or all if it names none.
-func (s *Session) replay(ctx context.Context, connector string, request api.ReplayRequest, isDryRun bool) (err error) {
+func (d *deadLetterCommands) replay(ctx context.Context, connector string, request api.ReplayRequest) (err error) {
 	if len(request.IDs) == 0 {
-		if request.IDs, err = s.listReplayable(ctx, connector, request); err != nil {
+		if request.IDs, err = d.listReplayable(ctx, connector, request); err != nil {
 			return err
 		}
 	}
 
-	if !isDryRun && len(request.IDs) > 0 {
-		deed := fmt.Sprintf("replay %d dead letter(s) of %s at %s", len(request.IDs), connector, s.Worker.Base)
-		if err := s.Confirm(ctx, deed); err != nil {
-			return err
-		}
-	}
-
-	result, err := s.replayInParts(ctx, connector, request, isDryRun)
-	return cmp.Or(err, s.printReplay(result))
+	deed := fmt.Sprintf("replay %d dead letter(s) of %s at %s", len(request.IDs), connector, d.Worker.Base)
+	return d.changeInParts(ctx, deed, request.IDs, func(ids []string) (api.ReplayResult, error) {
+		request.IDs = ids
+		return d.Worker.Replay(ctx, connector, request, d.isDryRun)
+	})
 }
 
 // listReplayable returns the ids for --all. They are listed before any is replayed, since one may fail again and come back.
-func (s *Session) listReplayable(ctx context.Context, connector string, request api.ReplayRequest) (ids []string, err error) {
+func (d *deadLetterCommands) listReplayable(ctx context.Context, connector string, request api.ReplayRequest) (ids []string, err error) {
 	var page api.DeadLetters
 	for {
-		page, err = s.Worker.DeadLetters(ctx, connector, page.Next, api.MaxDeadLetters)
+		page, err = d.Worker.DeadLetters(ctx, connector, page.Next, api.MaxDeadLetters)
 		for _, letter := range page.Items {
 			if request.Again || !letter.Replayed {
 				ids = append(ids, letter.ID)
@@ -213,24 +213,30 @@ func (s *Session) listReplayable(ctx context.Context, connector string, request 
 	}
 }
 
-// replayInParts makes as many calls as a request needs. After an error it returns the outcomes so far.
-func (s *Session) replayInParts(
-	ctx context.Context, connector string, request api.ReplayRequest, isDryRun bool,
-) (api.ReplayResult, error) {
+// changeInParts has the user confirm a deed, makes as many calls as the ids need, and prints the outcomes. After an error it prints
+// those so far.
+func (d *deadLetterCommands) changeInParts(
+	ctx context.Context, deed string, ids []string, change func(ids []string) (api.ReplayResult, error),
+) error {
+	if !d.isDryRun && len(ids) > 0 {
+		if err := d.Confirm(ctx, deed); err != nil {
+			return err
+		}
+	}
+
 	all := api.ReplayResult{Items: []api.ReplayOutcome{}}
-	for ids := range slices.Chunk(request.IDs, api.MaxDeadLetters) {
-		request.IDs = ids
-		part, err := s.Worker.Replay(ctx, connector, request, isDryRun)
+	for some := range slices.Chunk(ids, api.MaxDeadLetters) {
+		part, err := change(some)
 		if err != nil {
-			return all, err
+			return cmp.Or(err, d.printReplay(all))
 		}
 		all.Items = append(all.Items, part.Items...)
 	}
-	return all, nil
+	return d.printReplay(all)
 }
 
 // printReplay prints outcomes. It returns an error if one of them is a failure.
-func (s *Session) printReplay(result api.ReplayResult) error {
+func (d *deadLetterCommands) printReplay(result api.ReplayResult) error {
 	t := client.NewTable("ID", "RESULT", "TOPIC", "ERROR")
 	failed := 0
 	for _, item := range result.Items {
@@ -243,7 +249,7 @@ func (s *Session) printReplay(result api.ReplayResult) error {
 		}
 	}
 
-	if err := s.Print(result, t); err != nil || failed == 0 {
+	if err := d.Print(result, t); err != nil || failed == 0 {
 		return err
 	}
 	return exit.Errorf(exit.Failed, "%d of %d dead letters failed", failed, len(result.Items))

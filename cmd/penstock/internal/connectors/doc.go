@@ -1,5 +1,5 @@
-// Package connectors has the commands connector, plugin, dlq and lake. plugin.go is a short example of a command. The
-// package exports the checks of connectors that penstock doctor also makes.
+// Package connectors has the commands connector, plugin, dlq and lake. plugin.go is a short example of a command. Each
+// group of commands has a type (commands.go). The package exports the [Checker], which penstock doctor also uses.
 //
 // Invariants:
 //

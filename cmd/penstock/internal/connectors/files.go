@@ -17,13 +17,13 @@ import (
 var definitionExtensions = []string{".json", ".yaml", ".yml", ".properties"}
 
 // withDefinitions makes run the action of a command that reads connectors from files.
-func (s *Session) withDefinitions(command *cobra.Command, run func(context.Context, []Definition) error) *cobra.Command {
-	paths := command.Flags().StringArrayP("file", "f", nil,
+func (a *applier) withDefinitions(command *cobra.Command, run func(context.Context, []Definition) error) *cobra.Command {
+	command.Flags().StringArrayVarP(&a.paths, "file", "f", nil,
 		"`path` of a JSON, YAML or properties file, of a folder of them, or - for stdin; may be repeated")
 	_ = command.MarkFlagRequired("file")
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
-		definitions, err := s.readDefinitions(ctx, append(*paths, args...)) // a shell turns -f *.json into arguments
+	return a.Remote(command, func(ctx context.Context, args []string) error {
+		definitions, err := a.readDefinitions(ctx, append(a.paths, args...)) // a shell turns -f *.json into arguments
 		if err != nil {
 			return exit.UsageErrorf("%w", err)
 		}
@@ -33,7 +33,7 @@ func (s *Session) withDefinitions(command *cobra.Command, run func(context.Conte
 
 // readDefinitions returns the connectors in files and folders. Each of the paths must have at least one, so that a
 // mistake cannot make --prune delete everything.
-func (s *Session) readDefinitions(ctx context.Context, paths []string) (all []Definition, err error) {
+func (a *applier) readDefinitions(ctx context.Context, paths []string) (all []Definition, err error) {
 	var files []string
 	for _, path := range paths {
 		found := []string{path}
@@ -50,7 +50,7 @@ func (s *Session) readDefinitions(ctx context.Context, paths []string) (all []De
 
 	origins := map[string]string{}
 	for _, file := range files {
-		content, err := s.ReadFile(ctx, file)
+		content, err := a.ReadFile(ctx, file)
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +59,7 @@ func (s *Session) readDefinitions(ctx context.Context, paths []string) (all []De
 			return nil, fmt.Errorf("reading %s: %w", file, err)
 		}
 		for _, warning := range warnings {
-			s.Notef("warning: %s: %s", file, warning)
+			a.Notef("warning: %s: %s", file, warning)
 		}
 
 		for _, d := range definitions {

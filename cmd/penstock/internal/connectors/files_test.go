@@ -30,7 +30,7 @@ func TestDefinitionsAreReadHoweverTheyWereSaved(t *testing.T) {
 func TestAValueThatYAMLDropsGivesAWarning(t *testing.T) {
 	for _, value := range []string{"#Secret1", "&Secret1"} {
 		var notes strings.Builder
-		s := &Session{Session: &client.Session{Stdin: strings.NewReader("name: a\nconnector.class: c\nconnection.password: " + value + "\n"), Stderr: &notes}}
+		s := &applier{cluster: &cluster{&client.Session{Stdin: strings.NewReader("name: a\nconnector.class: c\nconnection.password: " + value + "\n"), Stderr: &notes}}}
 
 		_, err := s.readDefinitions(t.Context(), []string{client.StdinPath})
 

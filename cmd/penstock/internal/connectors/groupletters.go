@@ -1,10 +1,8 @@
 package connectors
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -13,16 +11,16 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) listGroupLetters(ctx context.Context, group, from string, limit int) error {
-	page, err := s.Worker.GroupLetters(ctx, group, from, limit)
+func (d *deadLetterCommands) listGroupLetters(ctx context.Context, group string, _ []string) error {
+	page, err := d.Worker.GroupLetters(ctx, group, d.from, d.limit)
 	if err != nil {
 		return err
 	}
 
 	if page.Next != "" {
-		defer s.Notef("There are more: go on with --from %s.", page.Next)
+		defer d.Notef("There are more: go on with --from %s.", page.Next)
 	}
-	return s.Print(page, groupLettersTable(page.Items...))
+	return d.Print(page, groupLettersTable(page.Items...))
 }
 
 func groupLettersTable(letters ...api.GroupLetter) *client.Table {
@@ -39,9 +37,9 @@ type shownGroupLetter struct {
 	Record api.Record `json:"record"`
 }
 
-func (s *Session) showGroupLetter(ctx context.Context, group string, ids []string) error {
+func (d *deadLetterCommands) showGroupLetter(ctx context.Context, group string, ids []string) error {
 	id := ids[0]
-	page, err := s.Worker.GroupLetters(ctx, group, id, 1)
+	page, err := d.Worker.GroupLetters(ctx, group, id, 1)
 	if err != nil {
 		return err
 	}
@@ -51,7 +49,7 @@ func (s *Session) showGroupLetter(ctx context.Context, group string, ids []strin
 
 	letter := page.Items[0]
 	search := api.Search{From: strconv.FormatInt(letter.Offset, 10), Partition: &letter.Partition, Limit: 1}
-	found, err := s.Worker.Search(ctx, letter.Topic, search)
+	found, err := d.Worker.Search(ctx, letter.Topic, search)
 	if err != nil {
 		return fmt.Errorf("reading the record of %s: %w", id, err)
 	}
@@ -62,45 +60,28 @@ func (s *Session) showGroupLetter(ctx context.Context, group string, ids []strin
 	record := found.Records[0]
 	t := groupLettersTable(letter)
 	t.Footer = "\n" + describeContent(record.Key, record.Value, record.Headers)
-	return s.Print(shownGroupLetter{letter, record}, t)
+	return d.Print(shownGroupLetter{letter, record}, t)
 }
 
-// letterChange is what dlq replay or dlq discard was asked to do for a share group.
-type letterChange struct {
-	action   api.LetterAction
-	ids      []string // none: all
-	isDryRun bool
-}
-
-func (s *Session) changeGroupLetters(ctx context.Context, group string, change letterChange) (err error) {
-	if len(change.ids) == 0 {
-		if change.ids, err = s.listGroupLetterIDs(ctx, group); err != nil {
-			return err
-		}
-	}
-	if !change.isDryRun && len(change.ids) > 0 {
-		deed := fmt.Sprintf("%s %d dead letter(s) of group %s at %s", change.action, len(change.ids), group, s.Worker.Base)
-		if err := s.Confirm(ctx, deed); err != nil {
+// changeGroupLetters replays or discards some dead letters of a share group, or all if there are no ids.
+func (d *deadLetterCommands) changeGroupLetters(ctx context.Context, group string, action api.LetterAction, ids []string) (err error) {
+	if len(ids) == 0 {
+		if ids, err = d.listGroupLetterIDs(ctx, group); err != nil {
 			return err
 		}
 	}
 
-	all := api.ReplayResult{Items: []api.ReplayOutcome{}}
-	for ids := range slices.Chunk(change.ids, api.MaxDeadLetters) {
-		var part api.ReplayResult
-		if part, err = s.Worker.ChangeGroupLetters(ctx, group, change.action, ids, change.isDryRun); err != nil {
-			break
-		}
-		all.Items = append(all.Items, part.Items...)
-	}
-	return cmp.Or(err, s.printReplay(all))
+	deed := fmt.Sprintf("%s %d dead letter(s) of group %s at %s", action, len(ids), group, d.Worker.Base)
+	return d.changeInParts(ctx, deed, ids, func(ids []string) (api.ReplayResult, error) {
+		return d.Worker.ChangeGroupLetters(ctx, group, action, ids, d.isDryRun)
+	})
 }
 
 // listGroupLetterIDs returns the ids for --all. They are listed before any is replayed, since one may fail again.
-func (s *Session) listGroupLetterIDs(ctx context.Context, group string) (ids []string, err error) {
+func (d *deadLetterCommands) listGroupLetterIDs(ctx context.Context, group string) (ids []string, err error) {
 	var page api.GroupLetters
 	for {
-		page, err = s.Worker.GroupLetters(ctx, group, page.Next, api.MaxDeadLetters)
+		page, err = d.Worker.GroupLetters(ctx, group, page.Next, api.MaxDeadLetters)
 		for _, letter := range page.Items {
 			ids = append(ids, letter.ID)
 		}

@@ -34,11 +34,20 @@ type lakeTable struct {
 	Refusal     string `json:"refusal,omitempty"` // why the table was left out; then only Name is set
 }
 
-func (s *Session) lakeCommand() *cobra.Command {
+// lakeCommands has the commands for Iceberg tables. The Iceberg plugin does their work, since only it has Iceberg's libraries.
+type lakeCommands struct {
+	*cluster
+
+	// These flags say how the plugin is run.
+	plugin    string
+	overrides map[string]string
+}
+
+func (l *lakeCommands) lakeCommand() *cobra.Command {
 	return client.ParentCommand("lake", "Show, maintain and drop the tables of an Iceberg connector",
-		s.onLake("tables", "List the tables that a connector has written, with their files"),
-		s.onLake("upkeep", "Run table maintenance now: compact files, expire snapshots and remove orphan files"),
-		s.dropLakeTableCommand(),
+		l.onLake("tables", "List the tables that a connector has written, with their files"),
+		l.onLake("upkeep", "Run table maintenance now: compact files, expire snapshots and remove orphan files"),
+		l.dropLakeTableCommand(),
 	)
 }
 
@@ -46,51 +55,43 @@ func (s *Session) lakeCommand() *cobra.Command {
 const lakeNeeds = "It runs on this machine with the connector's configuration, so it needs the plugin, " +
 	"and must reach the catalog and the storage."
 
-// lakeFlags say how the Iceberg plugin is run. It does the work of these commands, since only it has Iceberg's libraries.
-type lakeFlags struct {
-	plugin    string
-	overrides map[string]string
-}
-
-func addLakeFlags(command *cobra.Command) *lakeFlags {
-	f := &lakeFlags{}
-	command.Flags().StringVar(&f.plugin, "plugin", "", "the Iceberg plugin (default: the one that is installed with this program)")
-	command.Flags().StringToStringVar(&f.overrides, "set", nil, "KEY=VALUE in place of the connector's, such as a secret")
-	return f
+func (l *lakeCommands) addFlags(command *cobra.Command) {
+	command.Flags().StringVar(&l.plugin, "plugin", "", "the Iceberg plugin (default: the one that is installed with this program)")
+	command.Flags().StringToStringVar(&l.overrides, "set", nil, "KEY=VALUE in place of the connector's, such as a secret")
 }
 
 // lakeConfig returns the configuration with which the plugin is run for a connector.
-func (s *Session) lakeConfig(ctx context.Context, name string, flags *lakeFlags) (map[string]string, error) {
-	connector, err := s.Worker.Connector(ctx, name)
+func (l *lakeCommands) lakeConfig(ctx context.Context, name string) (map[string]string, error) {
+	connector, err := l.Worker.Connector(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 
-	maps.Copy(connector.Config, flags.overrides)
+	maps.Copy(connector.Config, l.overrides)
 	return connector.Config, checkLakeConfig(name, connector.Config)
 }
 
 // onLake returns a command that prints tables.
-func (s *Session) onLake(name, short string) *cobra.Command {
+func (l *lakeCommands) onLake(name, short string) *cobra.Command {
 	command := &cobra.Command{
 		Use:               name + " CONNECTOR [TABLE...]",
 		Short:             short,
 		Long:              short + ".\n\n" + lakeNeeds + " The connector can keep running.",
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: s.completeConnectors(),
+		ValidArgsFunction: l.completeConnectors(),
 	}
-	flags := addLakeFlags(command)
+	l.addFlags(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
-		config, err := s.lakeConfig(ctx, args[0], flags)
+	return l.Remote(command, func(ctx context.Context, args []string) error {
+		config, err := l.lakeConfig(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		tables, err := runLakePlugin(ctx, flags.plugin, config, append([]string{name}, args[1:]...))
+		tables, err := runLakePlugin(ctx, l.plugin, config, append([]string{name}, args[1:]...))
 		if err != nil {
 			return err
 		}
-		tables = s.noteRefusedTables(tables)
+		tables = l.noteRefusedTables(tables)
 
 		t := client.NewTable("TABLE", "ROWS", "DATA FILES", "DELETE FILES", "BYTES", "SNAPSHOTS", "METADATA")
 		for _, table := range tables {
@@ -99,12 +100,12 @@ func (s *Session) onLake(name, short string) *cobra.Command {
 				t.Footer += "\n" + table.Name + ": " + table.Upkeep + "\n"
 			}
 		}
-		return s.Print(tables, t)
+		return l.Print(tables, t)
 	})
 }
 
 // noteRefusedTables prints why the plugin has left out some tables, and returns the others.
-func (s *Session) noteRefusedTables(tables []lakeTable) []lakeTable {
+func (l *lakeCommands) noteRefusedTables(tables []lakeTable) []lakeTable {
 	const maxNamed = 20
 
 	others, refused := []lakeTable{}, 0
@@ -112,17 +113,17 @@ func (s *Session) noteRefusedTables(tables []lakeTable) []lakeTable {
 		if table.Refusal == "" {
 			others = append(others, table)
 		} else if refused++; refused <= maxNamed {
-			s.Notef("Table %s was left out: %s", table.Name, table.Refusal)
+			l.Notef("Table %s was left out: %s", table.Name, table.Refusal)
 		}
 	}
 
 	if refused > maxNamed {
-		s.Notef("%d more tables were left out. Name a table after the connector to see why.", refused-maxNamed)
+		l.Notef("%d more tables were left out. Name a table after the connector to see why.", refused-maxNamed)
 	}
 	return others
 }
 
-func (s *Session) dropLakeTableCommand() *cobra.Command {
+func (l *lakeCommands) dropLakeTableCommand() *cobra.Command {
 	const short = "Drop a table of a stopped connector, with all its files"
 	command := &cobra.Command{
 		Use:   "drop CONNECTOR TABLE",
@@ -134,42 +135,42 @@ func (s *Session) dropLakeTableCommand() *cobra.Command {
 			"  penstock connector resume lake\n" +
 			"  penstock connector snapshot shop inventory.customers",
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: s.completeConnectors(),
+		ValidArgsFunction: l.completeConnectors(),
 	}
-	flags := addLakeFlags(command)
-	s.AddYesFlag(command)
+	l.addFlags(command)
+	l.AddYesFlag(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
-		return s.dropLakeTable(ctx, args[0], args[1], flags)
+	return l.Remote(command, func(ctx context.Context, args []string) error {
+		return l.dropLakeTable(ctx, args[0], args[1])
 	})
 }
 
-func (s *Session) dropLakeTable(ctx context.Context, connector, table string, flags *lakeFlags) error {
-	config, err := s.lakeConfig(ctx, connector, flags)
+func (l *lakeCommands) dropLakeTable(ctx context.Context, connector, table string) error {
+	config, err := l.lakeConfig(ctx, connector)
 	if err != nil {
 		return err
 	}
 
-	if err := s.checkIsStopped(ctx, connector); err != nil {
+	if err := l.checkIsStopped(ctx, connector); err != nil {
 		return err
 	}
-	if err := s.Confirm(ctx, "drop table "+table+" of connector "+connector+" with all its rows and files"); err != nil {
+	if err := l.Confirm(ctx, "drop table "+table+" of connector "+connector+" with all its rows and files"); err != nil {
 		return err
 	}
-	if err := s.checkIsStopped(ctx, connector); err != nil { // the answer may have taken long
+	if err := l.checkIsStopped(ctx, connector); err != nil { // the answer may have taken long
 		return err
 	}
 
-	if _, err := runLakePlugin(ctx, flags.plugin, config, []string{"drop", table}); err != nil {
+	if _, err := runLakePlugin(ctx, l.plugin, config, []string{"drop", table}); err != nil {
 		return err
 	}
-	s.Notef("Table %s was dropped. %s", table, fillAgain)
+	l.Notef("Table %s was dropped. %s", table, fillAgain)
 	return nil
 }
 
 // checkIsStopped returns an error unless a connector is stopped and its tasks have ended. Paused tasks may still commit.
-func (s *Session) checkIsStopped(ctx context.Context, connector string) error {
-	status, err := s.Worker.Status(ctx, connector)
+func (l *lakeCommands) checkIsStopped(ctx context.Context, connector string) error {
+	status, err := l.Worker.Status(ctx, connector)
 	if err != nil {
 		return err
 	}

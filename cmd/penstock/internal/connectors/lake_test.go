@@ -9,7 +9,7 @@ import (
 
 func TestLakeSaysWhichTablesWereLeftOut(t *testing.T) {
 	var notes strings.Builder
-	s := &Session{Session: &client.Session{Stderr: &notes}}
+	s := &lakeCommands{cluster: &cluster{&client.Session{Stderr: &notes}}}
 
 	tables := s.noteRefusedTables([]lakeTable{{Name: "shop.fruit"}, {Name: "shop.backup", Refusal: "it was moved"}})
 

@@ -15,8 +15,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) logsCommand() *cobra.Command {
-	command := s.commandForConnectors("logs CONNECTOR", "Print a connector's log, from all its workers", cobra.ExactArgs(1))
+func (cc *connectorCommands) logsCommand() *cobra.Command {
+	command := cc.commandForConnectors("logs CONNECTOR", "Print a connector's log, from all its workers", cobra.ExactArgs(1))
 	command.Example = "  penstock connector logs shop --level warn --since 1h\n  penstock connector logs shop -f"
 
 	var query api.LogQuery
@@ -27,7 +27,7 @@ func (s *Session) logsCommand() *cobra.Command {
 	since := flags.String("since", "", "only lines after "+client.TimeForms)
 	follows := flags.BoolP("follow", "f", false, "print new lines until you press Ctrl-C")
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
+	return cc.Remote(command, func(ctx context.Context, args []string) error {
 		query.Connector = args[0]
 		if flags.Changed("task") {
 			query.Task = task
@@ -39,13 +39,13 @@ func (s *Session) logsCommand() *cobra.Command {
 		if query.Limit < 1 || query.Limit > api.MaxLogLimit {
 			return exit.UsageErrorf("--limit must be from 1 to %d, not %d", api.MaxLogLimit, query.Limit)
 		}
-		if err := s.requirePenstock(ctx, "connector logs"); err != nil {
+		if err := cc.requirePenstock(ctx, "connector logs"); err != nil {
 			return err
 		}
 
-		printer := logPrinter{Session: s, query: query}
+		printer := logPrinter{cluster: cc.cluster, query: query}
 		if *follows {
-			return s.watch(ctx, func() error { return printer.printNewLines(ctx) })
+			return cc.watch(ctx, func() error { return printer.printNewLines(ctx) })
 		}
 		return printer.printNewLines(ctx)
 	})
@@ -53,7 +53,7 @@ func (s *Session) logsCommand() *cobra.Command {
 
 // logPrinter prints each line of a log once.
 type logPrinter struct {
-	*Session
+	*cluster
 	query    api.LogQuery
 	warnings []string // of the last answer
 }

@@ -17,16 +17,25 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) offsetsCommand() *cobra.Command {
+// offsetsEditor has the commands for offsets, and what the user wants to do to those of a connector.
+type offsetsEditor struct {
+	*cluster
+
+	connector string
+	request   *api.OffsetsRequest // nil: delete all offsets
+	isDryRun  bool
+}
+
+func (e *offsetsEditor) offsetsCommand() *cobra.Command {
 	return client.ParentCommand("offsets", "Show and change where a connector resumes",
-		s.Remote(s.commandForConnectors("get CONNECTOR", "Print the committed offsets", cobra.ExactArgs(1)), s.getOffsets),
-		s.setOffsetsCommand(),
-		s.resetOffsetsCommand(),
+		e.Remote(e.commandForConnectors("get CONNECTOR", "Print the committed offsets", cobra.ExactArgs(1)), e.getOffsets),
+		e.setOffsetsCommand(),
+		e.resetOffsetsCommand(),
 	)
 }
 
-func (s *Session) getOffsets(ctx context.Context, args []string) error {
-	info, err := s.Worker.Offsets(ctx, args[0])
+func (e *offsetsEditor) getOffsets(ctx context.Context, args []string) error {
+	info, err := e.Worker.Offsets(ctx, args[0])
 	if err != nil {
 		return err
 	}
@@ -35,32 +44,23 @@ func (s *Session) getOffsets(ctx context.Context, args []string) error {
 	for _, o := range info.Offsets {
 		t.Add(canonicalJSON(o.Partition), canonicalJSON(o.Offset))
 	}
-	return s.Print(info, t)
+	return e.Print(info, t)
 }
 
-// offsetsEdit is what a user wants to do to the offsets of a connector.
-type offsetsEdit struct {
-	connector string
-	request   *api.OffsetsRequest // nil: delete all offsets
-	isDryRun  bool
-}
-
-func (e *offsetsEdit) send(ctx context.Context, worker *api.Client, options api.OffsetsOptions) (api.OffsetsResult, error) {
+func (e *offsetsEditor) send(ctx context.Context, options api.OffsetsOptions) (api.OffsetsResult, error) {
 	if e.request == nil {
-		return worker.ResetOffsets(ctx, e.connector, options)
+		return e.Worker.ResetOffsets(ctx, e.connector, options)
 	}
-	return worker.AlterOffsets(ctx, e.connector, *e.request, options)
+	return e.Worker.AlterOffsets(ctx, e.connector, *e.request, options)
 }
 
-func (s *Session) addEditFlags(command *cobra.Command) *offsetsEdit {
-	edit := &offsetsEdit{}
-	command.Flags().BoolVar(&edit.isDryRun, "dry-run", false, "only show what would change")
-	s.AddYesFlag(command)
-	return edit
+func (e *offsetsEditor) addEditFlags(command *cobra.Command) {
+	command.Flags().BoolVar(&e.isDryRun, "dry-run", false, "only show what would change")
+	e.AddYesFlag(command)
 }
 
-func (s *Session) setOffsetsCommand() *cobra.Command {
-	command := s.commandForConnectors("set CONNECTOR", "Change offsets; the connector is stopped meanwhile", cobra.ExactArgs(1))
+func (e *offsetsEditor) setOffsetsCommand() *cobra.Command {
+	command := e.commandForConnectors("set CONNECTOR", "Change offsets; the connector is stopped meanwhile", cobra.ExactArgs(1))
 	command.Example = "  penstock connector offsets set lake --to 2026-11-29T10:00 --dry-run\n" +
 		"  penstock connector offsets set shop -f offsets.json"
 	to := command.Flags().String("to", "", "earliest, latest, "+client.TimeForms)
@@ -69,24 +69,24 @@ func (s *Session) setOffsetsCommand() *cobra.Command {
 	command.MarkFlagsOneRequired("to", "file")
 	command.MarkFlagsMutuallyExclusive("topic", "file")
 	command.MarkFlagsMutuallyExclusive("to", "file")
-	edit := s.addEditFlags(command)
+	e.addEditFlags(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) (err error) {
-		edit.connector, edit.request = args[0], &api.OffsetsRequest{Topic: *topic}
+	return e.Remote(command, func(ctx context.Context, args []string) (err error) {
+		e.connector, e.request = args[0], &api.OffsetsRequest{Topic: *topic}
 		if *file != "" {
-			edit.request.Offsets, err = s.readOffsets(ctx, *file)
-		} else if edit.request.To, err = client.ParseDestination(*to); err == nil {
-			err = s.requirePenstock(ctx, "--to")
+			e.request.Offsets, err = e.readOffsets(ctx, *file)
+		} else if e.request.To, err = client.ParseDestination(*to); err == nil {
+			err = e.requirePenstock(ctx, "--to")
 		}
 		if err != nil {
 			return err
 		}
-		return s.editOffsets(ctx, edit)
+		return e.editOffsets(ctx)
 	})
 }
 
-func (s *Session) readOffsets(ctx context.Context, path string) ([]api.OffsetInfo, error) {
-	content, err := s.ReadFile(ctx, path)
+func (e *offsetsEditor) readOffsets(ctx context.Context, path string) ([]api.OffsetInfo, error) {
+	content, err := e.ReadFile(ctx, path)
 	if err == nil {
 		err = textfile.CheckUTF8(content)
 	}
@@ -107,66 +107,66 @@ func (s *Session) readOffsets(ctx context.Context, path string) ([]api.OffsetInf
 	return info.Offsets, nil
 }
 
-func (s *Session) resetOffsetsCommand() *cobra.Command {
-	command := s.commandForConnectors("reset CONNECTOR",
+func (e *offsetsEditor) resetOffsetsCommand() *cobra.Command {
+	command := e.commandForConnectors("reset CONNECTOR",
 		"Delete all offsets, so that the connector starts like a new one", cobra.ExactArgs(1))
-	edit := s.addEditFlags(command)
+	e.addEditFlags(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
-		edit.connector = args[0]
-		return s.editOffsets(ctx, edit)
+	return e.Remote(command, func(ctx context.Context, args []string) error {
+		e.connector = args[0]
+		return e.editOffsets(ctx)
 	})
 }
 
-func (s *Session) editOffsets(ctx context.Context, edit *offsetsEdit) error {
-	server, err := s.Worker.Server(ctx)
+func (e *offsetsEditor) editOffsets(ctx context.Context) error {
+	server, err := e.Worker.Server(ctx)
 	if err != nil {
 		return err
 	}
-	preview, change := s.previewOnWorker, s.changeOnWorker
+	preview, change := e.previewOnWorker, e.changeOnWorker
 	if server.Penstock == "" {
-		preview, change = s.previewInClient, s.changeInClient
+		preview, change = e.previewInClient, e.changeInClient
 	}
 
-	showsPreview := edit.isDryRun || !s.IsConfirmed
+	showsPreview := e.isDryRun || !e.IsConfirmed
 	if showsPreview {
-		result, err := preview(ctx, edit)
+		result, err := preview(ctx)
 		if err != nil {
 			return err
 		}
-		s.NoteWarnings(result.Warnings)
-		if edit.isDryRun {
-			return s.printOffsetChanges(result)
+		e.NoteWarnings(result.Warnings)
+		if e.isDryRun {
+			return e.printOffsetChanges(result)
 		}
 
-		s.Notef("%s", offsetChangesTable(result))
-		if err := s.Confirm(ctx, "change the offsets of "+edit.connector+" at "+s.Worker.Base); err != nil {
+		e.Notef("%s", offsetChangesTable(result))
+		if err := e.Confirm(ctx, "change the offsets of "+e.connector+" at "+e.Worker.Base); err != nil {
 			return err
 		}
 	}
 
-	result, err := change(ctx, edit)
+	result, err := change(ctx)
 	if err != nil {
 		return err
 	}
 	if !showsPreview {
-		s.NoteWarnings(result.Warnings)
+		e.NoteWarnings(result.Warnings)
 	}
-	return s.printOffsetChanges(result)
+	return e.printOffsetChanges(result)
 }
 
-func (s *Session) previewOnWorker(ctx context.Context, edit *offsetsEdit) (api.OffsetsResult, error) {
-	return edit.send(ctx, s.Worker, api.OffsetsOptions{DryRun: true, Stop: true})
+func (e *offsetsEditor) previewOnWorker(ctx context.Context) (api.OffsetsResult, error) {
+	return e.send(ctx, api.OffsetsOptions{DryRun: true, Stop: true})
 }
 
-func (s *Session) changeOnWorker(ctx context.Context, edit *offsetsEdit) (api.OffsetsResult, error) {
-	return edit.send(ctx, s.Worker, api.OffsetsOptions{Stop: true})
+func (e *offsetsEditor) changeOnWorker(ctx context.Context) (api.OffsetsResult, error) {
+	return e.send(ctx, api.OffsetsOptions{Stop: true})
 }
 
 // previewInClient is the dry run for Kafka Connect, which has none.
-func (s *Session) previewInClient(ctx context.Context, edit *offsetsEdit) (api.OffsetsResult, error) {
+func (e *offsetsEditor) previewInClient(ctx context.Context) (api.OffsetsResult, error) {
 	result := api.OffsetsResult{Message: "Nothing was changed. Kafka Connect checks new offsets only when they are set."}
-	current, err := s.Worker.Offsets(ctx, edit.connector)
+	current, err := e.Worker.Offsets(ctx, e.connector)
 	if err != nil {
 		return result, err
 	}
@@ -177,8 +177,8 @@ func (s *Session) previewInClient(ctx context.Context, edit *offsetsEdit) (api.O
 		old[canonicalJSON(o.Partition)] = o.Offset
 		wanted = append(wanted, api.OffsetInfo{Partition: o.Partition})
 	}
-	if edit.request != nil {
-		wanted = edit.request.Offsets
+	if e.request != nil {
+		wanted = e.request.Offsets
 	}
 
 	for _, o := range wanted {
@@ -203,9 +203,9 @@ func describeEffect(before, after string) string {
 
 // changeInClient changes offsets in Kafka Connect, where the connector has to be stopped for that. Afterwards the
 // connector gets its former state, also if the change fails or the user interrupts it.
-func (s *Session) changeInClient(ctx context.Context, edit *offsetsEdit) (result api.OffsetsResult, err error) {
-	name := edit.connector
-	status, err := s.readStatus(ctx, name)
+func (e *offsetsEditor) changeInClient(ctx context.Context) (result api.OffsetsResult, err error) {
+	name := e.connector
+	status, err := e.readStatus(ctx, name)
 	if err != nil {
 		return result, err
 	}
@@ -217,31 +217,31 @@ func (s *Session) changeInClient(ctx context.Context, edit *offsetsEdit) (result
 				"%s is %s, which does not tell whether it should run afterwards: stop it first", name, state)
 		}
 		defer func() {
-			if failure := s.Worker.Do(context.WithoutCancel(ctx), http.MethodPut, name, "/"+verb); failure != nil {
+			if failure := e.Worker.Do(context.WithoutCancel(ctx), http.MethodPut, name, "/"+verb); failure != nil {
 				err = errors.Join(err, fmt.Errorf("%s may still be stopped, so %s it yourself: %w", name, verb, failure))
 			}
 		}()
 
-		if err := s.Worker.Do(ctx, http.MethodPut, name, "/stop"); err != nil {
+		if err := e.Worker.Do(ctx, http.MethodPut, name, "/stop"); err != nil {
 			return result, fmt.Errorf("stopping %s: %w", name, err)
 		}
 	}
-	if err := s.await(ctx, []string{name}, goal{state: api.Stopped}, s.Timeout); err != nil {
+	if err := e.await(ctx, []string{name}, goal{state: api.Stopped}, e.Timeout); err != nil {
 		return result, err
 	}
 
-	preview, err := s.previewInClient(ctx, edit) // only now, since tasks commit when they stop
+	preview, err := e.previewInClient(ctx) // only now, since tasks commit when they stop
 	if err != nil {
 		return result, err
 	}
-	result, err = edit.send(ctx, s.Worker, api.OffsetsOptions{})
+	result, err = e.send(ctx, api.OffsetsOptions{})
 	result.Changes = preview.Changes
 	return result, err
 }
 
-func (s *Session) printOffsetChanges(result api.OffsetsResult) error {
-	defer s.Notef("%s", result.Message)
-	return s.Print(result, offsetChangesTable(result))
+func (e *offsetsEditor) printOffsetChanges(result api.OffsetsResult) error {
+	defer e.Notef("%s", result.Message)
+	return e.Print(result, offsetChangesTable(result))
 }
 
 func offsetChangesTable(result api.OffsetsResult) *client.Table {

@@ -83,8 +83,8 @@ func (p pruning) candidates(names []string) ([]string, error) {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !pattern.MatchString(name) }), nil
 }
 
-func (s *Session) makePlan(ctx context.Context, definitions []Definition, prune pruning) (p plan, err error) {
-	existing, err := s.namesOrAll(ctx, nil)
+func (a *applier) makePlan(ctx context.Context, definitions []Definition, prune pruning) (p plan, err error) {
+	existing, err := a.namesOrAll(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -96,14 +96,14 @@ func (s *Session) makePlan(ctx context.Context, definitions []Definition, prune 
 	for _, wanted := range definitions {
 		var current api.ConnectorInfo
 		if slices.Contains(existing, wanted.Name) {
-			if current, err = s.Worker.Connector(ctx, wanted.Name); err != nil {
+			if current, err = a.Worker.Connector(ctx, wanted.Name); err != nil {
 				return nil, err
 			}
 		}
 		if err := checkMasks(wanted, current.Config); err != nil {
 			return nil, err
 		}
-		p = append(p, newStep(current.Config, wanted, s.FindSecrets(ctx, wanted, Definition{Config: current.Config})))
+		p = append(p, newStep(current.Config, wanted, a.checker.FindSecrets(ctx, wanted, Definition{Config: current.Config})))
 	}
 
 	described := p.names()
@@ -197,10 +197,10 @@ func (p plan) toSend() plan {
 }
 
 // noteUncompared tells the user of the secrets that a plan can't compare.
-func (s *Session) noteUncompared(p plan) {
+func (a *applier) noteUncompared(p plan) {
 	for _, st := range p {
 		if len(st.Uncompared) > 0 {
-			s.Notef("%s: not compared, since the worker shows no secrets: %s. Apply sends them, and the connector restarts "+
+			a.Notef("%s: not compared, since the worker shows no secrets: %s. Apply sends them, and the connector restarts "+
 				"only if one differs", client.OneLine(st.Name), client.OneLine(strings.Join(st.Uncompared, ", ")))
 		}
 	}
@@ -232,14 +232,14 @@ func (p plan) String() string {
 	return text.String()
 }
 
-func (s *Session) printPlan(p plan) error {
-	if s.Format == client.TableFormat {
-		return s.PrintText(p.String())
+func (a *applier) printPlan(p plan) error {
+	if a.Format == client.TableFormat {
+		return a.PrintText(p.String())
 	}
 
 	t := client.NewTable("NAME")
 	for _, st := range p {
 		t.Add(st.Name)
 	}
-	return s.Print(p, t)
+	return a.Print(p, t)
 }

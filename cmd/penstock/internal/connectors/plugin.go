@@ -11,21 +11,24 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) pluginCommand() *cobra.Command {
+// pluginCommands has the commands that show, install and begin plugins.
+type pluginCommands struct{ *client.Session }
+
+func (pc *pluginCommands) pluginCommand() *cobra.Command {
 	return client.ParentCommand("plugin", "Show the installed connectors, transforms and converters, and install or begin plugins",
-		s.listPluginsCommand(),
-		s.describePluginCommand(),
-		s.installPluginCommand(),
-		s.newPluginCommand(),
+		pc.listPluginsCommand(),
+		pc.describePluginCommand(),
+		pc.installPluginCommand(),
+		pc.newPluginCommand(),
 	)
 }
 
-func (s *Session) listPluginsCommand() *cobra.Command {
+func (pc *pluginCommands) listPluginsCommand() *cobra.Command {
 	command := &cobra.Command{Use: "list", Short: "List the connector classes of a worker", Args: cobra.NoArgs}
 	listsAll := command.Flags().Bool("all", false, "also list transforms, predicates and converters")
 
-	return s.Remote(command, func(ctx context.Context, _ []string) error {
-		plugins, err := s.Worker.Plugins(ctx)
+	return pc.Remote(command, func(ctx context.Context, _ []string) error {
+		plugins, err := pc.Worker.Plugins(ctx)
 		if err != nil {
 			return err
 		}
@@ -40,24 +43,24 @@ func (s *Session) listPluginsCommand() *cobra.Command {
 				t.Footer += "\n" + p.Class + ": " + p.Error + "\n"
 			}
 		}
-		return s.Print(plugins, t)
+		return pc.Print(plugins, t)
 	})
 }
 
 // IsConnectorClass reports whether a plugin is a source or a sink.
 func IsConnectorClass(p api.PluginInfo) bool { return p.Type == "source" || p.Type == "sink" }
 
-func (s *Session) describePluginCommand() *cobra.Command {
+func (pc *pluginCommands) describePluginCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:               "describe CLASS [KEY]",
 		Short:             "List the settings of a class, or explain one of them",
 		Example:           "  penstock plugin describe mysql\n  penstock plugin describe mysql snapshot.mode",
 		Args:              cobra.RangeArgs(1, 2),
-		ValidArgsFunction: s.CompleteRemote(s.listClassNames),
+		ValidArgsFunction: pc.CompleteRemote(pc.listClassNames),
 	}
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
-		keys, err := s.Worker.PluginConfig(ctx, args[0])
+	return pc.Remote(command, func(ctx context.Context, args []string) error {
+		keys, err := pc.Worker.PluginConfig(ctx, args[0])
 		if err != nil {
 			return err
 		}
@@ -66,7 +69,7 @@ func (s *Session) describePluginCommand() *cobra.Command {
 			for _, key := range keys {
 				t.Add(key.Name, key.Type, describeDefault(key), client.Summary(key.Documentation))
 			}
-			return s.Print(keys, t)
+			return pc.Print(keys, t)
 		}
 
 		for _, key := range keys {
@@ -74,7 +77,7 @@ func (s *Session) describePluginCommand() *cobra.Command {
 				t := client.NewTable("KEY", "TYPE", "DEFAULT")
 				t.Add(key.Name, key.Type, describeDefault(key))
 				t.Footer = "\n" + key.Documentation + "\n"
-				return s.Print(key, t)
+				return pc.Print(key, t)
 			}
 		}
 		return exit.Errorf(exit.NotFound, "class %s has no setting %s: leave the setting out to see all", args[0], args[1])
@@ -91,8 +94,8 @@ func describeDefault(key api.ConfigKey) string {
 	return *key.DefaultValue
 }
 
-func (s *Session) listClassNames(ctx context.Context) (names []string, err error) {
-	plugins, err := s.Worker.Plugins(ctx)
+func (pc *pluginCommands) listClassNames(ctx context.Context) (names []string, err error) {
+	plugins, err := pc.Worker.Plugins(ctx)
 	for _, p := range plugins {
 		names = append(names, p.Class)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/installation"
 )
 
-func (s *Session) installPluginCommand() *cobra.Command {
+func (pc *pluginCommands) installPluginCommand() *cobra.Command {
 	var names []string
 	for _, plugin := range installation.Plugins {
 		names = append(names, plugin.Name)
@@ -29,7 +29,7 @@ func (s *Session) installPluginCommand() *cobra.Command {
 	}
 	sdk := command.Flags().String("sdk", "", "`folder` of Penstock's source code (default: "+sdkDefault+")")
 
-	return s.Local(command, func(ctx context.Context, args []string) error {
+	return pc.Local(command, func(ctx context.Context, args []string) error {
 		for _, name := range args {
 			if !slices.Contains(names, name) {
 				return exit.UsageErrorf("there is no bundled plugin %q: choose from %s", name, strings.Join(names, ", "))
@@ -43,13 +43,13 @@ func (s *Session) installPluginCommand() *cobra.Command {
 		var installed []client.Outcome
 		for _, name := range args {
 			file := installation.PathOf(name)
-			s.Notef("Building %s. The first time this takes some minutes.", name)
-			if err := installation.Install(ctx, name, file, source, s.Stderr); err != nil {
+			pc.Notef("Building %s. The first time this takes some minutes.", name)
+			if err := installation.Install(ctx, name, file, source, pc.Stderr); err != nil {
 				return fmt.Errorf("installing %s: %w", file, err)
 			}
 			installed = append(installed, client.Outcome{Name: file, Result: "installed"})
 		}
-		return s.PrintOutcomes(installed...)
+		return pc.PrintOutcomes(installed...)
 	})
 }
 

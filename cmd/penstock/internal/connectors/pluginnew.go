@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/scaffold"
 )
 
-func (s *Session) newPluginCommand() *cobra.Command {
+func (pc *pluginCommands) newPluginCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "new NAME",
 		Short:   "Write a Go module with a working connector and its test into the folder NAME",
@@ -25,7 +25,7 @@ func (s *Session) newPluginCommand() *cobra.Command {
 	types := cobra.FixedCompletions([]string{"source", "sink"}, cobra.ShellCompDirectiveNoFileComp)
 	_ = command.RegisterFlagCompletionFunc("type", types)
 
-	return s.Local(command, func(_ context.Context, args []string) error {
+	return pc.Local(command, func(_ context.Context, args []string) error {
 		source, err := findSource(*sdk)
 		if err != nil {
 			return err
@@ -43,13 +43,13 @@ func (s *Session) newPluginCommand() *cobra.Command {
 			return err
 		}
 
-		if err := s.PrintOutcomes(client.Outcome{Name: plugin.Name, Result: "created"}); err != nil {
+		if err := pc.PrintOutcomes(client.Outcome{Name: plugin.Name, Result: "created"}); err != nil {
 			return err
 		}
 		if plugin.SDK == "" {
-			s.Notef("Next: cd %s && go mod tidy && go test\nThe guide is docs/connectors/writing-connectors.md in Penstock's repository", plugin.Name)
+			pc.Notef("Next: cd %s && go mod tidy && go test\nThe guide is docs/connectors/writing-connectors.md in Penstock's repository", plugin.Name)
 		} else {
-			s.Notef("Next: cd %s && go test\nThe guide is %s/docs/connectors/writing-connectors.md", plugin.Name, plugin.SDK)
+			pc.Notef("Next: cd %s && go test\nThe guide is %s/docs/connectors/writing-connectors.md", plugin.Name, plugin.SDK)
 		}
 		return nil
 	})

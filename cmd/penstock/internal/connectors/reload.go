@@ -13,8 +13,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) reloadCommand() *cobra.Command {
-	command := s.commandForConnectors("reload CONNECTOR [TOPIC...]",
+func (cc *connectorCommands) reloadCommand() *cobra.Command {
+	command := cc.commandForConnectors("reload CONNECTOR [TOPIC...]",
 		"Rebuild the indices of a sink while the old ones serve, and then replace those", cobra.MinimumNArgs(1))
 	command.Example = "  penstock connector reload search\n" +
 		"  penstock connector reload search shop.shop.orders --from-snapshot shop --wait 1h"
@@ -32,10 +32,10 @@ func (s *Session) reloadCommand() *cobra.Command {
 	command.MarkFlagsMutuallyExclusive("status", "cancel", "from-snapshot")
 	command.MarkFlagsMutuallyExclusive("status", "cancel", "force")
 	command.MarkFlagsMutuallyExclusive("status", "cancel", "skip-bad-records")
-	s.AddYesFlag(command)
+	cc.AddYesFlag(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) (err error) {
-		if err := s.requirePenstock(ctx, "connector reload"); err != nil {
+	return cc.Remote(command, func(ctx context.Context, args []string) (err error) {
+		if err := cc.requirePenstock(ctx, "connector reload"); err != nil {
 			return err
 		}
 
@@ -43,17 +43,17 @@ func (s *Session) reloadCommand() *cobra.Command {
 		name := args[0]
 		switch request.Topics = args[1:]; {
 		case *showsStatus:
-			info, err = s.Worker.Reload(ctx, name)
+			info, err = cc.Worker.Reload(ctx, name)
 		case *cancels:
-			if info, err = s.Worker.CancelReload(ctx, name); err == nil {
-				s.Notef("The hidden indices *-reload-%s stay. Delete those that have no alias.", info.ID)
+			if info, err = cc.Worker.CancelReload(ctx, name); err == nil {
+				cc.Notef("The hidden indices *-reload-%s stay. Delete those that have no alias.", info.ID)
 			}
 		default:
-			info, err = s.startReload(ctx, name, request)
+			info, err = cc.startReload(ctx, name, request)
 		}
 
 		if err == nil && *limit > 0 && !*cancels {
-			info, err = s.awaitReload(ctx, name, *limit)
+			info, err = cc.awaitReload(ctx, name, *limit)
 		}
 		if err != nil {
 			return err
@@ -61,27 +61,27 @@ func (s *Session) reloadCommand() *cobra.Command {
 
 		t := client.NewTable("RELOAD", "STATE", "BACKLOG", "PROBLEM")
 		t.Add(info.ID, string(info.State), strconv.FormatInt(info.Backlog, 10), info.Problem)
-		return s.Print(info, t)
+		return cc.Print(info, t)
 	})
 }
 
-func (s *Session) startReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
-	if err := s.Confirm(ctx, "rebuild the indices of "+name+" at "+s.Worker.Base+", and then delete the old ones"); err != nil {
+func (cc *connectorCommands) startReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
+	if err := cc.Confirm(ctx, "rebuild the indices of "+name+" at "+cc.Worker.Base+", and then delete the old ones"); err != nil {
 		return api.ReloadInfo{}, err
 	}
 
-	info, err := s.Worker.StartReload(ctx, name, request)
+	info, err := cc.Worker.StartReload(ctx, name, request)
 	if err == nil {
-		s.NoteWarnings(info.Warnings)
-		s.Notef("Connector %s writes the new indices. To see how far it is: penstock connector reload %s --status", info.Loader, name)
+		cc.NoteWarnings(info.Warnings)
+		cc.Notef("Connector %s writes the new indices. To see how far it is: penstock connector reload %s --status", info.Loader, name)
 	}
 	return info, err
 }
 
 // awaitReload waits until a reload is done. The reload does not depend on that.
-func (s *Session) awaitReload(ctx context.Context, name string, limit time.Duration) (api.ReloadInfo, error) {
+func (c *cluster) awaitReload(ctx context.Context, name string, limit time.Duration) (api.ReloadInfo, error) {
 	for deadline := time.Now().Add(limit); ; {
-		info, err := s.Worker.Reload(ctx, name)
+		info, err := c.Worker.Reload(ctx, name)
 		switch {
 		case err != nil || info.State == api.ReloadDone:
 			return info, err

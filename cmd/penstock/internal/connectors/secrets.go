@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
@@ -26,11 +27,23 @@ type Secrets struct {
 	texts []string // the longest first, since one may contain another
 }
 
+// Checker validates configurations, and finds the secrets in them so that they are not printed.
+type Checker struct {
+	*client.Session
+
+	passwordKeys map[string][]string // by connector class, as far as the worker was asked
+}
+
+// NewChecker returns a checker that asks the worker of a session.
+func NewChecker(s *client.Session) *Checker {
+	return &Checker{Session: s, passwordKeys: map[string][]string{}}
+}
+
 // FindSecrets returns the secrets in some versions of a connector. A key that is secret in one of them is secret in all.
-func (s *Session) FindSecrets(ctx context.Context, versions ...Definition) Secrets {
+func (ch *Checker) FindSecrets(ctx context.Context, versions ...Definition) Secrets {
 	found := Secrets{keys: map[string]bool{}}
 	for _, d := range versions {
-		passwordKeys, isKnown := s.passwordKeysOf(ctx, d.Config[classKey])
+		passwordKeys, isKnown := ch.passwordKeysOf(ctx, d.Config[classKey])
 		hiddenByName := new(connectapi.ConfigDef).Redact(d.Config)
 
 		for key, value := range d.Config {
@@ -52,12 +65,12 @@ func (s *Session) FindSecrets(ctx context.Context, versions ...Definition) Secre
 }
 
 // passwordKeysOf returns the keys of type PASSWORD that a class has. isKnown is false if the worker does not tell.
-func (s *Session) passwordKeysOf(ctx context.Context, class string) (names []string, isKnown bool) {
-	if names, isKnown = s.passwordKeys[class]; isKnown || class == "" {
+func (ch *Checker) passwordKeysOf(ctx context.Context, class string) (names []string, isKnown bool) {
+	if names, isKnown = ch.passwordKeys[class]; isKnown || class == "" {
 		return names, isKnown
 	}
 
-	keys, err := s.Worker.PluginConfig(ctx, class)
+	keys, err := ch.Worker.PluginConfig(ctx, class)
 	if err != nil {
 		return nil, false
 	}
@@ -66,7 +79,7 @@ func (s *Session) passwordKeysOf(ctx context.Context, class string) (names []str
 			names = append(names, key.Name)
 		}
 	}
-	s.passwordKeys[class] = names
+	ch.passwordKeys[class] = names
 	return names, true
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestADifferenceShowsThatSecretsChangeButNotHow(t *testing.T) {
-	s := &Session{Session: client.NewSession(), passwordKeys: map[string][]string{"old": {"pin"}, "new": nil}}
+	s := &Checker{Session: client.NewSession(), passwordKeys: map[string][]string{"old": {"pin"}, "new": nil}}
 	config := func(class, secret string) api.Config {
 		return api.Config{
 			"connector.class":                      class,
@@ -36,7 +36,7 @@ func TestADifferenceShowsThatSecretsChangeButNotHow(t *testing.T) {
 
 func TestSecretsThatTheWorkerHidesAreNotComparedButSent(t *testing.T) {
 	const salted = "column.mask.hash.MD5.with.salt."
-	s := &Session{Session: client.NewSession(), passwordKeys: map[string][]string{"c": {"pin"}}}
+	s := &Checker{Session: client.NewSession(), passwordKeys: map[string][]string{"c": {"pin"}}}
 	current := api.Config{classKey: "c", "pin": "[hidden]", "url": "[hidden]${env:A}", salted + "[hidden]": "t.a"}
 	wanted := Definition{Config: api.Config{classKey: "c", "pin": "hunter", "url": "http://u:hunter@${env:A}", salted + "hunter": "t.a"}}
 	stepFor := func() step { return newStep(current, wanted, s.FindSecrets(t.Context(), wanted)) }

@@ -12,13 +12,13 @@ import (
 
 // awaitSignal waits until the status of a task tells what has become of a signal. It returns an error if the signal
 // has failed, or if there is no answer within the limit. With a limit of 0 it does nothing.
-func (s *Session) awaitSignal(ctx context.Context, connector, id string, limit time.Duration) error {
+func (c *cluster) awaitSignal(ctx context.Context, connector, id string, limit time.Duration) error {
 	if limit == 0 {
 		return nil
 	}
 
 	for deadline := time.Now().Add(limit); wait.Sleep(ctx, client.AwaitInterval); {
-		status, err := s.readStatus(ctx, connector)
+		status, err := c.readStatus(ctx, connector)
 		if err != nil {
 			return err
 		}

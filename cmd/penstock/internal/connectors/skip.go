@@ -28,8 +28,8 @@ type failedRecord struct {
 	Value *string `json:"value,omitempty"`
 }
 
-func (s *Session) skipCommand() *cobra.Command {
-	command := s.commandForConnectors("skip CONNECTOR",
+func (cc *connectorCommands) skipCommand() *cobra.Command {
+	command := cc.commandForConnectors("skip CONNECTOR",
 		"Have a sink continue without the record at which it has failed", cobra.ExactArgs(1))
 	command.Long = `Shows the records at which tasks of a sink have failed, asks, and adds them to
 ` + policy.SkipRecordsKey + ` in its configuration. That restarts all its tasks.
@@ -37,44 +37,44 @@ They leave out these records and no others.`
 	isDryRun := command.Flags().Bool("dry-run", false, "only show the records")
 	limit := addWaitFlag(command)
 	command.MarkFlagsMutuallyExclusive("dry-run", "wait")
-	s.AddYesFlag(command)
-	s.AddBrokerFlags(command)
+	cc.AddYesFlag(command)
+	cc.AddBrokerFlags(command)
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
+	return cc.Remote(command, func(ctx context.Context, args []string) error {
 		name := args[0]
-		records, err := s.findFailedRecords(ctx, name)
+		records, err := cc.findFailedRecords(ctx, name)
 		if err != nil {
 			return err
 		}
-		if err := s.addContents(ctx, records); err != nil {
-			s.Notef("The content is not shown: %v", err)
+		if err := cc.addContents(ctx, records); err != nil {
+			cc.Notef("The content is not shown: %v", err)
 		}
 		if *isDryRun {
-			return s.Print(records, failedRecordsTable(records))
+			return cc.Print(records, failedRecordsTable(records))
 		}
 
-		s.Notef("%s", failedRecordsTable(records))
-		if err := s.Confirm(ctx, fmt.Sprintf("skip %d record(s) of %s at %s", len(records), name, s.Worker.Base)); err != nil {
+		cc.Notef("%s", failedRecordsTable(records))
+		if err := cc.Confirm(ctx, fmt.Sprintf("skip %d record(s) of %s at %s", len(records), name, cc.Worker.Base)); err != nil {
 			return err
 		}
-		if err := s.skipRecords(ctx, name, records); err != nil {
+		if err := cc.skipRecords(ctx, name, records); err != nil {
 			return err
 		}
 
-		s.Notef("%s now has them in %s. The setting must stay until the sink has passed them.", name, policy.SkipRecordsKey)
-		if err := s.PrintOutcomes(client.Outcome{Name: name, Result: fmt.Sprintf("restarts without %d record(s)", len(records))}); err != nil {
+		cc.Notef("%s now has them in %s. The setting must stay until the sink has passed them.", name, policy.SkipRecordsKey)
+		if err := cc.PrintOutcomes(client.Outcome{Name: name, Result: fmt.Sprintf("restarts without %d record(s)", len(records))}); err != nil {
 			return err
 		}
-		return s.await(ctx, args, healthyAgain, *limit)
+		return cc.await(ctx, args, healthyAgain, *limit)
 	})
 }
 
 // findFailedRecords returns the records at which tasks of a connector have failed, and an error if there are none.
-func (s *Session) findFailedRecords(ctx context.Context, name string) ([]failedRecord, error) {
-	if err := s.requirePenstock(ctx, "connector skip"); err != nil {
+func (cc *connectorCommands) findFailedRecords(ctx context.Context, name string) ([]failedRecord, error) {
+	if err := cc.requirePenstock(ctx, "connector skip"); err != nil {
 		return nil, err
 	}
-	status, err := s.readStatus(ctx, name)
+	status, err := cc.readStatus(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -105,17 +105,17 @@ func (s *Session) findFailedRecords(ctx context.Context, name string) ([]failedR
 }
 
 // addContents reads records from the brokers. The status does not have them, since not all who see it may read the topic.
-func (s *Session) addContents(ctx context.Context, records []failedRecord) error {
-	if err := s.ConnectToBrokers(ctx); err != nil {
+func (cc *connectorCommands) addContents(ctx context.Context, records []failedRecord) error {
+	if err := cc.ConnectToBrokers(ctx); err != nil {
 		return err
 	}
-	defer s.Brokers.Close()
+	defer cc.Brokers.Close()
 
 	var errs []error
 	for i := range records {
-		record, err := s.readRecord(ctx, records[i].ID)
+		record, err := cc.readRecord(ctx, records[i].ID)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("reading %s at %s: %w", records[i].ID, s.Target.Brokers, err))
+			errs = append(errs, fmt.Errorf("reading %s at %s: %w", records[i].ID, cc.Target.Brokers, err))
 			continue
 		}
 		records[i].Key, records[i].Value = new(policy.Excerpt(record.Key)), new(policy.Excerpt(record.Value))
@@ -123,19 +123,19 @@ func (s *Session) addContents(ctx context.Context, records []failedRecord) error
 	return errors.Join(errs...)
 }
 
-func (s *Session) readRecord(ctx context.Context, text string) (*kgo.Record, error) {
+func (cc *connectorCommands) readRecord(ctx context.Context, text string) (*kgo.Record, error) {
 	id, err := policy.ParseRecordID(text)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.Brokers.Topic(ctx, id.Topic); err != nil {
+	if _, err := cc.Brokers.Topic(ctx, id.Topic); err != nil {
 		return nil, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, cc.Timeout)
 	defer cancel()
 	connect := func(opts ...kgo.Opt) (*kgo.Client, error) {
-		return s.Brokers.Clients.Raw("cli", append(s.Brokers.Login.Options(), opts...)...)
+		return cc.Brokers.Clients.Raw("cli", append(cc.Brokers.Login.Options(), opts...)...)
 	}
 	record, err := kafka.ReadRecord(ctx, connect, id.Origin())
 	if err == nil && policy.IDOf(record) != id {
@@ -157,8 +157,8 @@ func failedRecordsTable(records []failedRecord) *client.Table {
 }
 
 // skipRecords adds records to those that a sink leaves out. The change of its configuration restarts all its tasks.
-func (s *Session) skipRecords(ctx context.Context, name string, records []failedRecord) error {
-	info, err := s.Worker.Connector(ctx, name)
+func (cc *connectorCommands) skipRecords(ctx context.Context, name string, records []failedRecord) error {
+	info, err := cc.Worker.Connector(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -169,6 +169,6 @@ func (s *Session) skipRecords(ctx context.Context, name string, records []failed
 			listed = append(listed, record.ID)
 		}
 	}
-	_, err = s.Worker.PatchConfig(ctx, name, api.Patch{policy.SkipRecordsKey: new(strings.Join(listed, ","))})
+	_, err = cc.Worker.PatchConfig(ctx, name, api.Patch{policy.SkipRecordsKey: new(strings.Join(listed, ","))})
 	return err
 }

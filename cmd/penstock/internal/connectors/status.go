@@ -19,22 +19,22 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Session) statusCommand() *cobra.Command {
-	command := s.commandForConnectors("status [CONNECTOR...]",
+func (cc *connectorCommands) statusCommand() *cobra.Command {
+	command := cc.commandForConnectors("status [CONNECTOR...]",
 		"Show the states of connectors and tasks; exit with 1 if one is unhealthy, 3 if one is missing", cobra.ArbitraryArgs)
 	watches := command.Flags().BoolP("watch", "w", false, "print every change until you press Ctrl-C")
 	isStrict := command.Flags().Bool("strict", false, "also exit with 1 for a warning of a task, as when it has skipped records or keeps failing")
 
-	return s.Remote(command, func(ctx context.Context, args []string) error {
+	return cc.Remote(command, func(ctx context.Context, args []string) error {
 		if *watches {
-			return s.watchStatuses(ctx, args)
+			return cc.watchStatuses(ctx, args)
 		}
 
-		statuses, missing, err := readEach(ctx, s, args, s.readStatus)
+		statuses, missing, err := readEach(ctx, cc.cluster, args, cc.readStatus)
 		if err != nil {
 			return err
 		}
-		if err := s.Print(oneOrList(args, statuses), statusTable(statuses)); err != nil {
+		if err := cc.Print(oneOrList(args, statuses), statusTable(statuses)); err != nil {
 			return err
 		}
 
@@ -51,27 +51,27 @@ func (s *Session) statusCommand() *cobra.Command {
 	})
 }
 
-func (s *Session) watchStatuses(ctx context.Context, args []string) error {
+func (cc *connectorCommands) watchStatuses(ctx context.Context, args []string) error {
 	var printed []api.StateInfo
-	return s.watch(ctx, func() error {
-		statuses, missing, err := readEach(ctx, s, args, s.readStatus)
+	return cc.watch(ctx, func() error {
+		statuses, missing, err := readEach(ctx, cc.cluster, args, cc.readStatus)
 		if err != nil || reflect.DeepEqual(statuses, printed) {
 			return err
 		}
 		printed = statuses
 
-		s.Notef("\n%s", time.Now().Format(time.TimeOnly))
+		cc.Notef("\n%s", time.Now().Format(time.TimeOnly))
 		if len(missing) > 0 {
-			s.Notef("%v", missingError(missing))
+			cc.Notef("%v", missingError(missing))
 		}
-		s.BeginDocument()
-		return s.Print(oneOrList(args, statuses), statusTable(statuses))
+		cc.BeginDocument()
+		return cc.Print(oneOrList(args, statuses), statusTable(statuses))
 	})
 }
 
 // watch calls poll again and again until the user interrupts it. Once the worker has answered, watch also waits for it
 // while it restarts.
-func (s *Session) watch(ctx context.Context, poll func() error) error {
+func (c *cluster) watch(ctx context.Context, poll func() error) error {
 	if err := poll(); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (s *Session) watch(ctx context.Context, poll func() error) error {
 				return err
 			}
 			if !wasAway {
-				s.Notef("the worker at %s does not respond; waiting for it", s.Worker.Base)
+				c.Notef("the worker at %s does not respond; waiting for it", c.Worker.Base)
 			}
 		}
 		wasAway = err != nil
@@ -93,18 +93,18 @@ func (s *Session) watch(ctx context.Context, poll func() error) error {
 }
 
 // readStatuses returns the states of the named connectors, or of all. It fails if one is missing.
-func (s *Session) readStatuses(ctx context.Context, names []string) ([]api.StateInfo, error) {
-	statuses, missing, err := readEach(ctx, s, names, s.readStatus)
+func (c *cluster) readStatuses(ctx context.Context, names []string) ([]api.StateInfo, error) {
+	statuses, missing, err := readEach(ctx, c, names, c.readStatus)
 	return statuses, cmp.Or(err, missingError(missing))
 }
 
-func (s *Session) readStatus(ctx context.Context, name string) (api.StateInfo, error) {
-	status, err := s.Worker.Status(ctx, name)
+func (c *cluster) readStatus(ctx context.Context, name string) (api.StateInfo, error) {
+	status, err := c.Worker.Status(ctx, name)
 	if exit.CodeOf(err) != exit.NotFound {
 		return status, err
 	}
 
-	_, err = s.Worker.Connector(ctx, name) // a new connector has no state yet
+	_, err = c.Worker.Connector(ctx, name) // a new connector has no state yet
 	return unassignedStatus(name), err
 }
 
@@ -253,14 +253,14 @@ func addWaitFlag(command *cobra.Command) *time.Duration {
 
 // await waits until connectors have reached a goal. With a limit of 0 it does nothing. A failure does not end the wait:
 // it may be that of an old task, and Penstock restarts tasks.
-func (s *Session) await(ctx context.Context, names []string, g goal, limit time.Duration) error {
+func (c *cluster) await(ctx context.Context, names []string, g goal, limit time.Duration) error {
 	if limit == 0 {
 		return nil
 	}
 
 	deadline, lastProblem := time.Now().Add(limit), time.Now()
 	for {
-		statuses, err := s.readStatuses(ctx, names)
+		statuses, err := c.readStatuses(ctx, names)
 		if err == nil {
 			err = g.check(statuses)
 		}

@@ -51,7 +51,7 @@ func GatherHarmless(connector string, findings []Finding) (gathered []Finding) {
 }
 
 // PrintFindings prints findings, and returns an error if one of them is a failure.
-func (s *Session) PrintFindings(findings []Finding) error {
+func (ch *Checker) PrintFindings(findings []Finding) error {
 	t := client.NewTable("SUBJECT", "RESULT", "MESSAGE")
 	var failed []string
 	for _, f := range findings {
@@ -61,19 +61,19 @@ func (s *Session) PrintFindings(findings []Finding) error {
 		}
 	}
 
-	if err := s.Print(findings, t); err != nil || len(failed) == 0 {
+	if err := ch.Print(findings, t); err != nil || len(failed) == 0 {
 		return err
 	}
 	return exit.Errorf(exit.Finding, "checks have failed for: %s", strings.Join(failed, ", "))
 }
 
-func (s *Session) validateCommand() *cobra.Command {
+func (a *applier) validateCommand() *cobra.Command {
 	command := &cobra.Command{Use: "validate -f PATH", Short: "Have a worker check connectors; exit with 1 if one is invalid"}
 
-	return s.withDefinitions(command, func(ctx context.Context, definitions []Definition) error {
+	return a.withDefinitions(command, func(ctx context.Context, definitions []Definition) error {
 		var all []Finding
 		for _, d := range definitions {
-			findings, err := s.Validate(ctx, d)
+			findings, err := a.checker.Validate(ctx, d)
 			if err != nil {
 				return err
 			}
@@ -82,13 +82,13 @@ func (s *Session) validateCommand() *cobra.Command {
 			}
 			all = append(all, findings...)
 		}
-		return s.PrintFindings(all)
+		return a.checker.PrintFindings(all)
 	})
 }
 
 // Validate returns the errors and warnings that the worker has for a connector.
-func (s *Session) Validate(ctx context.Context, d Definition) (findings []Finding, err error) {
-	secrets := s.FindSecrets(ctx, d)
+func (ch *Checker) Validate(ctx context.Context, d Definition) (findings []Finding, err error) {
+	secrets := ch.FindSecrets(ctx, d)
 	add := func(severity Severity, key string, messages ...string) {
 		for _, message := range messages {
 			if !strings.Contains(message, key) {
@@ -98,7 +98,7 @@ func (s *Session) Validate(ctx context.Context, d Definition) (findings []Findin
 		}
 	}
 
-	result, err := s.Worker.Validate(ctx, d.Config)
+	result, err := ch.Worker.Validate(ctx, d.Config)
 	if isInvalidConfig(err) {
 		add(SeverityFail, "", err.Error())
 	} else if err != nil {

@@ -1,0 +1,81 @@
+package connectors
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+)
+
+// cluster is a session with a worker group. It reads connectors and waits for them, which the commands of all groups need.
+type cluster struct{ *client.Session }
+
+// commandForConnectors returns a command whose arguments begin with the names of connectors.
+func (c *cluster) commandForConnectors(use, short string, args cobra.PositionalArgs) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Args: args, ValidArgsFunction: c.completeConnectors()}
+}
+
+// completeConnectors offers the names of connectors.
+func (c *cluster) completeConnectors() cobra.CompletionFunc {
+	return c.CompleteRemote(func(ctx context.Context) ([]string, error) { return c.Worker.Connectors(ctx) })
+}
+
+// requirePenstock returns an error if the worker is one of Kafka Connect. feature is what the user has asked for.
+func (c *cluster) requirePenstock(ctx context.Context, feature string) error {
+	server, err := c.Worker.Server(ctx)
+	if err == nil && server.Penstock == "" {
+		return exit.Errorf(exit.Refused, "%s needs Penstock, but %s is Kafka Connect %s", feature, c.Worker.Base, server.Version)
+	}
+	return err
+}
+
+// namesOrAll returns the names, or those of all connectors if there are none.
+func (c *cluster) namesOrAll(ctx context.Context, names []string) ([]string, error) {
+	if len(names) > 0 {
+		return names, nil
+	}
+	names, err := c.Worker.Connectors(ctx)
+	slices.Sort(names)
+	return names, err
+}
+
+// readEach calls read for the named connectors, or for all. It goes on after those that do not exist, and returns their
+// names. If none of the named ones exists, that is an error.
+func readEach[T any](
+	ctx context.Context, c *cluster, named []string, read func(context.Context, string) (T, error),
+) (results []T, missing []string, err error) {
+	names, err := c.namesOrAll(ctx, named)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	results = []T{}
+	for _, name := range names {
+		result, err := read(ctx, name)
+		switch {
+		case err == nil:
+			results = append(results, result)
+		case exit.CodeOf(err) != exit.NotFound:
+			return nil, nil, err
+		case len(named) > 0: // otherwise it has just been deleted
+			missing = append(missing, name)
+		}
+	}
+
+	if len(results) == 0 {
+		err = missingError(missing)
+	}
+	return results, missing, err
+}
+
+// missingError returns the error for connectors that do not exist, or nil if there are no names.
+func missingError(names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	return exit.Errorf(exit.NotFound, "not found: %s; see penstock connector list", strings.Join(names, ", "))
+}
