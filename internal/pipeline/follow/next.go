@@ -11,39 +11,39 @@ type Kind uint8
 
 // The kinds of actions.
 const (
-	// Jump says that the records before this one are lost, and with them any load. It is the only action for its record, which the
-	// consumer then passes again.
+	// Jump says that the records before this one are lost. The marks of a load may be among them, so any load is given up. Jump
+	// is the only action for its record, and the consumer then calls Next with that record again.
 	Jump Kind = iota + 1
 
 	NoteGap    // changes are missing, so the table needs a load
-	AskForLoad // no change is missing, but older rows have other values now
+	AskForLoad // no change is missing, but the source has given older rows other values, which only a load brings
 	NoteScope  // the rows in the record's scope need a load, if the table has the record's former epoch
 
 	Describe // follow the record's definition
-	Apply    // apply those of its changes that are after the present position
+	Apply    // apply the record's changes that come after the table's position; the earlier ones are repeats
 	Truncate
-	Drop // it also ends a load that is copying
+	Drop // the source has dropped or renamed the table. A load that is copying ranges ends too
 
 	BeginLoad
 	AddBlock   // add the loaded rows in the record
 	NoteRanges // writers have stored the ranges in the mark
 	NoteResume // a restarted source goes on with the load
-	Rewind     // the round has ended: read its records again, up to this one
+	Rewind     // the round has ended: read the round's records again, up to this one, for the replay
 	BeginRound
 	EndLoad
 	AbandonLoad // the source no longer has the load
 
-	BeginComparison // a consumer that can't be compared makes NeedLoad instead
+	BeginComparison // a consumer whose table can't be compared calls NeedLoad instead
 	EndComparison
 )
 
 // Action is one thing that a consumer does for a record.
 type Action struct {
 	Kind     Kind
-	Cause    string               // for users, if the table needs a load afterwards
-	Position tablestream.Position // of the table afterwards
+	Cause    string               // why the table needs a load afterwards, if it does; users see the text
+	Position tablestream.Position // the table's position after the action
 
-	LastChange *tablestream.Change // of Apply: the last one in the record; nil if the record is damaged
+	LastChange *tablestream.Change // only for Apply: the last change in the record, or nil if the record is damaged
 }
 
 // CauseOfJump is the Cause of a [Jump].
@@ -100,7 +100,8 @@ func (s State) isOwnMark(r *tablestream.Record) bool {
 	return hasRanges && r.Ranges != nil && r.Generation == s.Generation && slices.Contains(r.Targets, s.Target)
 }
 
-// awaitsLoadIn reports whether a record says that a load in ranges is due for the consumer.
+// awaitsLoadIn reports whether a record says that the source has a load in ranges for the consumer, queued or under way. The
+// barrier of such a record does not count, since the table lacks rows until that load has ended.
 func (s State) awaitsLoadIn(r *tablestream.Record) bool {
 	return tablestream.NamesTarget(r.LoadsFor, s.Target)
 }
@@ -136,7 +137,8 @@ func (m *move) add(kind Kind, after State, cause string) {
 // takeLoadRecord takes a record of any load. All targets read the same stream, so a consumer also meets the loads of other targets,
 // and the rest of a load that it has given up.
 func (m *move) takeLoadRecord(offset int64, r *tablestream.Record) {
-	// A load in blocks has taken the place of any other in the source, whichever targets it names.
+	// A source has only one load in blocks for a table, and that load replaces any other, whichever targets it names. So a
+	// consumer that has a load or needs one takes the new load, or it would wait for rows that never come.
 	replacesOwn := r.Kind == tablestream.LoadBegin && (m.Phase != Streaming || m.IsDropped)
 
 	switch {
@@ -148,7 +150,9 @@ func (m *move) takeLoadRecord(offset int64, r *tablestream.Record) {
 		}
 	case m.IsComparing && r.Ranges != nil && r.Ranges.Step == tablestream.StepCompared:
 		m.add(EndComparison, m.EndLoad(), "")
-	case m.IsComparing && r.Ranges != nil: // the worker is about to read the table, which must have the source's columns
+	case m.IsComparing && r.Ranges != nil:
+		// This mark is a barrier of the comparison, after which the worker reads the table. The table must have the source's
+		// columns by then, or its rows could not be compared.
 		m.add(Describe, m.State, "")
 	case r.Kind == tablestream.Block && m.Phase >= InBlocks:
 		m.add(AddBlock, m.State, "")
@@ -189,7 +193,9 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 			m.takeDescription(r)
 		}
 	case tablestream.Changes:
-		if damage != nil { // the consumer meets the same error
+		// The positions in a damaged record are unknown, so the record can't be skipped as a repeat. The consumer meets the
+		// same error when it applies the record, and handles the error there.
+		if damage != nil {
 			m.add(Apply, m.State, "")
 		} else if order > 0 {
 			m.add(Apply, after.undrop(), "")
@@ -203,12 +209,17 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 		if after.IsDropped = true; after.Phase == Copying {
 			after = after.AbandonLoad()
 		}
-		if order > 0 || order == 0 && (r.Barrier != 0 || !m.IsDropped) { // a restarted source's load has undone the first
+
+		// A drop at the table's own position is usually a repeat. But a restarted source may have begun a load at that position
+		// before it repeats the drop, and the load has cleared IsDropped. If the repeat were skipped, the table would count as
+		// existing for good. A drop that carries a barrier is always taken.
+		if order > 0 || order == 0 && (r.Barrier != 0 || !m.IsDropped) {
 			m.add(Drop, after, "the table was dropped or renamed during its load")
 		}
 	case tablestream.Invalid:
 		switch {
-		case r.Scope != nil && (r.IsRewrite || !m.MindsGaps): // the epoch tells whether it is a repeat
+		case r.Scope != nil && (r.IsRewrite || !m.MindsGaps):
+			// The consumer tells a repeat by the record's epochs, and not by its position, so the order does not matter here.
 			m.add(NoteScope, m.State, r.Reason)
 		case order > 0 && r.IsRewrite:
 			m.add(AskForLoad, after.NeedLoad(), r.Reason)

@@ -8,28 +8,29 @@ type Phase uint8
 // The phases. From Copying on, the table has a load. From Replaying on, the table that is loaded takes the records of the stream.
 const (
 	Streaming    Phase = iota // the table has all rows, and takes the changes
-	AwaitingLoad              // it lacks rows or changes
+	AwaitingLoad              // the table lacks rows or changes, and has no load yet
 	Copying                   // writers store the ranges of a load, while the changes wait in the stream
-	Replaying                 // it takes the changes that have waited
+	Replaying                 // the loaded table takes the changes that have waited
 	InBlocks                  // the rows of its load come in the stream, among the changes
-	AwaitingSwap              // its load is complete and takes the changes, but the consumer can't show it to readers yet
+	AwaitingSwap              // the loaded table is complete and takes the changes, but the consumer can't show it to readers yet
 )
 
 // State is how far a consumer has followed a table stream.
 type State struct {
 	Target    string // the name by which loads are addressed to the consumer
-	MindsGaps bool   // it needs each change, and not only the rows that result
+	MindsGaps bool   // the consumer needs each change, as a history does, and not only the rows that result
 
 	Offset    int64                // of the next record
 	Position  tablestream.Position // in the source, of the last change
-	Barrier   int64                // the last one that it has passed
+	Barrier   int64                // the last barrier that the consumer has passed
 	IsDropped bool
 
 	Phase      Phase
 	Generation int64 // of the last load
 	Round      Round // zero unless the phase is Copying or Replaying
 
-	// IsComparing is only set in the phase Streaming. The table may still have wrong rows, which come again with its Generation.
+	// IsComparing is only set in the phase Streaming. The table may still have wrong rows. The source sends their corrections
+	// as changes that carry the comparison's Generation.
 	IsComparing bool
 }
 
@@ -76,8 +77,8 @@ func (s State) EndLoad() State {
 	return s
 }
 
-// NeedLoad notes that the table lacks rows or changes. A load that is copying goes on, since its replay will meet the same
-// record.
+// NeedLoad notes that the table lacks rows or changes. A load that is copying goes on. Its replay meets the same record again,
+// and calls NeedLoad then.
 func (s State) NeedLoad() State {
 	if s.Phase == Copying {
 		return s

@@ -327,11 +327,15 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 		return
 	}
 	if isStalled := s.workers.settings.wastesSnapshot(l, now); isStalled || l.isSpoiled() {
-		l.avoidsSharing = l.avoidsSharing || isStalled && l.problem.Kind != "" // else it has only waited for its turn
+		// A stalled load only avoids shared snapshots from now on if it has had a problem. Otherwise it has just waited for a
+		// copier.
+		l.avoidsSharing = l.avoidsSharing || isStalled && l.problem.Kind != ""
 		s.Loads.beginAgain(l, now)
 		return
 	}
-	if l.shared != nil && l.shared.isFailed { // a single reader tries again, and shows what it waits for
+
+	// The snapshot could not be taken. A single reader reads the table instead, and its errors show in the status.
+	if l.shared != nil && l.shared.isFailed {
 		l.releaseSnapshot()
 		l.shared, l.avoidsSharing = nil, true
 		l.useSingleRange()
@@ -342,7 +346,10 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
 		l.id, l.Round, l.ChangeBytes, l.RoundMillis = newID(), l.Round+1, 0, now.UnixMilli()
 		l.hasProgressed = false
-		s.Loads.refresh(l.table) // a range must not replace a row by one that is older than the replayed changes
+
+		// The table is described again, so that readers prove that they see all changes up to this mark (I6). Otherwise a later
+		// range could replace a row by one that is older than the replayed changes.
+		s.Loads.refresh(l.table)
 		s.journal.noteProgress(l)
 		s.mu.wake()
 	}
@@ -366,7 +373,10 @@ func (s *Scheduler) takeReturned(now time.Time, stream Stream) error {
 	for s.leases.hasReturned() {
 		r := s.leases.nextReturned()
 		l, isRevoked := r.leases[0].load, false
-		isWhole := len(r.leases) == len(r.Reports) // else a lease has expired, and a commit has rows that another copier has too
+
+		// If a lease has expired, the commit has rows of a range that another copier may have too. None of its ranges is
+		// published then.
+		isWhole := len(r.leases) == len(r.Reports)
 		for _, le := range r.leases {
 			isRevoked, isWhole = isRevoked || le.isRevoked, isWhole && le.load == l && le.open != nil
 			s.leases.release(le, r.Failure == nil || r.HasWritten)

@@ -15,8 +15,8 @@ import (
 
 // Filter is a scope for the columns of one definition. It is safe for concurrent use.
 type Filter struct {
-	Shards []string // sorted values of the first column; none: any
-	Column int      // the index of the column that needs one of the Values, or -1
+	Shards []string // the sorted values that the first column may have; empty if it may have any
+	Column int      // the index of the column whose value must be one of the Values, or -1
 	Type   *table.Type
 	tablestream.Values
 }
@@ -46,13 +46,15 @@ func NewFilter(s *tablestream.Scope, d *tablestream.Definition) (*Filter, error)
 	return f, nil
 }
 
-// usualTimes are those that all fields and targets hold as they are, and that stand for no other value.
+// usualTimes are the times that every field and every target stores unchanged, and that none uses in the place of an unusual
+// time. They begin on the second day of 1970, since the first may stand for a zero date.
 var usualTimes = tablestream.ValuesIn(tablestream.Span{
 	time.Date(1970, 1, 2, 0, 0, 0, 0, time.UTC).UnixMicro(),
 	time.Date(2262, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro() - 1,
 })
 
-// Fit returns a scope with at least the rows of another, on whose rows all sides agree.
+// Fit widens a scope so that the source, the engine and each target agree on its rows. The bounds become whole seconds or days,
+// and a scope that has any unusual time gets all of them.
 func Fit(s tablestream.Scope, d *tablestream.Definition) (*tablestream.Scope, error) {
 	f, err := NewFilter(&s, d)
 	if err != nil || f.Column < 0 || !f.Type.Kind.HasDate() {
@@ -103,7 +105,9 @@ func (f *Filter) HasText(column int, text []byte) bool {
 	case text == nil:
 		return f.HasNull
 	case !f.Type.Kind.HasDate():
-		n, _ := strconv.ParseInt(string(text), 10, 64) // a number beyond a limit becomes that limit
+		// ParseInt returns the nearest int64 for a larger number. That is right here, since a span without a bound reaches to
+		// that limit.
+		n, _ := strconv.ParseInt(string(text), 10, 64)
 		return f.HasNumber(n)
 	}
 

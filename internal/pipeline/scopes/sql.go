@@ -13,10 +13,12 @@ import (
 )
 
 // Condition returns SQL that selects exactly the rows in which an expression has one of the filter's Values. Only PostgreSQL's
-// dialect differs from the others. Their sessions must have the time zone UTC.
+// dialect differs from the others. The session must have the time zone UTC, since most times are written without a zone.
 func (f *Filter) Condition(dialect, expression string) string {
 	compare := func(operator string, n int64) string {
-		if dialect == tablestream.PostgreSQL { // or a user could have an operator on the search path called
+		// The operator is qualified. Otherwise a user of the database could put an operator of their own on the search path,
+		// and have it run with the pipeline's privileges.
+		if dialect == tablestream.PostgreSQL {
 			operator = "OPERATOR(pg_catalog." + operator + ")"
 		}
 		return expression + " " + operator + " " + f.literal(dialect, n)

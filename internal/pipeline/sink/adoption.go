@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
-// hasColumn reports whether the table has a column, in any case.
+// hasColumn reports whether a surveyed table has a column. It ignores the case of the name.
 func hasColumn(s contract.Survey, column string) bool {
 	return slices.ContainsFunc(s.Columns, func(name string) bool { return strings.EqualFold(name, column) })
 }
@@ -28,8 +28,8 @@ func hasPastRows(s contract.Survey) bool {
 	return s.HasRows && (hasRoles(contract.RoleOp, contract.RoleID) || hasRoles(contract.RoleDeleted, contract.RoleGeneration))
 }
 
-// adopt makes a table ours that exists. Past rows exist nowhere else (I6), so a table that has some is continued if new rows fit
-// beside them, and archived otherwise.
+// adopt takes over a table that exists in the target. The past rows of a table exist nowhere else (I6), so they must not be
+// replaced. A table that has some is continued if new rows fit beside them, and is archived otherwise.
 func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
 	former := t.table.state
 	t.table.begin(topic, d.Name)
@@ -37,7 +37,10 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 	if !former.KeepsPastRows() {
 		return t.table.adoptCurrentRows(ctx, &former, d)
 	}
-	if former.TakesRanges() { // its writers may have stored rows with higher numbers than the state has
+
+	// The former owner's writers may have stored rows with higher numbers than its state has. ForgetRanges moves LastID past
+	// those numbers, or new rows would get them again.
+	if former.TakesRanges() {
 		former.ForgetRanges("")
 	}
 
@@ -115,7 +118,8 @@ func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) (ha
 			"would erase them. Rename the table", t.name)}
 	}
 
-	if t.catalog.isCopy() { // it also replaces the columns
+	// A copy replaces the columns of a table too, so no table counts as prepared for it.
+	if t.catalog.isCopy() {
 		return found.HasRows, nil
 	}
 
@@ -130,11 +134,13 @@ const misfitPause = 10 * time.Minute
 
 // unlessMisfit returns the error of a step, unless a prepared table has refused a row or a definition.
 //
-// The user can alter the table, or correct the source. The table pauses, and tries the step again, which serves the first remedy.
-// Only a load gets past the step after the second. So the table is loaded again, unless its last load is recent, or it would
-// miss changes that it keeps as past rows.
+// The user has two remedies: to alter the table, or to correct the source. After the first, the same step succeeds, so the
+// table pauses and retries the step. After the second, the refused change is still in the topic, and only a load gets past it.
+// So the table asks for a load, unless its last load is recent, or a load would skip changes that the table keeps as past rows.
 func (t *storedTable) unlessMisfit(err error) error {
-	if errclass.Is(err, errclass.NeedsLoad) && t.stopsForLoad() { // a table can look damaged while its user alters it
+	// A table of the way back can look damaged while its user alters it. So it pauses and retries, instead of giving its rows
+	// up.
+	if errclass.Is(err, errclass.NeedsLoad) && t.stopsForLoad() {
 		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: needsResyncError{err.Error()}})
 	}
 	if !t.state.IsPrepared || !errclass.Is(err, errclass.Rejected) {
@@ -159,7 +165,8 @@ func (t *storedTable) unlessMisfit(err error) error {
 	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)})
 }
 
-// noteLoad notes when a load has begun that shows the source as it is now. One from before the task was opened may not.
+// noteLoad notes when a load has begun, for unlessMisfit. A load from before the task was opened does not count unless the
+// table has asked for it, since it may lack the user's correction of the source.
 func (ld *loader) noteLoad(r *tablestream.Record) {
 	topic := ld.table.topic
 	if r.Generation != topic.generation && (topic.awaitsLoad || r.Time().After(ld.openedAt)) {

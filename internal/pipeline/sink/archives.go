@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// maxDroppedArchives is how many archives in a row a user may have dropped before the later ones are no longer found.
-// Targets can't list their tables.
+// maxDroppedArchives is how many archives in a row a user may have dropped before the later ones are no longer found. Not all
+// targets can list their tables, so archives are found by trying their numbers.
 const maxDroppedArchives = 8
 
 // findOurs returns the table that the connector has written for a topic, or nil.
@@ -36,11 +36,14 @@ func (c *catalog) findWithArchives(
 	if t != nil {
 		found = append(found, t)
 	}
-	if c.shared != nil { // a part is never archived
+
+	// One server's part of a merged table is never archived.
+	if c.shared != nil {
 		return found, nil
 	}
 	if t == nil {
-		if t, err = c.inspect(ctx, c.designer.TableNames(source)[0]); err != nil || t.exists { // the name is another table's
+		// If a table that is not ours has the name, the archives under that name are not ours either.
+		if t, err = c.inspect(ctx, c.designer.TableNames(source)[0]); err != nil || t.exists {
 			return nil, err
 		}
 	}

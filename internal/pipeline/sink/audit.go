@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// fidelity returns that of the target, or "".
+// fidelity returns how exactly this release stores values in the target, or "" if the target is no Auditor.
 func (c *catalog) fidelity() string {
 	if auditor := c.target.Auditor; auditor != nil {
 		return auditor.Fidelity()
@@ -18,8 +18,9 @@ func (c *catalog) fidelity() string {
 	return ""
 }
 
-// audit makes a table wait for a load if it has values that would be stored better from a record on. The audit waits for the end of
-// a load, whose rows may be as wrong as the older ones.
+// audit asks the target whether the table has values that an earlier release has stored less exactly than they would be stored
+// now. If so, the table waits for a load. A table that is being loaded is audited when that load has ended, since the load's
+// rows may be as wrong as the older ones.
 func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
 	auditor := t.target.Auditor
 	if auditor == nil {
@@ -48,7 +49,9 @@ func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
 		return nil
 	}
 
-	if finding.IsUncertain || t.table.state.Mode == contract.History { // a load would add all rows to a history again, and correct none
+	// These tables only get advice. An uncertain finding is not worth a load, and a load would add all rows to a history again
+	// without correcting any.
+	if finding.IsUncertain || t.table.state.Mode == contract.History {
 		t.adviseRepair(finding)
 		return nil
 	}
@@ -59,7 +62,10 @@ func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
 		Subject: connectapi.Subject{Topic: t.table.state.Topic, Table: t.table.name.String()},
 		Message: fmt.Sprintf("table %s is resynced after an upgrade, since %s", t.table.name, finding.Text),
 	})
-	if t.table.state.Mode == contract.Mirror { // the load reports the values again that are still replaced. Past rows would stay wrong
+
+	// The load of a mirror replaces all rows, and reports any value that is still inexact, so the stored warning can go. Other
+	// modes keep the warning, since their past rows stay wrong.
+	if t.table.state.Mode == contract.Mirror {
 		t.task.Status.Resolve(connectapi.Resolution{Code: finding.Code, Subject: connectapi.Subject{Table: t.table.name.String()}})
 	}
 	return nil

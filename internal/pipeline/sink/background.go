@@ -29,7 +29,7 @@ type background struct {
 	status *reporter
 	task   *table.Task // nil in a session
 
-	busy  map[*topic]bool // those whose step goes on in the background
+	busy  map[*topic]bool // the topics whose step goes on in the background
 	slots chan struct{}   // has an element for each call that runs and may go on in the background
 }
 
@@ -45,15 +45,15 @@ var errLeft = errors.New("the task has given the table up")
 
 // coroutine is some work on a table.
 type coroutine struct {
-	ctx    context.Context // it outlasts the call of the task in which the work has begun
+	ctx    context.Context // outlasts the task's call, such as Write, in which the work has begun
 	cancel context.CancelFunc
 	resume func() (struct{}, bool)
 	stop   func()
 	yield  func(struct{}) bool
 
-	callEnded <-chan struct{} // closed when the call for which it is suspended has returned; nil while it runs
+	callEnded <-chan struct{} // closed when the target's call for which the work is suspended has returned; nil while the work runs
 	err       error
-	offset    int64 // from which the topic is read again afterwards
+	offset    int64 // the offset from which the topic is read again when the work has ended
 
 	// The status only mentions a call once it has taken longStep. Ordinary writes of a load are suspended all the time.
 	longAt time.Time
@@ -107,7 +107,10 @@ func (b *background) advance(ctx context.Context, t *topic) bool {
 // resumeFinished goes on with the tables whose calls have returned.
 func (d *dispatcher) resumeFinished(ctx context.Context) error {
 	busy, width := slices.SortedFunc(maps.Keys(d.background.busy), compareTopics), d.calls.width()
-	if slices.ContainsFunc(busy, d.transactions.isMember) { // it may begin the target's transaction, or roll that back
+
+	// A member may begin the target's transaction, or roll it back. That would affect the other tables of a wave, so they go
+	// one by one.
+	if slices.ContainsFunc(busy, d.transactions.isMember) {
 		width = 1
 	}
 
@@ -119,7 +122,10 @@ func (d *dispatcher) resumeFinished(ctx context.Context) error {
 		}
 
 		d.task.Resume(t.partition)
-		if err := d.settle(t, c.err); err != nil && !errclass.Is(err, errclass.Away) { // after that, the record comes again anyway
+
+		// An error of the connection need not be returned. The topic has been resumed, so the record comes again and is tried
+		// again.
+		if err := d.settle(t, c.err); err != nil && !errclass.Is(err, errclass.Away) {
 			return err
 		}
 		if t.replica != nil && t.replica.writer.isDirty {
@@ -163,8 +169,8 @@ func (b *background) ifSlow(topic *topic, patience time.Duration, call stepFunc)
 	return b.suspending(topic, b.slots, patience, call)
 }
 
-// ifLocked is like ifSlow for a small write, which is only slow if it waits for a lock. It takes its turn among the usual calls, so
-// long steps never hold it up, and its time counts from then.
+// ifLocked is like ifSlow for a small write, which is only slow if it waits for a lock. The write takes one of the slots for
+// usual calls, since long steps could occupy all slots of the background. Its patience counts from when it has the slot.
 func (b *background) ifLocked(topic *topic, call stepFunc) stepFunc {
 	if topic != nil && topic.failure != nil {
 		return b.suspending(topic, b.calls.slots, definitionPatience, call)
@@ -182,7 +188,9 @@ func (b *background) suspending(topic *topic, slots chan struct{}, patience time
 		hasSlot := slots == b.calls.slots
 		if hasSlot {
 			b.calls.waves.Await(func() { slots <- struct{}{} })
-		} else if len(slots) == cap(slots) && !(b.calls.isConcurrent() && b.calls.waves.IsActive()) { // a wave waits only once
+		} else if len(slots) == cap(slots) && !(b.calls.isConcurrent() && b.calls.waves.IsActive()) {
+			// All slots are taken, so the call can't end soon, and is suspended at once. Otherwise each table would hold the
+			// task up for the whole patience. The tables of a wave wait at the same time, so they can afford it.
 			waitFor = 0
 		}
 
@@ -228,7 +236,8 @@ func (b *background) suspending(topic *topic, slots chan struct{}, patience time
 
 // suspend returns when a call has ended, or reports false if the task has given the table up.
 func (b *background) suspend(topic *topic, c *coroutine, ended <-chan struct{}) bool {
-	if r := topic.record; r != nil { // its memory is the worker's again when Write returns
+	// The record's data is in the worker's memory, which is reused when Write returns. The suspended step needs its own copy.
+	if r := topic.record; r != nil {
 		r.Data = bytes.Clone(r.Data)
 	}
 	if topic.replica != nil {

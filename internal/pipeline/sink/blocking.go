@@ -20,7 +20,8 @@ import (
 // A change that the target will never take would stop all tables for good. So a table leaves the others as soon as its topic has a
 // later load, which a user asks for with a resync. It then gets past its failure as any table does without transactions.
 
-// notOursError marks the error of a table that the task may not write, so that no reader expects it to be consistent.
+// notOursError is the error of a table that the task may not write. The other tables go on without such a table, since no
+// reader expects it to be consistent with them.
 type notOursError struct{ error }
 
 func (e notOursError) Unwrap() error { return e.error }
@@ -55,7 +56,8 @@ func (x *transactions) noteError(t *topic, err error) {
 	}
 }
 
-// rollBack undoes the target's transaction. The tables that it had written are held, except for one that the caller rewinds.
+// rollBack undoes the target's transaction. The tables that it had written must read their records again, so their topics are
+// held until resumeHeld. The caller does that itself for the table except, which may be nil.
 func (x *transactions) rollBack(except *queue) {
 	if x.open != nil {
 		x.open.Rollback()
@@ -84,7 +86,8 @@ func (x *transactions) dismiss(q *queue) {
 	x.members = slices.DeleteFunc(x.members, func(member *queue) bool { return member == q })
 }
 
-// resumeHeld asks for the records of the tables that rollBack has held. They are behind, and so they are pending.
+// resumeHeld resumes the topics of the tables that rollBack has held. Those tables are behind the commits, so all of them are
+// in pending.
 func (qs *queueSet) resumeHeld() {
 	for _, q := range qs.pending {
 		if q.isHeld {
@@ -144,7 +147,8 @@ func (x *transactions) BeginBatch(_ context.Context, records *connectapi.Records
 	return nil
 }
 
-// mayHaveGoneOnWithout reports whether the other tables may be ahead of one that gets its new name only now. x may be nil.
+// mayHaveGoneOnWithout reports whether the other tables may have committed transactions without a table that is only now
+// renamed to a topic's name. That table then has to catch up before it counts as consistent. x may be nil.
 func (x *transactions) mayHaveGoneOnWithout(topic string) bool {
 	return x != nil && (x.queues.of(topic).isApart || x.current == nil || x.current.Millis < x.openedAt.UnixMilli())
 }
@@ -154,7 +158,7 @@ func (x *transactions) isJoining(t *storedTable) bool {
 	return x != nil && (t.state.IsJoining || t.stored.IsJoining || x.queues.of(t.state.Topic).isNewMember)
 }
 
-// isApart reports whether the other tables go on without one. x may be nil.
+// isApart reports whether the other tables commit without waiting for a table. x may be nil.
 func (x *transactions) isApart(t *topic) bool {
 	return x != nil && x.queues.of(t.partition.Topic).isApart
 }

@@ -29,7 +29,8 @@ func (ld *loader) beginBlocks(ctx context.Context, r *tablestream.Record) error 
 
 // takeBlock adds the rows of a block, unless its definition ends the load.
 func (ld *loader) takeBlock(ctx context.Context, r *tablestream.Record) error {
-	// The block may replace the rows of earlier ones.
+	// The block may have rows that earlier blocks in the buffer have too. Those are written first, so that the newer rows
+	// replace them.
 	if r.MayOverlap && ld.table.state.Mode != contract.History && ld.writer.buffer.HasLoadedRows() {
 		if err := ld.writer.flush(ctx); err != nil {
 			return err

@@ -61,7 +61,9 @@ func (c *caller) overlap(ctx context.Context, call func() error) error {
 // overlapWrite is like overlap for a write, which may also overlap others because of [contract.Traits.Writers].
 func (c *caller) overlapWrite(ctx context.Context, call func() error) (err error) {
 	if contract.TransactionOf(ctx) != nil {
-		if c.isBroken { // the server may have ended the transaction, and would then commit this call alone
+		// After a failed call, the server may have ended the transaction. It would then commit this call on its own, and
+		// readers would see a part of a source's transaction.
+		if c.isBroken {
 			return errTransactionBroken
 		}
 		err = call()
@@ -77,7 +79,8 @@ func (c *caller) overlapWrite(ctx context.Context, call func() error) (err error
 	return err
 }
 
-// offer offers a call to the next group of its kind. It reports whether that has settled the call, with the returned error.
+// offer offers a call to the next group of its kind. If isSettled is true, the group has carried the call out or has failed for
+// good, and err is the result. Otherwise the caller has to make the call alone.
 func (c *caller) offer(ctx context.Context, call *contract.Call) (isSettled bool, err error) {
 	if !c.canGroup() || isLarge(call.Batches) {
 		return false, nil
@@ -86,7 +89,9 @@ func (c *caller) offer(ctx context.Context, call *contract.Call) (isSettled bool
 	err = c.groups[call.Kind].Join(c.waves, call, func(calls []*contract.Call) error { return c.runGroup(ctx, calls) })
 	if contract.TransactionOf(ctx) != nil {
 		err = cmp.Or(err, call.Err)
-	} else if err != nil && !errclass.Is(err, errclass.Away) { // each table has to find out whether the error is its own
+	} else if err != nil && !errclass.Is(err, errclass.Away) {
+		// The group's error may be caused by any of its tables. Each table repeats its call alone, so that only the one at
+		// fault fails.
 		return false, nil
 	}
 	return err != nil || call.IsDone && call.Err == nil, err
@@ -98,7 +103,10 @@ func (c *caller) runGroup(ctx context.Context, calls []*contract.Call) error {
 		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Table, y.Table))
 	}
 	calls = slices.SortedStableFunc(slices.Values(calls), compare)
-	calls = slices.CompactFunc(calls, func(a, b *contract.Call) bool { return compare(a, b) == 0 }) // two new tables want one name
+
+	// Two new tables may want the same name, but a group can have only one call for each table. The other call is then made
+	// alone.
+	calls = slices.CompactFunc(calls, func(a, b *contract.Call) bool { return compare(a, b) == 0 })
 
 	err := c.overlapWrite(ctx, func() error { return c.target.Grouper.RunGroup(ctx, calls) })
 	hasFailure := slices.ContainsFunc(calls, func(call *contract.Call) bool { return call.Err != nil })
@@ -194,7 +202,8 @@ func (c *caller) inspectGroups(ctx context.Context, requests []*inspectionReques
 	return nil
 }
 
-// identify returns the identity of a table, or "" if it is not known. After an error, the next round of inspections asks again.
+// identify returns the identity of a table, or "" if it is not known. An error is ignored, since the next pass of inspections
+// asks again.
 func (c *caller) identify(ctx context.Context, name contract.Name) string {
 	var found contract.Inspection
 	if identifier := c.target.Identifier; identifier != nil && c.canGroup() {

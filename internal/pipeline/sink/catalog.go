@@ -26,16 +26,16 @@ type catalog struct {
 	openedAt time.Time
 	newTable func(contract.Name) *storedTable
 
-	identities map[string]string                     // by topic, see contract.Identifier. They outlast the replicas
-	prefetched map[contract.Name]contract.Inspection // each serves one inspection, unless isPlanning
-	isPlanning bool                                  // no table changes meanwhile
+	identities map[string]string                     // by topic, see contract.Identifier; kept here since an error discards a table's replica
+	prefetched map[contract.Name]contract.Inspection // each result is used once, or for as long as isPlanning is set
+	isPlanning bool                                  // a plan is being made, which changes no table
 }
 
 // find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
 //
-// The table that another pipeline has written for the same source table comes before a better name, since its readers know
-// that one. And a renamed table may want a name that it has itself, as when only the spelling in the source has changed. The
-// result then awaits that name, until [schemaChanger.takeOver] has got it.
+// If another pipeline has written a table for the same source table, that table is chosen even if a better name is free, since
+// readers know its name. A table that the source has renamed may want the name that it already has in the target, as when only
+// the spelling has changed. The result then has awaitsName set, until [schemaChanger.takeOver] has taken the table over.
 func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definition) (*storedTable, error) {
 	source := d.Name
 	var first *storedTable
@@ -58,7 +58,8 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 		case d.FormerTopic != "" && t.mayHandOverName():
 			first = c.newTable(name)
 			first.awaitsName = true
-		case s.Version != 0 && s.Owner == c.cfg.Owner && s.Topic != topic: // another of our tables has the name
+		case s.Version != 0 && s.Owner == c.cfg.Owner && s.Topic != topic:
+			// The connector writes another source table under this name, so the next name is tried.
 		case c.shared != nil && c.shared.IsTaken(t.name, topic):
 		case t.mayAttach():
 			first = t
@@ -87,7 +88,7 @@ func (c *catalog) wasWrittenFor(t *storedTable, source contract.Name) bool {
 		return false
 	}
 
-	end := strings.Index(s.Topic, ".table.") // of the prefix
+	end := strings.Index(s.Topic, ".table.") // where the other pipeline's topic prefix ends
 	return end >= 0 && s.Topic == tablestream.TopicOf(s.Topic[:end], source)
 }
 
@@ -144,8 +145,9 @@ func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *sto
 	return t, err
 }
 
-// prefetch inspects the replicas of some tables together, for a caller that has to find them one after another. It does nothing
-// unless the target is a Grouper. The results serve until forgetPrefetched. After an error, each table meets that on its own.
+// prefetch inspects the replicas of some tables in one call, which saves a round trip for each table that the caller then
+// finds. It does nothing unless the target is a Grouper. The results are used until forgetPrefetched is called. An error is
+// ignored, since each table is then inspected alone and meets the error there.
 func (c *catalog) prefetch(ctx context.Context, sources []contract.Name) {
 	if !c.calls.canGroup() {
 		return
@@ -188,7 +190,7 @@ func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) e
 // nameInTarget replaces the names of some tables by those that their replicas have, or are likely to get.
 func (c *catalog) nameInTarget(ctx context.Context, tables []*contract.Name) error {
 	var undecided []*contract.Name
-	var hashed []contract.Name // no other table gets such a name
+	var hashed []contract.Name // names with a hash; our table of such a name can only be the replica that is looked for
 	for _, name := range tables {
 		names := c.designer.TableNames(*name)
 		if *name = names[0]; len(names) > 1 {

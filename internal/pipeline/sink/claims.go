@@ -25,13 +25,13 @@ import (
 //   - Of two pipelines that started together and both adopt, the later one gets the tables.
 //   - Of two instances of one pipeline that started together and don't adopt, the earlier one gets the tables.
 //
-// The last rule takes a table although no user has allowed that, so it only settles a race to create the table.
-// Claims never expire. Without this limit, an instance that was stopped on its first day could come back months
-// later, and take all tables of the other.
+// In the last case a pipeline takes a table although no user has allowed that. So this case only settles a race to create the
+// table (hasLostRaceFor). Claims never expire, so without that limit an instance that was stopped on its first day could come
+// back months later, and take all tables of the other.
 
 // claimTo returns the claim of this connector to a table of the source.
 func (c *catalog) claimTo(source contract.Name) tablestate.Claim {
-	parsed, _ := tablestream.ParseClaim(c.cfg.Claim) // Open has checked it
+	parsed, _ := tablestream.ParseClaim(c.cfg.Claim) // Open has refused a claim that can't be parsed
 	return tablestate.Claim{Claim: parsed, Adopts: matchesAny(c.cfg.Adopted, source)}
 }
 

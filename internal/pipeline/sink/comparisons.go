@@ -20,8 +20,9 @@ import (
 // From its first mark on, the table takes the changes as if it were streaming. The worker compares it with the source meanwhile, and
 // has the rows that differ sent again, for this target alone. The table counts as resyncing until the last mark.
 //
-// The sink has the last word, since only it knows the table. If it declines, or if anything makes the table need a load during the
-// comparison, it reports that need as always. The worker then drops the comparison.
+// The sink decides whether it accepts the comparison, since only it knows the table. If it declines, or if anything makes the
+// table need a load during the comparison, it reports that need in its status. The worker then drops the comparison, and has
+// the table loaded.
 
 // beginComparison accepts or declines the comparison of a mark.
 func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) error {
@@ -49,7 +50,9 @@ func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) er
 		return err
 	}
 	if why != "" {
-		if !s.IsCurrent() || s.IsComparing { // a current table keeps taking changes, and is loaded without asking for it
+		// A table that has all changes does not report a need, so that it keeps taking changes. The source loads it all the
+		// same, since the comparison was declined.
+		if !s.IsCurrent() || s.IsComparing {
 			s.NeedLoad(r.Reason)
 		}
 		s.WhyLoaded = why
@@ -70,14 +73,18 @@ func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) e
 	next, shape := t.table.state, t.table.comparedShape(r.Definition).InEpochOf(r.Definition)
 	isAdopted, isPrepared := next.Live == nil || next.SkipsChanges, next.Live == nil && next.IsPrepared
 	next.BeginComparison(r, shape)
-	if isAdopted { // it keeps the values that its former owner has written
+
+	// The rows that are equal stay as the former owner has written them. So the table keeps that owner's fidelity, or the audit
+	// would miss inexact values.
+	if isAdopted {
 		next.Fidelity = t.table.formerFidelity
 	}
 	if isAdopted && next.Cause == tablestream.FirstLoadReason {
 		next.Cause = "the table was adopted"
 	}
 
-	// A write can't store the first state of a table. Alter can, and changes no column here.
+	// A prepared table has no state yet, and a write can't store a table's first state. Alter can, and here it changes no
+	// column.
 	if isPrepared {
 		return t.writer.unlessLoadIsNeeded(t.table.change(ctx, next, shape, t.target.Alter))
 	}
@@ -102,7 +109,9 @@ func (t *storedTable) checkComparability(ctx context.Context, d *tablestream.Def
 	}
 
 	why, err := t.target.ComparisonChecker.WhyNotCompared(ctx, encoder.Table)
-	if errclass.Is(err, errclass.Refused) { // its load says what does not fit
+
+	// The table is loaded instead, and the error of that load tells the user what does not fit.
+	if errclass.Is(err, errclass.Refused) {
 		return "it does not fit its source", nil
 	}
 	return why, err
@@ -124,7 +133,9 @@ func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) s
 		return "the target can't be verified"
 	case t.catalog.shared != nil, t.cfg.Copy != "", d.IsOnlyCopy:
 		return "its kind of source has no comparisons"
-	case hidden != "" && hidden != t.state.Hidden: // a lake would keep the former values, and an index would mix two kinds of vectors
+	case hidden != "" && hidden != t.state.Hidden:
+		// A comparison only replaces the rows that differ. A lake would keep the values that are hidden now in its files, and
+		// an index would mix the vectors of two models.
 		return "its rules hide or embed other columns than before"
 	}
 
@@ -157,8 +168,10 @@ func (t *storedTable) inheritRows(former *tablestate.State) {
 	t.stored = t.state
 }
 
-// reviewComparability is called when the table has followed a description. It notes what the table's rows hide. And if the table
-// would decline a comparison, it asks for a load at once, which other targets can then share.
+// reviewComparability is called when the table has followed a description. For a table that is current, it notes which columns
+// its rows hide. For a table that waits, it checks again whether it would accept a comparison. If not, the table asks for a
+// load at once, so that it can share the load of other targets, instead of declining a comparison and having the source read
+// again.
 func (t *replica) reviewComparability(r *tablestream.Record) {
 	switch s := &t.table.state; {
 	case s.IsCurrent() && !s.HasLoad() && !s.IsComparing:

@@ -67,12 +67,14 @@ func (ld *loader) holdSwap(ctx context.Context) error {
 	return nil
 }
 
-// finishCopy does the second step for a table. It is called for each of its records.
+// finishCopy does the second step of a copy for a table. It is called for each record of the table, and does nothing in the
+// first step.
 func (ld *loader) finishCopy(ctx context.Context) error {
 	if ld.cfg.Copy != copies.Finishes {
 		return nil
 	}
-	// Each copy has an owner of its own, so the former ones would pile up in a lake.
+	// Each copy has an owner of its own. The list of former owners is cut, or it would grow with each copy into a lake, whose
+	// tables keep their state.
 	ld.table.state.FormerOwners = ld.table.state.FormerOwners[max(len(ld.table.state.FormerOwners)-maxFormerCopies, 0):]
 	if ld.table.state.Copy = tablestate.CopyFinished; ld.table.state.IsHeld() {
 		return ld.swapCopy(ctx)
@@ -143,7 +145,8 @@ func joinChanges(changes []partChange) string {
 	return strings.Join(texts, "; ")
 }
 
-// describeCopy shows a table as streaming exactly if it has done the present step.
+// describeCopy shows a table as streaming exactly if it has done the present step of the copy. The command takes that state as
+// the sign that it can go on.
 func (t *replica) describeCopy(s *tablestate.State, status *connectapi.TableStatus) {
 	switch {
 	case s.IsHeld() && t.catalog.holdsSwaps():

@@ -11,10 +11,12 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
 
-// With --append and --upsert, a copy loads its rows into tables that an [abilities.Appender] keeps beside those of the user.
-// To the engine they are new tables. The copy has no second step: its cutover adds their rows, and drops them.
+// With --append and --upsert, a copy loads its rows into tables that an [abilities.Appender] keeps beside those of the user. To
+// the engine these are new tables, which need no swap. So the copy has no second step. Instead, its cutover adds their rows to
+// the user's tables in one commit, and drops them.
 
-// planExisting adds to the plan of a copy what the target knows about the user's table.
+// planExisting adds to the plan of a copy what the target knows about the user's table: the kinds of its columns, and whether
+// it is in a database that the copy reads.
 func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, d *tablestream.Definition, sources []string) error {
 	target := pl.target
 	if pl.shared != nil {
@@ -37,7 +39,8 @@ func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica
 	return err
 }
 
-// addRows answers [copies.AddRows].
+// addRows responds to [copies.AddRows]. An error after which no table has changed becomes the result's Refusal. Only a commit
+// whose outcome is unknown fails the request, so that the user is told that the rows may be there.
 func (s *scanSession) addRows(ctx context.Context, r copies.Staged) (result copies.Added, _ error) {
 	appender := s.wholeTables().Appender
 	_, own, err := s.openCutover(ctx)

@@ -19,7 +19,7 @@ import (
 // ownTables are all tables that belong to the sink.
 type ownTables struct {
 	contract.OwnTables
-	absent []*contract.Table // they have a state, but do not exist or were never written
+	absent []*contract.Table // tables that have a state, but do not exist or were never written
 }
 
 // handleObjects is the [dbobjects.Handler].
@@ -45,7 +45,9 @@ func (s *scanSession) wholeTables() *abilities.Target {
 
 // openCutover returns what each request of a cutover works with.
 func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own ownTables, err error) {
-	if s.shared != nil { // a copy hands over the tables themselves, and not their parts
+	// A copy from several servers hands over the merged tables, and not each server's part. So it needs a session that sees
+	// whole tables.
+	if s.shared != nil {
 		cfg := s.cfg
 		cfg.Servers = nil
 		s = newParts(cfg, s.wholeTables()).newSession()
@@ -132,7 +134,8 @@ func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (
 	return own, nil
 }
 
-// findSources sets the Source of each table that has one of some sequences. The state of a table has only its topic.
+// findSources sets the source's name in each table that has one of some sequences. A table's state does not have that name, so
+// tables and sequences are matched by their topics.
 func (own ownTables) findSources(sequences []tablescan.Sequence) {
 	if len(own.Current) == 0 {
 		return

@@ -71,7 +71,7 @@ type dispatcher struct {
 	flushedAt  time.Time // when tables that were due were last flushed
 }
 
-// topic is what lasts of a table while its topic is assigned.
+// topic is what the task keeps of a table for as long as its topic is assigned. Unlike the replica, it outlasts errors.
 type topic struct {
 	partition  connectapi.TopicPartition
 	definition *tablestream.Definition // of the last record
@@ -81,15 +81,15 @@ type topic struct {
 	heldFrom   int64                   // the offset of the hold's first record
 	last       int64                   // the offset of the last record
 
-	record *tablestream.Record // that is being taken, or nil
-	work   *coroutine          // nil unless it runs or is suspended
+	record *tablestream.Record // the record that the table is taking, or nil
+	work   *coroutine          // nil unless some work on the table runs or is suspended
 
-	refusal *refusal // nil unless it looks for a later load
+	refusal *refusal // nil unless the table looks for a later load; see lookahead.go
 
-	failure        error // until the table has got past failedAt
+	failure        error // the last error; kept until the table has stored the record at failedAt
 	failedAt       int64
-	failedAttempts int64     // since it last got past a failure
-	waitsFrom      time.Time // for its former name
+	failedAttempts int64     // in a row, since the table last got past a failure
+	waitsFrom      time.Time // since when a renamed table waits for the last changes under its former name
 
 	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
 
@@ -119,7 +119,10 @@ func (d *dispatcher) Write(ctx context.Context, c *table.Change) error {
 	if err := checkPartition(origin); err != nil {
 		return err
 	}
-	if tablestream.IsCommit(c.Row.Encoded()) { // a user's pattern matches their topic
+
+	// The topic of the source's commits can match a user's pattern for topics. This task does not keep transactions whole, so
+	// it skips them.
+	if tablestream.IsCommit(c.Row.Encoded()) {
 		return nil
 	}
 
@@ -159,7 +162,9 @@ func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *ta
 	defer d.reportIfDue()
 
 	if t.replica != nil && t.replica.writer.buffer != nil && t.replica.writer.buffer.IsSealed {
-		if err := d.flush(ctx, t); err != nil || t.replica == nil { // after a failure of the table, the record comes again
+		// A sealed buffer takes no more rows, so it is written first. If that fails the table, its topic is read again,
+		// including this record.
+		if err := d.flush(ctx, t); err != nil || t.replica == nil {
 			return err
 		}
 	}
@@ -183,7 +188,8 @@ func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *ta
 		return d.flush(ctx, t)
 	}
 
-	// The record is taken, so it is a repeat if an error of the connection has it passed again.
+	// The table has taken the record by now. If the connection fails below and the worker passes the record again, the table
+	// skips it as a repeat.
 	if err := d.schedule(ctx, t, r); err != nil {
 		return err
 	}
@@ -211,12 +217,16 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 		}
 		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
 		if err := t.replica.schema.takeOver(ctx, origin, r.Definition, time.Since(t.waitsFrom) < patience); err != nil {
-			t.replica = nil // the table may have got its new name all the same
+			// The rename may have taken effect despite the error. The replica is discarded, so that the next attempt inspects
+			// the target again.
+			t.replica = nil
 			return err
 		}
 	}
 
-	if t.replica.table.awaitsName { // the other table keeps it
+	// The table that has the wanted name has not handed it over. So the replica is opened again as if there had been no rename,
+	// which chooses another name.
+	if t.replica.table.awaitsName {
 		unrenamed := *r.Definition
 		unrenamed.FormerTopic = ""
 		if t.replica, err = d.openReplica(ctx, t, origin, &unrenamed); err == nil {
@@ -234,7 +244,7 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 	return t.replica.take(ctx, origin, r)
 }
 
-// holdRecord keeps the offset of a table before a record, unless it is held before an earlier one.
+// holdRecord keeps the topic's committed offset before a record until that is durable. A hold on an earlier record stays.
 func (d *dispatcher) holdRecord(t *topic, origin connectapi.Origin) {
 	if t.hold == nil {
 		t.hold, t.heldFrom = d.task.NewHold(t.definition.Name.String()), origin.Offset
@@ -242,8 +252,9 @@ func (d *dispatcher) holdRecord(t *topic, origin connectapi.Origin) {
 	t.hold.Add(origin)
 }
 
-// moveHoldToLoad lets the offset pass the records before a mark with which a round of ranges has begun. Its state is stored then.
-// If only the target's open transaction has that state, the hold stays, since a rollback needs the earlier records again.
+// moveHoldToLoad lets the committed offset pass the records before a mark that has begun a round of ranges. The table has
+// stored its state at that mark, and the hold would otherwise keep those records for the whole round. If only the target's open
+// transaction has that state, the hold stays, since a rollback needs the earlier records again.
 func (d *dispatcher) moveHoldToLoad(t *topic, origin connectapi.Origin) {
 	if q := d.transactions.memberFor(t.replica.table); q != nil && q.isWritten {
 		return
@@ -295,19 +306,27 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 	case t.replica.writer.isIdle && t.failure == nil:
 		linger = d.idleLinger()
 		d.status.noteChange()
-		if r.Barrier != 0 { // one report after this batch of records answers all its barriers
+
+		// An idle table answers a barrier without a commit. One report after this batch of records answers the barriers of all
+		// such tables.
+		if r.Barrier != 0 {
 			d.task.FlushAt(time.Now())
 		}
 	case d.isPaced(t) && t.replica.writer.mayHoldBack(r):
 		d.schedulePaced(t)
 		return nil
-	case r.Barrier != 0: // one commit after this batch of records answers all its barriers
+	case r.Barrier != 0:
+		// Somebody waits for the barrier, so the table is committed right after this batch of records. That commit also answers
+		// later barriers in the batch.
 		linger = 0
 	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
 		linger *= lingersInLoad
-	case r.Ranges != nil && r.Ranges.Step == tablestream.StepRanges: // nothing waits for it, and each commit delays other tables
+	case r.Ranges != nil && r.Ranges.Step == tablestream.StepRanges:
+		// Nothing waits for a mark of ranges to be stored, and a commit for each would delay the other tables.
 		linger = rangesLinger
-	case r.Ranges != nil, r.Scope != nil: // a table should soon show as streaming, or show its need
+	case r.Ranges != nil, r.Scope != nil:
+		// The status only shows what is stored. After any other mark, or a scope, users should soon see that the table streams
+		// or needs a load.
 		linger = min(linger, maxMarkLinger)
 	case r.Kind == tablestream.Changes && linger <= shortLinger:
 		linger = max(linger-time.Since(d.flushedAt), linger/10)
@@ -333,11 +352,13 @@ func (d *dispatcher) flushAt(t *topic, due time.Time) {
 	d.task.FlushAt(t.replica.writer.due)
 }
 
-// makeRoom flushes the largest buffers until the rest are within their bound (I5). During a wave, that has to wait for its end.
+// makeRoom flushes the largest buffers until the rest are within their bound (I5). It does nothing during a wave, whose other
+// tables are in the middle of their work. The caller of the wave makes room afterwards.
 func (d *dispatcher) makeRoom(ctx context.Context) (err error) {
 	for err == nil && d.memory.bufferedBytes >= d.traits.BatchBytes && !d.calls.waves.IsActive() {
 		switch largest := d.largestBuffers(); {
-		case len(largest) == 0: // the others have to wait
+		case len(largest) == 0:
+			// The tables that have rows are busy, or wait for the target's transaction, so none can be flushed now.
 			return nil
 		case d.calls.isConcurrent() && d.transactions == nil:
 			err = d.flushTogether(ctx, largest)
@@ -367,7 +388,8 @@ func (d *dispatcher) largestBuffers() []*topic {
 // flush makes the records of a table durable, or leaves that to the background. It only returns errors of the connection.
 func (d *dispatcher) flush(ctx context.Context, t *topic) error {
 	if t.replica.writer.isDirty {
-		// The last record comes again after a flush in the background, so that this is then called once more.
+		// If the flush goes on in the background, the topic is postponed at its last record. That record comes again
+		// afterwards, which calls flush once more, so that the hold is released.
 		if hasEnded, err := d.run(ctx, t, min(t.last, t.replica.table.state.Offset), t.replica.writer.flush); !hasEnded || err != nil {
 			return d.settle(t, err)
 		}
@@ -381,13 +403,17 @@ func (d *dispatcher) flush(ctx context.Context, t *topic) error {
 
 // noteDurable is called when the target has committed all records that a table has taken.
 func (d *dispatcher) noteDurable(t *topic) {
-	if t.hold != nil && !t.replica.table.state.TakesRanges() { // else the replay needs the records
+	// While a table takes ranges, its hold stays. The replay has to read the records again, also after a restart.
+	if t.hold != nil && !t.replica.table.state.TakesRanges() {
 		t.hold.Release()
 		t.hold = nil
 	}
 	if t.failure != nil && t.last >= t.failedAt {
 		t.failure, t.failedAttempts, t.pendingFrom = nil, 0, time.Time{}
-		d.task.Recover(t.partition) // its offset may stay at the start of a load
+
+		// Recover is called explicitly, since the committed offset may stay at the start of a load, and would not show that the
+		// table has got past its failure.
+		d.task.Recover(t.partition)
 		d.status.noteChange()
 	}
 }
@@ -411,7 +437,7 @@ func (d *dispatcher) fail(t *topic, err error) error {
 	return d.task.Abandon(hold, failure)
 }
 
-// forget discards what is not stored.
+// forget discards the table's replica with all that it has not stored. The next record opens it again from the stored state.
 func (t *topic) forget() {
 	if t.replica != nil {
 		t.rememberStatus()
@@ -446,7 +472,9 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 			if d.task.FlushAt(t.replica.writer.due); time.Until(t.replica.writer.due) <= d.traits.Linger {
 				soon = append(soon, t)
 			}
-		case t.replica.table.state.Load != nil && !d.calls.isConcurrent(): // it may go on in the background
+		case t.replica.table.state.Load != nil && !d.calls.isConcurrent():
+			// A write during a load may be slow, and is then left to the background. A target without concurrent calls gets it
+			// alone, outside the wave below.
 			if err := d.flush(ctx, t); err != nil {
 				return err
 			}
@@ -454,7 +482,9 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 			due = append(due, t)
 		}
 	}
-	if len(due) > 0 && (d.calls.canGroup() || d.shared != nil) { // they would wait for this commit, and then cost another
+
+	// Tables that are due soon join this commit. Otherwise they would wait for it, and then cost another one.
+	if len(due) > 0 && (d.calls.canGroup() || d.shared != nil) {
 		due = append(due, soon...)
 	}
 
@@ -514,7 +544,8 @@ func (d *dispatcher) remove(name string) {
 	d.status.noteChange()
 }
 
-// Close closes the target. The rows that wait were not reported as durable.
+// Close closes the target. It discards the buffered rows, which the next task reads again, since they were never reported as
+// durable.
 func (d *dispatcher) Close(ctx context.Context) error {
 	for _, t := range d.topics {
 		t.interrupt()

@@ -84,7 +84,8 @@ func (s *scanSession) surveyKeys(ctx context.Context, place erasures.Place) (res
 }
 
 func (s *scanSession) forgetKeys(ctx context.Context, place erasures.Place) (none calls.None, _ error) {
-	if s.target.Scanner == nil { // the survey says so
+	// Nothing can be erased in a target that can't be read. surveyKeys tells the user so.
+	if s.target.Scanner == nil {
 		return none, nil
 	}
 

@@ -30,7 +30,8 @@ func (t *storedTable) interpret(err error) error {
 	return t.unlessMisfit(err)
 }
 
-// abort returns what the error of a step means within a transaction, where a table can't drop its rows and ask for a load.
+// abort returns what the error of a step means within a transaction. There a table can't discard its rows and ask for a load,
+// since the other tables would then commit their part of a source's transaction without it.
 func abort(err error) error {
 	switch {
 	case errclass.Is(err, errclass.NeedsLoad|errclass.TooWide):
@@ -48,7 +49,9 @@ func (t *storedTable) failureOf(err error) error {
 		return nil
 	case errclass.Is(err, errclass.Away), connectapi.IsUnreachable(err):
 		return load.Fail(load.TargetAway, err)
-	case errclass.Is(err, errclass.LoadEnded|errclass.Pending|errclass.Conflict): // the next attempt finds out more
+	case errclass.Is(err, errclass.LoadEnded|errclass.Pending|errclass.Conflict):
+		// These errors may be temporary. The copier tries again, and findLoad then tells from the stored state what has become
+		// of the load.
 		return load.Fail(load.TargetBusy, err)
 	case errclass.Is(err, errclass.Blocked):
 		return load.Fail(load.TargetBlocked, err)

@@ -10,9 +10,9 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
-// A rule that excludes a further column gives its table another epoch, so that every sink gets rid of that column's values, if only
-// by a load. But the other columns keep theirs, which the source shows by sending the same base epoch. A mirror can then drop the
-// column instead, provided that its target leaves none of the values behind.
+// A rule that excludes a further column gives its table another epoch. So every sink gets rid of that column's values, if need
+// be by a load. But the values of the other columns stay the same, which the source shows by sending the same base epoch. A
+// mirror can then drop the column instead of being loaded, provided that its target leaves none of the dropped values behind.
 
 // canErase reports whether the table could drop an excluded column now.
 func (t *storedTable) canErase() bool {
@@ -33,7 +33,9 @@ func (t *storedTable) shapeForErasure(d *tablestream.Definition, baseEpoch strin
 	if t.state.Base.Of == live.Epoch {
 		ownBase = t.state.Base.Epoch
 	}
-	isNew := func(c tablestream.Column) bool { return !hasSourceID(&live, c.ID) } // it may have been excluded so far
+
+	// A column that the table lacks may have been excluded so far. Its older rows then have values that only a load can bring.
+	isNew := func(c tablestream.Column) bool { return !hasSourceID(&live, c.ID) }
 	if ownBase != cmp.Or(baseEpoch, d.Epoch) || slices.ContainsFunc(d.Columns, isNew) {
 		return nil
 	}
@@ -54,8 +56,8 @@ func (t *storedTable) noteBase(r *tablestream.Record) {
 	}
 }
 
-// blank reports whether the table can take waiting changes without their hidden columns, since it is about to drop those. If so,
-// it notes the columns.
+// blank reports whether the table can take waiting changes without the values of columns that are now excluded, and needs no
+// load for that, since it is about to drop those columns. If so, it notes the columns as blanked.
 func (w *tableWriter) blank(r *tablestream.Record) bool {
 	d := r.Definition
 	if !w.table.canErase() || r.Kind != tablestream.Changes || r.Generation != 0 || len(d.Key) == 0 || hasKeyAmong(d, w.hidden) {
@@ -74,7 +76,8 @@ func (w *tableWriter) blank(r *tablestream.Record) bool {
 	return true
 }
 
-// checkBlanked is called with a definition that obeys the present rules. A blanked column that is still in it lacks values.
+// checkBlanked is called with a definition that obeys the present rules. If that still has a blanked column, the column was not
+// dropped after all. Some rows then lack its values, so the table needs a load.
 func (t *storedTable) checkBlanked(d *tablestream.Definition) {
 	s := &t.state
 	switch {

@@ -36,7 +36,7 @@ type fullSchema struct {
 type appliedStructure struct {
 	digest  [sha256.Size]byte
 	shape   *shapes.Shape
-	retryAt time.Time // zero if the table has all that it can get
+	retryAt time.Time // when to try the refused or waiting objects again; zero if the table has all that it can get
 	report  string
 }
 
@@ -47,7 +47,8 @@ func (sc *schemaChanger) checkSchemaOption() {
 	}
 }
 
-// relax is called when a table is opened.
+// relax has the target drop the constraints that have refused a row, so that the table gets past that row. It is called when a
+// table is opened, as after such a refusal.
 func (fs *fullSchema) relax(ctx context.Context) error {
 	furnisher := fs.target.Furnisher
 	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || fs.table.found.IsRelaxed {
@@ -66,7 +67,8 @@ func (fs *fullSchema) relax(ctx context.Context) error {
 	return fs.table.interpret(err)
 }
 
-// release is called when the source has dropped the table.
+// release has the target remove what ties the table to others, such as foreign keys. It is called when the source has dropped
+// the table.
 func (fs *fullSchema) release(ctx context.Context, r *tablestream.Record) error {
 	furnisher := fs.target.Furnisher
 	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || r.MovedTo != "" || fs.table.state.IsDropped {
@@ -79,7 +81,8 @@ func (fs *fullSchema) release(ctx context.Context, r *tablestream.Record) error 
 
 // withStructure notes the structure of a load's first record in the new shape, and returns a call that passes it to the target.
 func (sc *schemaChanger) withStructure(r *tablestream.Record, created *shapes.Shape, call stepFunc) stepFunc {
-	structure, _ := r.Structure() // a damaged one is reported when the table is described
+	// A damaged structure is ignored here. takeStructure reports it when the table is described.
+	structure, _ := r.Structure()
 	if !created.IsFull || sc.table.state.IsPrepared || structure == nil {
 		return call
 	}
@@ -133,7 +136,9 @@ func (fs *fullSchema) takeStructure(ctx context.Context, r *tablestream.Record) 
 func (fs *fullSchema) applyStructure(
 	ctx context.Context, f contract.Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte,
 ) error {
-	const idleFactor = 20 // a large index or validation that fails must not take all of the table's time
+	// The pause before a retry is this multiple of the attempt's duration. Otherwise a large index or a validation that keeps
+	// failing would leave no time for the table's changes.
+	const idleFactor = 20
 	if err := fs.catalog.nameRelatives(ctx, structure); err != nil {
 		return err
 	}
@@ -159,7 +164,8 @@ func (fs *fullSchema) applyStructure(
 	return nil
 }
 
-// showOmissions lists what the table lacks. A plan could not foretell what the target has refused, so that is a warning at first.
+// showOmissions lists what the table lacks of its source's schema. A plan has told the user what the target can't have. But it
+// could not foretell what the target would refuse, so with needsWarning the list is a warning at first.
 func (fs *fullSchema) showOmissions(all []tablestream.Omission, needsWarning bool) {
 	var clauses []string
 	for _, o := range all {

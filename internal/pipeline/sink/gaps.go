@@ -44,8 +44,8 @@ func (w *tableWriter) markGap(r *tablestream.Record) error {
 	return w.fill(r, func(b *rowbuffer.Builder, r *tablestream.Record) error { return b.AddTruncation(r, mark) })
 }
 
-// endGap marks and closes the gap of a table that the source has dropped, since no load will. A renamed table takes its
-// gap along.
+// endGap marks and closes the gap of a table that the source has dropped, since no load will come to do that. The gap of a
+// renamed table stays open, and moves to the new name with its state.
 func (w *tableWriter) endGap(r *tablestream.Record) error {
 	if r.MovedTo != "" || !w.table.state.KeepsPastRows() || w.table.encoder == nil {
 		return nil

@@ -18,7 +18,8 @@ import (
 // task first writes to it, which is enough for a run with nothing to do.
 
 const (
-	// A task that keeps running stores the offset of an idle table after idleLinger, or later if it has to pay for that.
+	// A task that keeps running stores the offset of an idle table after idleLinger. Where each commit costs money, it waits
+	// for at least chargedIdleLinger.
 	idleLinger, chargedIdleLinger = 10 * time.Minute, 2 * time.Hour
 
 	// These bound the records that are read again. A Kafka cluster must still have them, and keeps records for a week by default.
@@ -38,7 +39,8 @@ func (d *dispatcher) idleLinger() time.Duration {
 	return idleLinger
 }
 
-// noteIdleness notes whether the records that a table has not stored have changed nothing. readAt is the time of the last one.
+// noteIdleness notes whether the table is idle: the records since its last commit have changed nothing but its offset and its
+// barrier. readAt is the time of the last of those records.
 func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {
 	hasCostlyCommits := w.target.RangeCommitter != nil
 	mayBeIdle := hasCostlyCommits || w.table.storedAt.IsZero()
@@ -59,8 +61,9 @@ func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt tim
 	}
 }
 
-// answeredBarrier returns the last barrier before which the target has all records. One that an idle table has answered stays so
-// while later changes wait. Otherwise the leader would send another, and that would commit all tables.
+// answeredBarrier returns the last barrier before which the target has all records. A barrier that the table has answered while
+// it was idle stays answered while later changes wait in the buffer. Otherwise the leader would send another barrier, and that
+// would commit all tables.
 func (w *tableWriter) answeredBarrier() int64 {
 	if w.isIdle {
 		return w.table.state.Barrier

@@ -39,7 +39,8 @@ func (d *dispatcher) receive(ctx context.Context, origin connectapi.Origin, r *t
 		return d.accept(ctx, origin, r)
 	}
 
-	r.Data = bytes.Clone(r.Data) // its memory is the worker's
+	// The record's data is in the worker's memory, which may be reused before the wave begins.
+	r.Data = bytes.Clone(r.Data)
 	d.inbox.byTopic[origin.Topic] = append(waiting, queuedRecord{Record: r, origin: origin})
 	d.inbox.bytes += len(r.Data) + queuedOverhead
 	return nil
@@ -59,7 +60,8 @@ func (d *dispatcher) emptyInbox(ctx context.Context) error {
 	waiting := d.inbox.byTopic
 	err := wave.Run(d.calls.waves, d.calls.width(), slices.Sorted(maps.Keys(waiting)), func(topic string) error {
 		for _, r := range waiting[topic] {
-			if d.task.IsStoppedAt(r.origin) { // it comes again
+			// The table has failed or is postponed, so the worker passes this record and the later ones again.
+			if d.task.IsStoppedAt(r.origin) {
 				break
 			}
 			if err := d.accept(ctx, r.origin, r.Record); err != nil {

@@ -13,8 +13,8 @@ import (
 )
 
 // A write notices that somebody has dropped or restored its table. A table whose source is idle gets no writes, so the task
-// inspects all its tables in rounds. It forgets a table that is not as it has left it. The leader sends a barrier for each
-// table that no task reports, and the task then finds that this one needs a load.
+// inspects all its tables in regular passes. It forgets a table that is not as it has left it. The leader sends a barrier for
+// each table that no task reports. That barrier opens the table again, and the task then finds that it needs a load.
 //
 // A table that is restored alone from a dump keeps its state, since that is in another table. Only an [contract.Identifier]
 // shows that it is no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
@@ -23,11 +23,11 @@ const (
 	defaultCheckInterval = 30 * time.Second
 	inspectionTimeout    = 10 * time.Second
 
-	// In an object store each inspection costs some reads, so a round takes longer with more tables. A table is left out if it was
-	// written in the last half of a round, so a dropped one is noticed within one round and a half.
+	// In an object store each inspection costs some reads, so the passes are further apart with more tables. A table is left
+	// out if it was written within half that interval. So a dropped table is noticed within one and a half intervals.
 	chargedTimePerTable, maxChargedInterval = 1200 * time.Millisecond, 8 * time.Minute
 
-	// Changes wait during an inspection. So a round is cut into short slices, which take a twentieth of the task's time at most.
+	// Changes wait during an inspection. So a pass is cut into short slices, which take a twentieth of the task's time at most.
 	inspectionSlice = 20 * time.Millisecond
 	restsPerSlice   = 19
 
@@ -35,14 +35,14 @@ const (
 	slicePerTable = 20 * time.Microsecond
 )
 
-// inspection is a task's progress in its rounds.
+// inspection is a task's progress in its passes over all tables.
 type inspection struct {
-	remaining []string // the topics that the present round has yet to inspect
+	remaining []string // the topics that the present pass has yet to inspect
 	roundAt   time.Time
 	sliceAt   time.Time
 }
 
-// checkInterval returns the time between two rounds.
+// checkInterval returns the time between two passes.
 func (d *dispatcher) checkInterval() time.Duration {
 	interval := cmp.Or(d.traits.CheckInterval, defaultCheckInterval)
 	if isCharged(d.traits.Traffic) {
@@ -87,13 +87,16 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	}
 }
 
-// isStale reports whether the task should forget a table, because that is not as the task has left it. The cause is noticed again
-// when the leader's barrier opens the table. Its state is only checked if the last inspection has some age.
+// isStale reports whether the task should forget a table, because somebody else has changed it in the target. The cause need
+// not be kept, since it is found again when the leader's barrier opens the table. The stored state is only read if the last
+// inspection is older than age.
 func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 	stored := t.replica.table
 	isKnown := time.Since(stored.inspectedAt) < age || time.Since(stored.storedAt) < age && isCharged(stored.traits.Traffic)
 	isDue := t.hasOnlyStoredRows() && !isKnown
-	if isDue && stored.calls.canGroup() && !stored.transactions.hasWritten(stored) { // one call answers both questions
+
+	// A Grouper returns the table's identity and its state in one call, which saves a round trip.
+	if isDue && stored.calls.canGroup() && !stored.transactions.hasWritten(stored) {
 		found, err := stored.calls.inspect(ctx, stored.name)
 		isReplaced := stored.calls.target.Identifier != nil && stored.isReplaced(found.Identity)
 		return err == nil && (isReplaced || !found.Exists || found.State.Revision != stored.revision)
@@ -106,7 +109,7 @@ func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 		stored.state.NeedLoad(causeReplaced)
 	}
 
-	// Any other error is reported by the next write, if it lasts.
+	// Only a conflict shows that the table has changed. If any other error lasts, the next write reports it.
 	return isDue && errclass.Is(stored.checkExistence(ctx), errclass.Conflict)
 }
 
@@ -143,7 +146,8 @@ func (t *storedTable) identify(ctx context.Context) string {
 	return t.calls.identify(ctx, t.name)
 }
 
-// forgetIdentity is called before a step that may replace the table, and before a load, which makes any table right.
+// forgetIdentity is called before a step that may replace the table, whose new identity would otherwise look like a restore. It
+// is also called before a load, after which the table is right whatever it was before.
 func (t *storedTable) forgetIdentity() { delete(t.catalog.identities, t.state.Topic) }
 
 func (t *topic) hasOnlyStoredRows() bool {

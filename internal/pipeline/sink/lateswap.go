@@ -30,13 +30,16 @@ func (ld *loader) awaitSwap(before tablestate.State, cause error, took time.Dura
 	ld.task.FlushAt(ld.swapAt)
 }
 
-// swapAgain tries a swap again. No record could come again after an error, so the table is forgotten instead of failed.
+// swapAgain tries a refused swap again. It never returns an error. A failed table is retried by reading its record again, but
+// this attempt belongs to no record. So after an error the replica is only flagged as outdated, and retrySwaps forgets it.
 func (ld *loader) swapAgain(ctx context.Context) error {
 	before, began := ld.table.state, time.Now()
 	err := ld.swap(ctx)
 	if errclass.Is(err, errclass.Blocked) {
 		ld.awaitSwap(before, err, time.Since(began))
-	} else if err != nil { // the tables may have been swapped, which only the stored state can say
+	} else if err != nil {
+		// The swap may have taken effect despite the error. Only the stored state can tell, so the replica has to be made
+		// again.
 		ld.isOutdated, ld.writer.isDirty = true, false
 		return nil
 	}
@@ -62,7 +65,7 @@ func (d *dispatcher) retrySwaps(ctx context.Context) {
 		case time.Now().Before(r.loader.swapAt):
 			d.task.FlushAt(r.loader.swapAt)
 		case !r.loader.isOutdated:
-			_, _ = d.run(ctx, t, r.table.state.Offset, r.loader.swapAgain) // it has no errors
+			_, _ = d.run(ctx, t, r.table.state.Offset, r.loader.swapAgain) // swapAgain returns no errors
 		}
 		if !t.isBusy() && t.replica.loader.isOutdated {
 			d.remove(t.partition.Topic)

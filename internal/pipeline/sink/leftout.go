@@ -18,15 +18,16 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
-// A search index may refuse a single row for its values. A load would only meet that row again, so a mirror leaves it out: it deletes
-// the row's older version, stores the key in its state, and goes on. The next whole row or delete for that key ends this. An update
-// that lacks some values can't be written, since there is no row to keep them. The table then *wants* the row: its status names the
-// key, and the worker has the source send the row again.
+// A search index may refuse a single row for its values. A load would only meet that row again, so a mirror leaves it out: it
+// deletes the row's older version, stores the key in its state, and goes on. The key is removed from the state when a whole row
+// or a delete comes for it. An update that lacks some values can't be written, since the index has no row from which to keep
+// them. The table then *wants* the row: its status names the key, and the worker has the source send the whole row again.
 //
 // The writers of a load pass their refused rows to the sink in their receipts. If the target refuses too many rows, the table fails.
 // It then watches its changes, and only asks for a load when many of those rows have changed.
 
-// mayLeaveOut reports whether the table leaves refused rows out. It does not if no later load could bring them back.
+// mayLeaveOut reports whether the table leaves refused rows out. It does not if it may have the only copy of its rows, since no
+// later load could bring them back.
 func (t *storedTable) mayLeaveOut() bool {
 	return t.cfg.LeavesOutRows && t.state.Mode == contract.Mirror && !t.state.IsOnlyCopy && t.catalog.shared == nil
 }
@@ -54,14 +55,17 @@ func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batc
 
 	err := t.write(ctx, next, batches)
 	if refusal, isRefusal := errors.AsType[*contract.RefusalError](err); isRefusal {
-		if len(refusal.Rows) == 0 && next.IsFeeding() { // the old table must not hold its rebuild up
+		// This is the old table, which is only fed until its rebuild. The rejection ends the feed. If the changes were held
+		// instead, the rebuild would wait behind them.
+		if len(refusal.Rows) == 0 && next.IsFeeding() {
 			return table.Reject(refusal.Err)
 		}
 		if len(refusal.Rows) == 0 {
 			return holdChanges(err)
 		}
 		if next.IsFeeding() && t.feed != nil && t.feed.projection != nil {
-			// Those values are meant for the new table, such as hashes in the place of numbers. So the older versions stay.
+			// The refused values are meant for the new table, such as hashes in the place of numbers. The rows themselves are
+			// not wrong, so the old table keeps their older versions.
 			return t.write(ctx, t.state, nil)
 		}
 		*rows = rows.With(leftOutRowsOf(t.encoder, refusal))
@@ -83,8 +87,9 @@ func (t *storedTable) deleteRefused(ctx context.Context, next tablestate.State, 
 		return err
 	}
 
-	// After a kill between the deletes and the state, a patch could come again with a correction, and make a row that lacks values.
-	// So the keys of refused patches are stored first, with the former position.
+	// The task may be killed between the deletes and the state. The refused patch then comes again, and if a correction follows
+	// it, the target would accept it and make a row that lacks values. So the keys of refused patches are stored first, with
+	// the former position.
 	if slices.ContainsFunc(refusal.Rows, func(r contract.RefusedRow) bool { return r.Batch.Op == contract.Patch }) {
 		guarded := t.stored
 		rows := guarded.LeftOut.In(t.encoder.IsStaged)
@@ -147,9 +152,11 @@ func (w *tableWriter) findLeftOut(found map[string][]int64, wanted map[string]in
 	}
 }
 
-// awaitCorrections is called when a refusal has failed a table. refused is nil if the refusal was not about the values of rows.
+// awaitCorrections makes a table that has failed for refusals wait until the refused rows change, and adds the remedy to its
+// cause. refused is nil if the refusal was not about the values of rows.
 func (t *storedTable) awaitCorrections(refused tablestate.LeftOutRows) {
-	if t.encoder == nil || !t.encoder.HasSourceKey() { // a change would not tell whether it corrects a refused row
+	// Without the source's key, the table can't tell whether a change corrects a refused row. So only a resync helps.
+	if t.encoder == nil || !t.encoder.HasSourceKey() {
 		refused = nil
 	}
 
@@ -180,7 +187,9 @@ func (t *storedTable) watchForCorrections(r *tablestream.Record) {
 	for c, err := range r.All() {
 		read := encoder.Row
 		switch {
-		case err != nil: // the load that follows gets past it
+		case err != nil:
+			// The record is damaged, and may have had a correction. The table asks for a load, which also gets it past the
+			// record.
 			s.StopAwaiting()
 			return
 		case c.Op == tablestream.Delete:
@@ -222,7 +231,7 @@ func describeLeftOutRows(s *tablestate.State, status *connectapi.TableStatus) {
 		}
 	}
 	if wanted != nil {
-		text, _ := json.Marshal(wanted) // tuples always can be
+		text, _ := json.Marshal(wanted) // tuples can always be encoded
 		status.WantedKeys = string(text)
 	}
 }
@@ -282,14 +291,16 @@ func leftOutInSwap(before *tablestate.State) (ids []string, _ error) {
 		return nil, nil
 	}
 
-	// With the same fields, only a change that the old table has missed can have made the target refuse a row.
+	// If both tables have the same fields, a row that the staging table refuses must have changed since the old table took it.
+	// The old table has missed that change, so its version of the row is outdated and may go.
 	hasSameFields := before.Live != nil && before.Live.HasColumnsOf(before.Staged.Definition()) &&
 		len((&contract.Step{From: before.Live.Table(), Table: before.Staged.Table()}).Alterations()) == 0
 	if hasSameFields && before.Load != nil && before.Load.WasOutdated {
 		return nil, nil
 	}
 
-	// Each load numbers the rows without a key anew, so the target can't look for them.
+	// Each load gives the rows without a key new numbers, so the target can't look a left-out row up in the old table. Only the
+	// counts can be compared.
 	if len(before.Staged.SourceKey) == 0 && before.Live != nil {
 		if len(staged) > len(before.LeftOut.Live) {
 			return nil, errRebuildRefused(before, staged[0].ID)
@@ -358,7 +369,10 @@ func (s *rangeSession) addBatch(ctx context.Context, number int64, batch *contra
 			return nil
 		}
 	}
-	deletes, err := s.table.encoder.DeletesFor(refusal.Rows) // an earlier attempt may have written them with other values
+
+	// An earlier attempt at this range may have written these rows with other values. They are deleted, or the table would keep
+	// outdated rows.
+	deletes, err := s.table.encoder.DeletesFor(refusal.Rows)
 	if err != nil {
 		return err
 	}
@@ -371,7 +385,7 @@ func (r refusals) receiptData() []byte {
 		return nil
 	}
 	r.Format = refusalsFormat
-	data, _ := json.Marshal(r) // texts always can be
+	data, _ := json.Marshal(r) // texts can always be encoded
 	return data
 }
 

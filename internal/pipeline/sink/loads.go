@@ -85,7 +85,10 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 			return next, err
 		}
 	}
-	if ld.table.state.Gap.IsUnmarked() || len(r.Definition.Key) == 0 { // the load has to mark the gap, or keep the early changes
+
+	// A table that takes the place of an archived one is created before its load in two cases. The load must mark a gap in it,
+	// or it has no key and must keep the changes that come before the ranges.
+	if ld.table.state.Gap.IsUnmarked() || len(r.Definition.Key) == 0 {
 		if err := ld.schema.createSuccessor(ctx, r); err != nil {
 			return next, err
 		}
@@ -93,10 +96,13 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 
 	ld.noteLoad(r)
 	ld.table.forgetIdentity()
-	ld.table.checkIdentity(ctx) // only notes the present one
+	ld.table.checkIdentity(ctx) // with no identity known, this only notes the present one
 	next = ld.table.state
 	ld.chooseLoadStamp(&next)
-	if ld.designer.WantsFullSchema() { // the barrier comes again after the load, and then also waits for the indexes and constraints
+
+	// With the full schema, a barrier also stands for the indexes and constraints. So the table gives up its last barrier. The
+	// leader repeats that after the load, and the table answers it when it has those objects.
+	if ld.designer.WantsFullSchema() {
 		next.Barrier = 0
 	}
 	return next, nil
@@ -105,8 +111,8 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 // loadsInPlace reports whether a load writes into the table that exists, so that its past rows stay.
 func (ld *loader) loadsInPlace() bool { return ld.table.exists && ld.table.state.KeepsPastRows() }
 
-// finishLoad ends a load whose table has caught up, and swaps that in if it is a staging table. The last rows of a first load can
-// wait for the barrier that follows, which saves a commit for each small table.
+// finishLoad ends a load whose table has caught up, and swaps the table in if it is a staging table. A first load is not
+// flushed here. Its last rows are committed with the barrier that follows, which saves a commit for each small table.
 func (ld *loader) finishLoad(ctx context.Context) error {
 	if ld.table.state.Staged == nil {
 		ld.table.state.EndLoad()
@@ -139,7 +145,8 @@ func (ld *loader) swap(ctx context.Context) error {
 		return nil
 	}
 
-	// A prepared table that refuses the rows is as it was. Without the guard, it stays paused at this step.
+	// A prepared table that has refused the rows is unchanged, so the guard's need for a load is taken back. The table then
+	// stays paused at this step, instead of being loaded again.
 	if errclass.Is(err, errclass.Blocked) && before.IsPrepared && ld.table.state.NeedsLoad {
 		if err := ld.table.write(ctx, before, nil); err != nil {
 			return err

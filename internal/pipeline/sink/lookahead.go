@@ -15,7 +15,7 @@ import (
 // lookaheadTime is how long a table waits for those records.
 const lookaheadTime = 500 * time.Millisecond
 
-// refusedLoadError is the error of a mark with which a load begins, if a later load may not have that error.
+// refusedLoadError says that a table has refused the definition with which a load begins. A later load may have one that fits.
 type refusedLoadError struct{ error }
 
 func (e refusedLoadError) Unwrap() error { return e.error }
@@ -40,7 +40,9 @@ func (d *dispatcher) skipToLoad(t *topic, offset int64, r *tablestream.Record) b
 	}
 
 	t.refusal, t.replica.table.state.Offset = nil, offset
-	t.replica.table.state.NeedLoad(r.Reason) // it has missed the changes in between
+
+	// The table has skipped the changes between the two loads, so it must not count as current.
+	t.replica.table.state.NeedLoad(r.Reason)
 	return true
 }
 

@@ -14,16 +14,16 @@ import (
 // In an object store each commit costs money, so the changes of a streaming table may wait longer than Traits.Linger. Package pace
 // says for how long. Nothing else is delayed: a barrier, a schema change or a full buffer commits the table as it always does.
 
-// planInterval is the least time between two plans, each of which looks at all tables.
+// planInterval is the least time between two schedules of commits. Making one looks at all tables.
 const planInterval = time.Second
 
-// pacer measures the commits of a task's tables, and has them planned.
+// pacer measures the commits of a task's tables, and has package pace schedule them.
 type pacer struct {
 	planner *pace.Planner
 	rules   []tablestream.FreshnessRule
 	traffic *traffic.Counter // may be nil
 
-	holdsBack bool // also without a plan
+	holdsBack bool // the target's linger is so long that changes count as held back even without a schedule
 
 	plannedAt  time.Time
 	shownBytes int // see showHeldChanges
@@ -55,7 +55,7 @@ func (p *pacer) newTable(source contract.Name) *pace.Table {
 	return pace.NewTable(time.Now(), fixed)
 }
 
-// decides reports whether the plan says when a table commits its changes. The table may be nil.
+// decides reports whether the schedule says when a table commits its changes. The table may be nil.
 func (p *pacer) decides(t *pace.Table) bool {
 	return t != nil && (t.IsFixed() || p.planner.IsLimiting())
 }
@@ -73,7 +73,7 @@ func (w *tableWriter) noteChanges() {
 	}
 }
 
-// writeMeasured writes the buffer, and tells the planner what that has cost.
+// writeMeasured writes the buffer, and tells the scheduler what the commit has cost.
 func (w *tableWriter) writeMeasured(ctx context.Context) error {
 	if w.pace == nil || !w.pace.IsWaiting() {
 		return w.writeBuffer(ctx)
@@ -94,7 +94,7 @@ func (w *tableWriter) writeMeasured(ctx context.Context) error {
 	return nil
 }
 
-// isPaced reports whether the table has changes that wait for their time in the plan.
+// isPaced reports whether the table has changes that wait for their time in the schedule.
 func (d *dispatcher) isPaced(t *topic) bool {
 	if t.replica == nil || t.failure != nil || d.transactions != nil || !isStreaming(&t.replica.table.state) {
 		return false
@@ -109,7 +109,8 @@ func (w *tableWriter) mayHoldBack(r *tablestream.Record) bool {
 	return r.Kind == tablestream.Changes || isRepeat
 }
 
-// schedulePaced leaves the commit of a table to the plan. The time that it sets is only a bound.
+// schedulePaced leaves the time of a table's commit to the schedule. Until the next schedule is made, the table is due at the
+// latest time that any may choose.
 func (d *dispatcher) schedulePaced(t *topic) {
 	if w := t.replica.writer; w.pace.Due().IsZero() {
 		d.flushAt(t, time.Now().Add(tablestream.MaxFreshness))
@@ -129,7 +130,7 @@ func (d *dispatcher) showHeldChanges() {
 	}
 }
 
-// followPlan makes the tables due whose time in the plan has come.
+// followPlan renews the schedule if that is old, and makes the tables due whose time in it has come.
 func (d *dispatcher) followPlan() {
 	now := time.Now()
 	d.pacer.noteTraffic(now)

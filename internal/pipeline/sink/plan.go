@@ -177,7 +177,9 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 	}
 
 	live := s.Live
-	if s.Staged != nil { // a resync is under way, after which the table has that shape
+
+	// A resync is under way, after which the table has the shape of its staging table.
+	if s.Staged != nil {
 		live = s.Staged
 	}
 	live = cmp.Or(t.shapeForErasure(d, stream.BaseEpoch), live)
@@ -282,7 +284,9 @@ func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (column
 			described.Source, described.Losses = stored.Source, limits.Losses(c.Type, source)
 			described.IsConverted = stored.Conversion.To != "" || isConverted(c.Type, stored.Native)
 			described.Zone = stored.Conversion.Zone
-			if stored.IsCast() { // such a value stops its table instead
+
+			// A value that does not fit the type of a cast stops the table, so no value is changed silently.
+			if stored.IsCast() {
 				described.Losses = nil
 			}
 		}
@@ -315,7 +319,7 @@ func isConverted(t *table.Type, native string) bool {
 		}
 	}
 	if hasParts := t.Kind == table.Struct || t.Kind == table.Map; hasParts && strings.ContainsAny(native, "<(") {
-		return false // the native type names those of its parts
+		return false // the native type names the types of its parts, which would match the patterns below
 	}
 
 	for _, plain := range plainTypes {
@@ -340,7 +344,9 @@ func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []s
 	}
 
 	where := "the source's own database"
-	if at > 0 { // further lines name the links of a primary to its replicas
+
+	// The first line of an identity names the database itself. The further lines name the links of a primary to its replicas.
+	if at > 0 {
 		where = "the primary of the replica that the copy reads"
 	}
 	return &contract.BlockedError{Err: fmt.Errorf("table %s is in %s, and --replace would overwrite it. "+
@@ -351,7 +357,8 @@ func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []s
 func (pl *planner) planAttachment(
 	ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream,
 ) error {
-	// The source is still the target of a pipeline, whose cutover will drop the columns that it has added.
+	// The source of the way back is still the target of the first pipeline. The cutover will drop the columns which that
+	// pipeline has added, so the plan leaves them out.
 	d := *stream.Definition
 	if len(d.Key) == 1 && d.Columns[d.Key[0]].Name == "_"+string(contract.RoleID) {
 		d.Key = nil
@@ -402,7 +409,9 @@ func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplic
 		return err
 	}
 	structure := *stream.Structure
-	structure.Omissions, structure.ReferencedBy = nil, nil // the source's plan has its own
+
+	// The source's plan already lists its own omissions, and only the target's are wanted here.
+	structure.Omissions, structure.ReferencedBy = nil, nil
 	if err := pl.catalog.nameRelatives(ctx, &structure); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ type queueSet struct {
 
 	byTopic     map[string]*queue
 	queuedBytes int
-	pending     []*queue // those that are behind, or have a record that is due or premature
+	pending     []*queue // the queues that are behind, or have a record that is due or premature
 	log         commitQueue
 }
 
@@ -46,16 +46,17 @@ type queue struct {
 	cutOff     *int64 // the commit of the record at which its topic is postponed, since the queues were too large; or nil
 	ignored    []ignoredRun
 
-	// The table has all records of the commits so far when reached is at or after needed.
+	// needed is the position that the commits so far demand of the table. The table has all their records when reached is at or
+	// after needed.
 	needed, reached tablestream.Position
 	neededBefore    tablestream.Position // what needed was before the commit listedIn
-	passed          tablestream.Position // the highest of a record that it was passed, which it has to reach again after a rewind
-	taken           tablestream.Position // the table's own, as far as it counts for transactions.latest
-	history         string               // of the last record that it was passed
+	passed          tablestream.Position // the highest position that the table was passed; it has to get there again after a rewind
+	taken           tablestream.Position // the table's own position, as far as that counts for transactions.latest
+	history         string               // the topic history of the last record that the table was passed
 	listedIn        int64                // the number of the last commit that has listed the table
 	invalidIn       int64                // the number of the last commit that has listed an Invalid of the table; see isObsolete
 	invalidsUntil   int64                // the number of a commit up to which the table has taken all Invalids since its last rewind
-	isPending       bool                 // it is in transactions.pending
+	isPending       bool                 // the queue is in queueSet.pending
 	firstTaken      *connectapi.Origin   // the first record that the table has taken since the last commit, or nil
 
 	isMember    bool // it takes part in the next commit of the target
@@ -63,7 +64,8 @@ type queue struct {
 	isWritten   bool // the target's open transaction has written it
 	isHeld      bool // its topic is postponed until a failed table is tried again
 
-	// No commit waits for a table that is apart. Nor does one while the table takes records that no commit lists.
+	// No commit waits for a table that is apart. Nor does a commit wait while the table is unlisted: it takes records that
+	// belong to no commit, such as those of a load.
 	isApart, isUnlisted bool
 	apartUntil          int64 // the offset of a load that lets the table get past its failure
 
@@ -130,8 +132,9 @@ func (q *queue) isAwaited() bool {
 	return q.isBehind() && (q.isMember || !q.isApart && !q.isUnlisted)
 }
 
-// isDue reports whether a table should take its next record, which may be one that was cut off. A table that is behind takes even
-// the record of a later commit, since the one that it lacks is then lost.
+// isDue reports whether a table should take its next record, which may be one that was cut off. A table that is behind also
+// takes a record of a later commit. Its topic is in order, so the record that it lacks is lost, and it would otherwise wait for
+// good.
 func (qs *queueSet) isDue(q *queue) bool {
 	commit := q.cutOff
 	if len(q.records) > 0 {
@@ -181,14 +184,14 @@ func (qs *queueSet) isAhead(q *queue) bool {
 	first, limit := r.Position, later(qs.log.position, q.needed)
 	if r.Kind == tablestream.Changes {
 		for c, err := range r.All() {
-			if err != nil { // enqueue refuses such a record
+			if err != nil { // this can't happen, since enqueue refuses a damaged record
 				return false
 			}
 			first = c.Position
 			break
 		}
 	}
-	return slices.Compare(first[:2], limit[:2]) > 0 // the last number counts within a transaction
+	return slices.Compare(first[:2], limit[:2]) > 0 // only transactions are compared; the third number is the place within one
 }
 
 func (qs *queueSet) of(topic string) *queue {
@@ -217,7 +220,10 @@ func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
 		q.ignore(origin, r.Commit)
 		return nil
 	}
-	if t := x.dispatcher.topics[origin.Topic]; t != nil && t.failure != nil { // it is tried again
+
+	// The failed table is being tried again. The tables that were rolled back with it must come along, since they commit
+	// together.
+	if t := x.dispatcher.topics[origin.Topic]; t != nil && t.failure != nil {
 		x.queues.resumeHeld()
 	}
 	x.noteLoad(q, origin, r)
@@ -298,7 +304,8 @@ type commitQueue struct {
 	// deleted it. A table that lacks a record of such a commit may be behind the others.
 	missed int64
 
-	// The commits between these two are void. A table takes their records only when a later commit asks for the same changes.
+	// The commits between these two numbers are void, since a restarted source has gone back before them. A table takes their
+	// records only when a later commit asks for the same changes.
 	voidAfter, voidBefore int64
 
 	topics map[tablestream.Name]string // by the names of tables; "" for one that the sink ignores
@@ -344,7 +351,10 @@ func (x *transactions) enqueueCommit(origin connectapi.Origin, value []byte) err
 func (qs *queueSet) noteNumber(c queuedCommit) {
 	hasCaughtUp := qs.log.mayRepeat && !c.MayRepeat
 	qs.log.position, qs.log.mayRepeat = c.Position, c.MayRepeat
-	if hasCaughtUp { // no later commit will ask for the void records that are left
+
+	// The restarted source has repeated all that it will. No later commit will ask for the void records that are left, so they
+	// become due, or they would block their queues.
+	if hasCaughtUp {
 		qs.log.voidAfter, qs.log.voidBefore = 0, 0
 	}
 

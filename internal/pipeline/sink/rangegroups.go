@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// WriteGroup implements [load.GroupWriter]. Each range takes the usual way through the session, which ends in a call for the
-// target's group instead of in its writer.
+// WriteGroup implements [load.GroupWriter]. The session encodes each range as usual, but a rangeCollector takes the place of
+// the target's writer. The collected rows of all ranges then go to the target in one call.
 func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange) ([]load.GroupResult, error) {
 	results := make([]load.GroupResult, len(ranges))
 	if !s.calls.canGroup() {
@@ -25,7 +25,9 @@ func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange)
 	}
 	s.catalog.prefetch(ctx, names)
 	defer s.catalog.forgetPrefetched()
-	if len(s.catalog.prefetched) == 0 { // the target has failed
+
+	// The inspection has failed. No range gets a receipt, so the copier writes each in the usual way and meets the error there.
+	if len(s.catalog.prefetched) == 0 {
 		return results, nil
 	}
 

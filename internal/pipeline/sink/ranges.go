@@ -23,7 +23,8 @@ import (
 // That is the replay. When it is back at the mark that has ended the ranges, the new table is exactly as far as the old one, and
 // takes its place. So readers never go back in time.
 
-// noteForReplay notes whether a record is of a kind that the replay has to apply.
+// noteForReplay notes whether a record that comes during a round would change the loaded table. If none does, the topic need
+// not be read again.
 func (ld *loader) noteForReplay(r *tablestream.Record) {
 	s := &ld.table.state
 	if r.Ranges != nil || !s.TakesRanges() || s.Load.HasChanges {
@@ -37,7 +38,9 @@ func (ld *loader) noteForReplay(r *tablestream.Record) {
 
 // beginRanges prepares the table for the writers, who wait for the state that it stores.
 func (ld *loader) beginRanges(ctx context.Context, offset int64, r *tablestream.Record) error {
-	wasCurrent := ld.table.state.IsCurrent() && ld.catalog.shared == nil // a part has no old table beside its load
+	// A table that is current keeps taking changes during its load. One server's part of a merged table can't, since it has no
+	// old table of its own.
+	wasCurrent := ld.table.state.IsCurrent() && ld.catalog.shared == nil
 	hasSameEpoch := ld.table.state.KeepsPastRows() && ld.table.state.Live.Epoch == r.Definition.Epoch
 	next, err := ld.prepareLoad(ctx, r)
 	if err != nil {
@@ -96,7 +99,10 @@ func (w *tableWriter) abandonRanges(cause string) error {
 // takeRanges notes that some ranges are stored. If the target has to commit them, their receipt waits in the buffer.
 func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) error {
 	s, receipt := &ld.table.state, mark.Receipts[ld.cfg.TargetName]
-	if slices.ContainsFunc(mark.Ranges, s.Load.Done.Has) { // a source that is restarted repeats ranges, each in a mark of its own
+
+	// A restarted source may publish a range again, always in a mark of its own. Its rows must not be counted or committed
+	// twice.
+	if slices.ContainsFunc(mark.Ranges, s.Load.Done.Has) {
 		return nil
 	}
 
@@ -159,14 +165,16 @@ func (w *tableWriter) commitReceipts(ctx context.Context) error {
 	return w.table.store(ctx, w.table.state, contract.Step{Table: b.Encoder.Table}, w.table.asWrite(true, commit))
 }
 
-// BeginReplay ends a round of ranges. If changes have come meanwhile, it returns errRewound, so that they come again.
+// beginReplay ends a round of ranges. If changes have come meanwhile, it returns errRewound, so that they are read again.
 func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestream.RangeMark) error {
 	isLast := mark.Step == tablestream.StepEnd
 	if isLast && ld.table.state.Load.Done.Count() != mark.Count {
 		return ld.writer.abandonRanges("the topic lacks some ranges of its load")
 	}
 
-	if ld.table.state.LoadScope() != nil { // its other rows must have all changes so far
+	// During the load of a scope, the table takes the changes outside the scope. Those must be stored before the replay, which
+	// only applies the changes within the scope.
+	if ld.table.state.LoadScope() != nil {
 		if err := ld.writer.flushRows(ctx); err != nil || !ld.table.state.TakesRanges() {
 			return err
 		}
@@ -201,7 +209,8 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	replacesPart := ld.catalog.shared != nil && ld.table.state.Staged != nil
 	sweeps := isLast && (ld.table.state.Mode == contract.SoftDelete && l.MayOverlap || replacesPart || ld.table.lacksStamps())
 
-	// The receipts of a small first load can wait for the barrier that follows, which saves a commit for each table.
+	// The receipts of a small first load are not flushed here. They are committed with the barrier that follows, which saves a
+	// commit for each table.
 	if indexer != nil || sweeps || l.HasChanges || ld.table.state.Staged != nil || !isLast {
 		if err := ld.writer.flushRows(ctx); err != nil || !ld.table.state.TakesRanges() {
 			return err
@@ -225,17 +234,23 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 		}
 		err = ld.table.store(ctx, ld.table.state, step, end)
 	}
-	if sweeps && err == nil { // first, or a delete without a key could find an old row
+
+	// The rows of earlier loads are swept before the replay. Otherwise a delete without a key could remove an old row in the
+	// place of the equal row that was just loaded.
+	if sweeps && err == nil {
 		err = ld.table.sweep(ctx, ld.table.state, ld.table.state.Generation)
 	}
 	return err
 }
 
-// giveUpRanges makes a table wait for another load, after an error of the table that is loaded. It gives up no changes.
+// giveUpRanges makes a table wait for another load, after an error of the table that is being loaded. The changes that have
+// waited are not lost: a table with past rows returns errRewound to read them again.
 func (w *tableWriter) giveUpRanges(cause error) error {
 	isSpoiled, feed := w.table.state.HasLoad(), w.table.state.Feed
 	err := w.abandonRanges("")
-	if w.table.state.IsFeeding() { // the buffer has the changes of the old table, which loses nothing
+
+	// The buffer has changes for the old table, which the error does not concern. So the buffer and the feed are kept.
+	if w.table.state.IsFeeding() {
 		w.table.state.FailLoad(cause, isSpoiled)
 		w.table.state.Feed = feed
 		return err
@@ -246,7 +261,7 @@ func (w *tableWriter) giveUpRanges(cause error) error {
 	return err
 }
 
-// BeginRound ends a replay, and begins the next round of the load.
+// beginRound ends a replay, and begins the next round of the load.
 func (ld *loader) beginRound(ctx context.Context, offset int64) error {
 	if err := ld.writer.flushRows(ctx); err != nil || !ld.table.state.IsApplying() {
 		return err

@@ -28,12 +28,12 @@ type rangeSession struct {
 	status   *reporter
 	memory   *memory
 
-	rows    [][]byte      // the memory of each batch
+	rows    [][]byte      // reused for the rows of each batch
 	vectors columns.Batch // as the reader has sent them
 	fitted  columns.Batch // as the target gets them
 
 	// These are for the present commit.
-	table   *storedTable // only encodes rows; nil if no commit is open
+	table   *storedTable // a copy of the sink's state, used only to encode rows; nil if no commit is open
 	buffer  *rowbuffer.Buffer
 	ranges  contract.RangeWriter
 	op      contract.Op
@@ -85,7 +85,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 	}
 
 	s.buffer, t.state.Rows, t.state.MayOverlap = rowbuffer.NewBuffer(t.encoder), 0, false
-	t.state.HasValidDates = true // for the receipt
+	t.state.HasValidDates = true // a row with an invalid date clears this, and the receipt passes it on
 	s.buffer.Reuse(s.memory.spareData)
 	s.buffer.Stamp = t.state.RangeStamp().Text()
 	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{Attempt: t.state.Load.Attempt}, contract.Append
@@ -103,10 +103,14 @@ func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*store
 		case err != nil:
 			return nil, t.failureOf(err)
 		case state.Owner != s.cfg.Owner || state.Topic != d.Topic || state.Generation < d.Generation:
-		case !t.exists && state.Load != nil && state.Load.Done.Count() == 0: // some targets store the state before they create the table
+		case !t.exists && state.Load != nil && state.Load.Done.Count() == 0:
+			// Some targets store the state before they create the table. The sink is between those steps, so it counts as
+			// behind.
 		case state.Generation == d.Generation && t.exists && state.Load == nil && !state.NeedsLoad:
 			return nil, &load.Failure{Kind: load.TargetDone}
-		case state.Generation == d.Generation && t.exists && state.IsAwaitingChanges(): // a lost load would begin again at once
+		case state.Generation == d.Generation && t.exists && state.IsAwaitingChanges():
+			// The table has failed for refused rows, and waits for corrections. If the load were reported as lost, it would
+			// begin again at once and meet the same rows.
 			return nil, &load.Failure{Kind: load.TargetFailed, Message: state.Cause}
 		case state.Generation > d.Generation || !t.exists || state.Load == nil:
 			return nil, &load.Failure{Kind: load.TargetLost, Message: cmp.Or(state.Cause, "it no longer has the rows that were loaded")}
@@ -121,10 +125,10 @@ func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*store
 	return nil, &load.Failure{Kind: load.TargetBehind, Message: "it has not prepared the table yet"}
 }
 
-// overwritesByNumber reports whether a repeated range replaces the rows of its first attempt by their numbers. If the source has
-// changed in between, a number then means another row, and an attempt that stops halfway loses one. So a range that is published
-// must not be written again. A restarted source does not know which of its ranges that is, and the stored state only knows when
-// the sink has read its StepResume.
+// overwritesByNumber reports whether a repeated range replaces the rows of its first attempt by their numbers. If the source
+// has changed in between, a number then means another row, and an attempt that stops halfway loses a row. So a published range
+// must not be written again. A restarted source does not know which of its ranges are published. The stored state does, but
+// only once the sink has read the source's StepResume, so writers wait for that.
 func (t *storedTable) overwritesByNumber() bool {
 	return t.state.Mode == contract.History && !t.traits.HasAtomicWrites
 }

@@ -13,17 +13,18 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
-// A mirror that can't follow a definition usually skips its changes until it is loaded. In a [contract.Rebuilder] that happens for
-// everyday edits, and readers would see old rows for as long as the load takes. So there the old table is fed: it needs a load as
-// always, but takes the changes meanwhile, through a [shapes.Projection] if their rows have other fields than it has. The load and
-// its replay do not depend on that, so whatever the old table refuses only ends its feed.
+// A mirror that can't follow a definition usually skips its changes until it is loaded. In a [contract.Rebuilder], such as a
+// search index, everyday edits cause that, and readers would see old rows for as long as the load takes. So there the old table
+// is *fed*: it needs a load as always, but takes the changes meanwhile. They pass a [shapes.Projection] if their rows have
+// other fields than the old table. The load and its replay do not depend on the feed, so whatever the old table refuses only
+// ends the feed.
 //
 // A staging table takes the new changes itself if its rows come through the topic, and while its swap is refused. Each change is then
 // written to both tables, from a buffer for each.
 //
-// If all those changes have fitted as they are, the old table is intact. It then goes on without a load when a definition comes that
-// it can follow, because the user has taken the edit back. The source may still have the load that the table has asked for. It marks
-// such a load as optional, and the table declines it by storing its generation, as if it had ended.
+// If all those changes have fitted as they are, the old table is intact. If the user then takes the edit back, a definition
+// comes that the old table can follow, and it goes on without a load. The source may still have the load that the table has
+// asked for. It flags such a load as optional. The table declines it by storing its generation, as if it had ended.
 
 // feed is what a table that is fed has found out about a definition.
 type feed struct {
@@ -50,8 +51,9 @@ func (t *storedTable) awaitLoad(need func()) {
 	}
 }
 
-// guardWithFeed is like guard for an Alter in place. The table takes its former rows whatever becomes of that, and the step is
-// repeated after an interruption if the rows stay the same.
+// guardWithFeed is like guard for an Alter in place, but the guarded table is fed. It can take rows with its former fields
+// whether or not the Alter takes effect. So after an interruption it is still intact, and the step is repeated without a load
+// if the rows stay the same.
 func (t *storedTable) guardWithFeed(ctx context.Context) error {
 	guarded := t.state
 	guarded.NeedLoad(causeOfGuard)
@@ -88,7 +90,7 @@ func (t *storedTable) feedFor(r *tablestream.Record) *feed {
 		}
 		t.feed.projection, live = projection, projection.Shape
 	}
-	t.feed.encoder, _ = t.newEncoder(t.name, live, false) // without one, the table is not fed
+	t.feed.encoder, _ = t.newEncoder(t.name, live, false) // after an error the encoder is nil, and the table is not fed
 	return t.feed
 }
 
@@ -103,7 +105,10 @@ func (sc *schemaChanger) reviewFeed(ctx context.Context, r *tablestream.Record) 
 	if f.projection != nil || f.encoder == nil {
 		s.Feed.IsIntact = false
 	}
-	isBeingRead := s.HasLoad() && s.Phase() != follow.AwaitingSwap // the source begins such a load again if its definition changes
+
+	// A load that is still reading is not cancelled here. The source begins such a load again when the definition changes, and
+	// the table can decline it then.
+	isBeingRead := s.HasLoad() && s.Phase() != follow.AwaitingSwap
 	if !s.Feed.IsIntact || f.needsRebuild || isBeingRead {
 		return nil
 	}
@@ -148,7 +153,9 @@ func (w *tableWriter) feed(ctx context.Context, r *tablestream.Record) error {
 	hasKey := len(r.Definition.Key) > 0
 	hidesKey := len(w.hidden) > 0 && (!hasKey || hasKeyAmong(r.Definition, w.hidden))
 	switch {
-	case f.encoder == nil, hidesKey, s.FeedsBothTables() && !hasKey: // each table has its own numbers for rows without a key
+	case f.encoder == nil, hidesKey, s.FeedsBothTables() && !hasKey:
+		// The old table misses these changes, so it can no longer do without its rebuild. Rows without a key can't be fed to
+		// both tables, since each table has its own numbers for them.
 		s.Feed.IsIntact = false
 	case s.FeedsBothTables():
 		w.fillOldBuffer(f, r)
@@ -180,7 +187,8 @@ func (w *tableWriter) fillOldBuffer(f *feed, r *tablestream.Record) {
 		w.oldBuffer.Stamp = w.table.nextStamp()
 	}
 
-	b, state := w.table.newBuilder(w.oldBuffer), w.table.state // the position moves with the staging table
+	// The builder gets a copy of the state. The table's position must only move when the staging table takes the same changes.
+	b, state := w.table.newBuilder(w.oldBuffer), w.table.state
 	b.State, b.Hidden = &state, w.hidden
 	if f.addChanges(b, r) != nil {
 		w.table.state.Feed, w.oldBuffer = tablestate.Feed{}, nil
@@ -206,7 +214,9 @@ func (w *tableWriter) writeOldBuffer(ctx context.Context) error {
 
 	_, isRefusal := errors.AsType[*contract.RefusalError](err)
 	switch {
-	case isRefusal, err == nil && len(t.state.LeftOut.Live) > 0: // its list of left-out rows may be wrong now
+	case isRefusal, err == nil && len(t.state.LeftOut.Live) > 0:
+		// The old table's list of left-out rows is not updated here, and may be wrong now. So that table can no longer do
+		// without its rebuild.
 		t.state.Feed.IsIntact = false
 	case errclass.Is(err, errclass.Refused):
 		t.state.Feed = tablestate.Feed{}

@@ -73,16 +73,20 @@ func (t *replica) progress() follow.State {
 	return p
 }
 
-// jump moves the table to a record before which it lacks others (I3).
+// jump moves the table to a record although it lacks records before that one (I3). The table then needs a load.
 func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
 	s := &t.table.state
 	cause := t.waiting.causeOfJump(origin, s.Offset)
-	_ = t.writer.abandonRanges(cause) // the changes that have waited are gone too
+
+	// The request to rewind is ignored, since the changes that have waited for the ranges are lost too.
+	_ = t.writer.abandonRanges(cause)
 
 	if s.Offset == tablestate.UnknownOffset {
 		s.NeedResync(cause)
 		if origin.Offset > 0 && r.Definition.FormerTopic != "" && s.Mode != contract.Mirror && t.waiting.skips[origin.Topic].Before > 0 {
-			t.table.warnOf(tablestate.Gap{Cause: cause}, false) // the table of its former name lacks them, and this one begins with its load
+			// A user has skipped records of a renamed table. The table under the former name lacks those changes, and this new
+			// one only begins with its load, so the gap is reported without a row that marks it.
+			t.table.warnOf(tablestate.Gap{Cause: cause}, false)
 		}
 	} else {
 		t.table.noteGap(cause)
@@ -90,11 +94,14 @@ func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
 	s.History, s.Offset = origin.History, origin.Offset
 }
 
-// apply carries out the actions of the state machine for the table's next record. A step that it stores has the offset of the
-// record, so it has no effect when that comes again.
+// apply carries out the actions of the state machine for the table's next record. A state that is stored meanwhile still has
+// the offset of this record. So the record comes again after a crash, and the state must make its step a repeat without effect.
 func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record) error {
 	next, actions := t.progress().Next(offset, r)
-	if r.FollowsGap && next.MindsGaps { // the gap counts even if the rest of the record is void
+
+	// The gap is noted before the check for hidden columns below. It must count even if the table can't take the rest of the
+	// record.
+	if r.FollowsGap && next.MindsGaps {
 		t.table.noteGap(actions[0].Cause)
 		actions = actions[1:]
 	}
@@ -122,7 +129,10 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 	}
 	t.table.state.NoteRun(r)
 	t.table.state.Offset = offset + 1
-	if r.Barrier == next.Barrier { // a load may have reset an earlier one
+
+	// Only the record's own barrier is stored. next may still have an earlier one, which the start of a load has reset on
+	// purpose; see prepareLoad.
+	if r.Barrier == next.Barrier {
 		t.table.state.Barrier = next.Barrier
 	}
 	return nil
@@ -162,7 +172,9 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 		if err := t.loader.beginReplay(ctx, offset, r.Ranges); err != nil || s.Phase() != follow.Replaying {
 			return err
 		}
-		return t.apply(ctx, offset, r) // no changes have waited, so the replay is at its end
+
+		// beginReplay has not rewound the topic, so no changes have waited. The same mark now also ends the replay.
+		return t.apply(ctx, offset, r)
 	case follow.BeginRound:
 		return t.loader.beginRound(ctx, offset)
 	case follow.EndLoad:
@@ -221,7 +233,8 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action
 		add, mayNameLoadedRow = (*rowbuffer.Builder).AddNewRows, false
 	}
 
-	// Only the stored state keeps late writers out, and says which numbers the loaded rows have.
+	// The end of the ranges is stored before any change is written. Only the stored state keeps late writers out, which could
+	// overwrite the change. It also says which numbers the loaded rows have.
 	followsRanges := t.table.stored.TakesRanges() && !t.table.state.TakesRanges()
 	if mayNameLoadedRow || followsRanges || t.writer.buffer.HasReceipts() && t.table.state.IsFollowing() {
 		if err := t.writer.flush(ctx); err != nil {

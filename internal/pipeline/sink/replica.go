@@ -12,8 +12,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
-// replica is what a task knows about one table. After an error that is not one of the connection it is discarded, and made
-// again from the stored state and the topic. After the others, each method can be called again.
+// replica is what a task knows about one table. After an error of the connection it is kept, and the method that has failed can
+// be called again. After any other error it is discarded, and made again from the stored state and the topic.
 type replica struct {
 	cfg          contract.Config
 	target       *abilities.Target

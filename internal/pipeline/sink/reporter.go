@@ -33,7 +33,8 @@ type announcement struct {
 	endsAt    time.Time
 }
 
-// announce tells the user what has happened to a table. Commands only print warnings, so the condition is one at first.
+// announce tells the user what has happened to a table. The condition needs no action, but commands only print warnings. So it
+// is a warning for a minute, and information afterwards.
 func (r *reporter) announce(c connectapi.Condition) {
 	const duration = time.Minute
 	c.Severity = connectapi.SeverityWarning

@@ -11,12 +11,12 @@ import (
 // When a data directory is restored from a backup, its topics begin another history, and its source goes back to the position of the
 // backup. The targets stay as they are. A table that has got changes since the backup is ahead, and has to skip those.
 //
-// Positions alone can't tell it which those are. Their eras are counted in the data directory, so after a failover the same numbers
-// may name another server's log. And a database that was restored too writes other transactions at the same places. So the table
-// skips records until the topic repeats its last change, with the same row, position and log. Only that one row is compared, and the
-// changes before it are assumed to be the same too. Schema changes don't move a table's position, so the topic must also repeat the
-// table's columns. If the topic passes that position without both, or the source reaches the end of its log first, the table is
-// resynced.
+// Positions alone can't tell the table which changes it has. The eras of positions are counted in the data directory, so after
+// a failover the same numbers may name another server's log. And a database that was restored too writes other transactions at
+// the same places. So the table skips records until the topic repeats its last change, with the same row, position and log.
+// Only that one row is compared, and the changes before it are assumed to be the same too. Schema changes don't move a table's
+// position, so the topic must also repeat the table's columns. If the topic passes that position without both, or the source
+// reaches the end of its log first, the table is resynced.
 
 const causeOfDoubt = "the data directory was restored, and the binlog or WAL has not repeated the table's last change or schema " +
 	"change, as after a failover"
@@ -35,7 +35,9 @@ func (t *replica) enterHistory(origin connectapi.Origin, r *tablestream.Record) 
 	}
 
 	rejoin := s.RejoinAt(origin, r)
-	if s.HasLoad() || s.IsComparing { // the restored source lacks the progress of that load or comparison
+
+	// The restored source does not know how far that load or comparison has got, so the table needs a new one.
+	if s.HasLoad() || s.IsComparing {
 		t.jump(origin, r)
 	}
 	s.Offset, s.RestoredRun, s.Rejoin = origin.Offset, r.Run.ID, rejoin
@@ -53,7 +55,9 @@ func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
 	case damage != nil || t.endsSearch(r):
 	case r.Generation != 0:
 		return true
-	case r.Kind == tablestream.Describe: // the table may have followed later DDL, which does not move its position
+	case r.Kind == tablestream.Describe:
+		// The table may have followed later DDL, which does not move its position. Taking this older definition would undo
+		// that.
 		return true
 	case !isBeyond:
 		t.noteRepeatedInvalid(r)
@@ -63,7 +67,10 @@ func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
 	if !s.Rejoin.HasMet || !s.Rejoin.HasShape {
 		t.table.noteGap(causeOfDoubt)
 	}
-	if !s.Rejoin.HasMet && !isBeyond { // the changes that follow must not be taken for repeats
+
+	// The table's position belongs to a log that the source no longer follows. It is reset, or the changes that follow would be
+	// skipped as repeats.
+	if !s.Rejoin.HasMet && !isBeyond {
 		s.Position = tablestream.Position{}
 	}
 	s.EndRejoin()

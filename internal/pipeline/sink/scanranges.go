@@ -9,7 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 )
 
-// canScanRanges reports whether the target may find the rows of a range. A key that the engine has converted has another order.
+// canScanRanges reports whether the target can find the rows of a key range. It can't if the engine has converted the key,
+// since the stored values then have another order than the source's.
 func (s *scanSession) canScanRanges(enc *rowbuffer.Encoder) bool {
 	return s.target.RangeScanner != nil && tablescan.CanHaveRanges(s.definition) && enc.Casts[s.definition.Key[0]] == nil
 }

@@ -44,7 +44,10 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	}
 
 	d := r.Definition
-	if d.IsProvisional && sc.table.state.MovedTo != "" { // the renamed table may still take this one over
+
+	// The source has renamed this table, and has a new one of the same name whose definition is not final. The state must stay
+	// as it is, since the task of the new name may still have to take the stored table over.
+	if d.IsProvisional && sc.table.state.MovedTo != "" {
 		return nil
 	}
 	if sc.table.state.IsDropped {
@@ -167,7 +170,8 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 		return sc.archive(ctx, "has hashes of another secret than the pipeline now has, which new hashes would not match")
 	}
 
-	sc.table.checkIdentity(ctx) // the alteration forgets it
+	// The alteration forgets the table's identity. So it is checked now, or a restore since the last check would go unnoticed.
+	sc.table.checkIdentity(ctx)
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
 	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
 	planned := sc.designer.PlanAlter(old, &e)
@@ -217,9 +221,9 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 	return sc.writer.unlessLoadIsNeeded(err)
 }
 
-// allowsFills reports whether the older rows of the table may get the value of a new column. A table without a key finds its
-// rows by a hash of all their values, which would be outdated. And the columns of a prepared table are its user's. Neither
-// holds on the way back.
+// allowsFills reports whether the older rows of the table may get the value of a new column without a load. A table without a
+// key finds its rows by a hash of all their values, which a fill would make wrong. The columns of a prepared table belong to
+// its user. A table of the way back has no such hashes and is never loaded by itself, so it always allows fills.
 func (sc *schemaChanger) allowsFills(d *tablestream.Definition) bool {
 	return sc.table.state.IsWayBack || len(d.Key) > 0 && !sc.table.state.IsPrepared
 }
@@ -290,8 +294,8 @@ func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
 // errRenamePending makes a table wait for the records of its former name.
 var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it waits for the last changes under its former name"))
 
-// takeOver renames the table of a former name, if it has all changes up to the rename. It is called for the first record after
-// that. Otherwise the table stays, and the new name is loaded.
+// takeOver renames the table of a former name, if that has all changes up to the source's rename. It is called for the first
+// record under the new name. If the former table can't be taken over, it stays, and the new name gets a load.
 //
 // If replica.tables has had only one of the two names at a time, the task has skipped records. The table is then renamed and
 // resynced.
@@ -302,7 +306,8 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		switch {
 		case err != nil:
 			return err
-		case sc.table.awaitsName && !keepsName: // a third table has the name
+		case sc.table.awaitsName && !keepsName:
+			// The wanted name belongs to a third table, and not to this former one, so the rename would collide.
 			continue
 		case !former.exists || s.Owner != sc.cfg.Owner || s.Topic != d.FormerTopic || s.Live == nil || s.Mode != sc.cfg.Mode:
 			continue
@@ -315,7 +320,9 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 			continue
 		case mayWait:
 			return errRenamePending
-		case s.KeepsPastRows(): // a new table would lack the changes until its load (I7)
+		case s.KeepsPastRows():
+			// The wait has lasted long, but a table with past rows keeps waiting. A new table would lack the changes until its
+			// load (I7).
 			return holdChanges(fmt.Errorf("it waits for the last changes under its former name %s", d.FormerName))
 		case !keepsName:
 			continue
@@ -365,7 +372,9 @@ func (sc *schemaChanger) takeLineages(r *tablestream.Record) {
 	if !sc.designer.Converts() {
 		return
 	}
-	if structure, _ := r.Structure(); structure != nil { // a damaged one is reported when the table is described
+
+	// A damaged structure is ignored here. takeStructure reports it when the table is described.
+	if structure, _ := r.Structure(); structure != nil {
 		sc.designer.NoteLineages(r.Definition.Name, structure)
 		sc.table.fitted = nil
 	}
@@ -428,7 +437,10 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 	}
 	stage := sc.table.asLongStep(sc.target.Stage)
 	err := sc.table.define(ctx, next, from, sc.withStructure(r, next.Staged, stage))
-	if sc.failRebuild(r, err) { // the changes must not wait behind this record
+
+	// The staging table can't be made, but the old table is fed. No error is returned, or the changes would wait behind this
+	// record.
+	if sc.failRebuild(r, err) {
 		return nil
 	}
 	return sc.unlessRejected(ctx, err)
@@ -464,7 +476,7 @@ func (sc *schemaChanger) unlessRejected(ctx context.Context, err error) error {
 
 // approvalOf returns the text with which a user approves a definition.
 func approvalOf(d *tablestream.Definition) string {
-	text, _ := json.Marshal(d) // it has been decoded from JSON
+	text, _ := json.Marshal(d) // it was decoded from JSON, so it can be encoded
 	return approvalFor(text)
 }
 

@@ -24,8 +24,9 @@ import (
 // A table with past rows takes all changes, and is loaded in place. The rows that the scope has lost are then marked as deleted,
 // or get a delete in a history.
 
-// rescope takes a record which says that only some rows differ in the next epoch. A table with another epoch than the former one
-// ignores it. Unless the record is a repeat, the next definition then makes the table ask for all rows.
+// rescope takes a record which says that only the rows in a scope differ in the next epoch. That says nothing to a table whose
+// epoch is not the record's former one, so such a table ignores the record. Unless the record is a repeat, the next definition
+// then has an unknown epoch, and the table asks for all rows.
 func (sc *schemaChanger) rescope(ctx context.Context, r *tablestream.Record) error {
 	s, d := &sc.table.state, r.Definition
 	if !s.IsFollowing() || s.Current().Epoch == d.Epoch {
@@ -47,7 +48,8 @@ func (sc *schemaChanger) rescope(ctx context.Context, r *tablestream.Record) err
 	return sc.table.useShape()
 }
 
-// returnTo takes the table back to an epoch if its last scope is all that differs there.
+// returnTo takes the table back to the epoch before its last scope, if a record has that epoch. A restarted source repeats such
+// records. Only the rows of that scope differ between the two epochs, so the table needs no load of all rows.
 func (sc *schemaChanger) returnTo(ctx context.Context, epoch string) error {
 	s, last := &sc.table.state, sc.table.state.LastRescoping
 	if last == nil || last.From != epoch || !s.IsFollowing() || last.To != s.Current().Epoch {
@@ -85,7 +87,11 @@ func (t *storedTable) changeFilter(d *tablestream.Definition) func(*tablestream.
 	}
 
 	isReplay := s.IsApplying()
-	if isReplay && len(d.Key) > 0 { // only without a key could a change miss its row
+
+	// Further rows may have become stale during the load. The replay takes their changes if the table has a key, since a change
+	// by key can always be written. Without a key, an update or a delete finds its row by all its values, and could miss a
+	// stale row. So such a table keeps skipping those changes until their own resync.
+	if isReplay && len(d.Key) > 0 {
 		stale = nil
 	}
 	return func(c *tablestream.Change) bool {
@@ -144,7 +150,8 @@ func (ld *loader) refusesInvalidDates(c shapes.Column, r *tablestream.Record) bo
 	return c.IsKey && r.SendsOriginals && !storesThem
 }
 
-// beginScope prepares the table for the writers of a scope. If it needs all rows, they find that the load is lost.
+// beginScope prepares the table for the writers of a scope. If the table needs all rows instead, it only stores the load's
+// generation. The writers then find that the load is lost, and the source begins one of all rows.
 func (ld *loader) beginScope(ctx context.Context, offset int64, r *tablestream.Record) error {
 	s := &ld.table.state
 	if err := ld.writer.abandonRanges(r.Reason); err != nil {
@@ -157,7 +164,9 @@ func (ld *loader) beginScope(ctx context.Context, offset int64, r *tablestream.R
 		return err
 	}
 	if isRepeat := r.Position.Compare(s.Position) < 0; isRepeat && s.Live != nil && !s.Live.IsFor(r.Definition) {
-		s.NeedLoad("the source was restarted before its last schema change") // following it back would lose values
+		// A restarted source has begun the load with an older definition than the table has. Altering the table back would lose
+		// the values of newer columns.
+		s.NeedLoad("the source was restarted before its last schema change")
 	} else if err := ld.schema.follow(ctx, r); err != nil {
 		return err
 	}
@@ -235,7 +244,10 @@ func (ld *loader) swapScope(ctx context.Context, f *contract.Scope) error {
 // deleteVanished adds a delete to a history for each key in the scope that neither the load nor a change has brought again.
 func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *tablestream.Record) error {
 	const maxBufferBytes = 4 << 20
-	if err := ld.writer.flush(ctx); err != nil { // the stored state must have the numbers of the loaded rows
+
+	// The search tells loaded rows from older ones by their numbers. So all rows, and the state with the last number, must be
+	// stored first.
+	if err := ld.writer.flush(ctx); err != nil {
 		return err
 	}
 

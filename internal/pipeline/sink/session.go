@@ -121,7 +121,10 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		for i, c := range l.Shape.SourceColumns() {
 			limits := rowbuffer.LimitsOf(s.target, l.Table, c.Column())
 			limits.Forms, limits.NormalForm = string(columns[i].Forms), string(columns[i].NormalForm)
-			if cast := l.Casts[i]; cast != nil { // it has replaced no value
+
+			// The engine converts this column itself, and stops at a value that does not fit. So the target has replaced no
+			// value, and its limits do not apply.
+			if cast := l.Casts[i]; cast != nil {
 				limits = table.Limits{NormalForm: string(cast.NormalForm())}
 			}
 			result.Limits = append(result.Limits, limits)

@@ -36,7 +36,8 @@ func (w *tableWriter) spoolRows(ctx context.Context) (isFull bool, err error) {
 			return false, nil
 		}
 		if b.Spool, err = spooler.OpenSpool(ctx, w.table.encoder.Table); b.Spool == nil || err != nil {
-			b.Spool, b.IsSpoolRefused = nil, true // the write of the buffer will meet the error again
+			// The rows stay in the buffer. If the error lasts, the write of the buffer meets it and reports it.
+			b.Spool, b.IsSpoolRefused = nil, true
 			return false, nil
 		}
 		w.memory.spools++
@@ -48,7 +49,9 @@ func (w *tableWriter) spoolRows(ctx context.Context) (isFull bool, err error) {
 		return false, err
 	}
 
-	if w.table.state.IsApplying() && w.table.state.Barrier == w.table.stored.Barrier { // it goes on while rows keep coming, and nobody waits
+	// A load is under way, and no barrier waits for a commit. So the commit is put off for as long as rows keep coming, which
+	// makes fewer and larger files.
+	if w.table.state.IsApplying() && w.table.state.Barrier == w.table.stored.Barrier {
 		w.due = time.Now().Add(max(w.traits.Linger, minSpoolLinger))
 		w.task.FlushAt(w.due)
 	}
@@ -56,7 +59,8 @@ func (w *tableWriter) spoolRows(ctx context.Context) (isFull bool, err error) {
 	return b.SpooledBytes*w.memory.spools >= min(batchesInSpools*batchBytes, maxSpooledBytes), nil
 }
 
-// drainIntoSpool empties the buffer. Its errors are not those of a connection, since the rows must be read again.
+// drainIntoSpool moves the rows of the buffer into the spool. None of its errors counts as one of the connection, after which
+// the same call would be repeated. The spool may have a part of the rows, so the table must fail and read them again.
 func (w *tableWriter) drainIntoSpool(ctx context.Context) error {
 	b := w.buffer
 	batches, err := b.Batches()

@@ -23,7 +23,8 @@ func (d *dispatcher) reportIfDue() {
 	}
 }
 
-// report reports the status. It comes before each commit of offsets.
+// report reports the status. It is called before each commit of offsets, so that a warning about lost data reaches the worker
+// before the offset passes its cause.
 func (d *dispatcher) report() { d.status.publish(len(d.topics), d.listTables) }
 
 func (d *dispatcher) listTables() []connectapi.TableStatus {
@@ -171,7 +172,10 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		}
 	case s.Phase() == follow.Streaming && !s.IsComparing:
 		status.State = connectapi.TableStreaming
-		if rows := visibleLeftOut(s); len(rows) > 0 && status.Cause == "" { // the warning may arrive after the barrier
+
+		// The warning about these rows may reach the user only after the barrier. So the table's cause names them too, or a
+		// command that waits for the barrier would miss them.
+		if rows := visibleLeftOut(s); len(rows) > 0 && status.Cause == "" {
 			status.Cause = "it " + explainLeftOut(rows)
 		}
 	case s.HasLoaded:

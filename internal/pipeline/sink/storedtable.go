@@ -33,25 +33,25 @@ type storedTable struct {
 	topic       *topic // nil unless a task has opened the table
 	name        contract.Name
 	exists      bool                // the target has a table of that name
-	found       contract.Inspection // when it was opened, without the data of its state
+	found       contract.Inspection // as the table was when it was opened, without the data of its state
 	inspectedAt time.Time
 	storedAt    time.Time // of the task's last step
 
-	state    tablestate.State // after all records so far
-	stored   tablestate.State // as the target has it, or would if the table were ours
+	state    tablestate.State // after all records so far, including those in the buffer
+	stored   tablestate.State // as the target has it; for a table that is new or adopted, as it would have it
 	revision int64
 
-	moment string // that the present write is for, see tags.go
+	moment string // the moment that the present write is for; see tags.go
 
-	isContinued bool // it takes the place of a table with past rows, and needs all changes although it has had no load
+	isContinued bool // the table follows one with past rows, so it needs all changes although it has had no load
 
 	formerShape *shapes.Shape // of the table whose place it takes, for the names of its columns; may be nil
 	awaitsName  bool          // one of our tables still has the name, and is expected to hand it over; see catalog.find
 
-	formerFidelity string // of an adopted table, which only a comparison keeps
+	formerFidelity string // that of an adopted table's former owner; it counts if the table is compared and not loaded
 
 	encoder *rowbuffer.Encoder      // of state.Current(); nil if there is none
-	fitted  *tablestream.Definition // the last that the encoder was found to be for
+	fitted  *tablestream.Definition // the last definition that the table is known to fit, which need not be checked again
 	feed    *feed                   // see rebuilds.go; may be nil
 }
 
@@ -96,7 +96,7 @@ func (t *storedTable) begin(topic string, source contract.Name) {
 	t.stored, t.encoder, t.fitted = t.state, nil, nil
 }
 
-// useShape makes the encoder that of the state.
+// useShape makes the encoder fit the table's name and the present shape in its state.
 func (t *storedTable) useShape() (err error) {
 	s := t.state.Current()
 	if s != nil && (t.encoder == nil || t.encoder.Shape != s || t.encoder.Name != t.name || t.encoder.IsStaged != t.state.IsStaging()) {
@@ -120,7 +120,10 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 	step.State, step.IsLoading = contract.State{Revision: t.revision + 1, Data: data}, s.IsApplying()
 	step.IsAwaited = !s.HasLoad() && (s.Barrier > t.stored.Barrier || t.stored.HasLoad())
 	step.EndsRanges = t.stored.Load != nil && (s.Load == nil || s.Generation != t.stored.Generation)
-	if isStreaming(&s) { // the target may have refused the rows before the moment
+
+	// The moment is only noted if the table still streams. The target may have refused rows before the moment, and a tag must
+	// not name a version that lacks them.
+	if isStreaming(&s) {
 		step.Moment = t.moment
 	}
 	if s.TakesRanges() {
@@ -266,7 +269,7 @@ func (t *storedTable) changeWith(ctx context.Context, next tablestate.State, fro
 		return err
 	}
 	t.state, t.exists, t.encoder, t.fitted = next, true, to, nil
-	t.checkIdentity(ctx) // only notes the new one
+	t.checkIdentity(ctx) // with no identity known, this only notes the new one
 	t.warnOfLayout()
 	return t.useShape()
 }
@@ -290,7 +293,8 @@ func (t *storedTable) define(ctx context.Context, next tablestate.State, from *s
 	return t.changeWith(ctx, next, from, run)
 }
 
-// rereadRevision is called after a step has failed. If that was Create, it may have stored its state.
+// rereadRevision is called after a step has failed. A failed Create may have stored its state, and the next step would then
+// fail with a conflict unless it has that revision.
 func (t *storedTable) rereadRevision(ctx context.Context) error {
 	if t.exists {
 		return nil
@@ -302,7 +306,8 @@ func (t *storedTable) rereadRevision(ctx context.Context) error {
 	return err
 }
 
-// guard makes sure that the table is loaded again if the next step is interrupted (I1).
+// guard stores that the table needs a load, before a step that the target can't make atomically with its state (I1). The step
+// stores a state without that need. So the table is loaded again exactly if the step is interrupted.
 func (t *storedTable) guard(ctx context.Context) error {
 	if t.traits.HasAtomicDDL {
 		return nil
@@ -310,7 +315,9 @@ func (t *storedTable) guard(ctx context.Context) error {
 
 	guarded := t.state
 	guarded.NeedLoad(causeOfGuard)
-	if guarded.Feed.IsOn && !guarded.Live.HasFieldsOf(guarded.Staged) { // nobody would know which fields the table has
+
+	// After an interrupted swap, the table could have the fields of either shape. It can't be fed then.
+	if guarded.Feed.IsOn && !guarded.Live.HasFieldsOf(guarded.Staged) {
 		guarded.Feed = tablestate.Feed{}
 	}
 	return t.storeGuard(ctx, guarded)
@@ -341,7 +348,7 @@ func (t *storedTable) newBuilder(b *rowbuffer.Buffer) *rowbuffer.Builder {
 	}
 }
 
-// NewEncoder returns an encoder for the table, with a name and a shape that it may not have yet.
+// newEncoder returns an encoder for the table, with a name and a shape that it may not have yet.
 func (t *storedTable) newEncoder(name contract.Name, s *shapes.Shape, isStaged bool) (*rowbuffer.Encoder, error) {
 	described := &contract.Table{
 		Name:       name,
@@ -358,7 +365,9 @@ func (t *storedTable) newEncoder(name contract.Name, s *shapes.Shape, isStaged b
 
 // checkExistence notices if somebody has dropped or created the table.
 func (t *storedTable) checkExistence(ctx context.Context) error {
-	if t.transactions.hasWritten(t) { // Inspect would not see that write, which has checked it
+	// The open transaction has written the table, and that write has checked its revision. Inspect runs outside the
+	// transaction, and would report the older revision as a conflict.
+	if t.transactions.hasWritten(t) {
 		return nil
 	}
 
@@ -379,7 +388,9 @@ func (t *storedTable) firstShape(d *tablestream.Definition) *shapes.Shape {
 
 // inheritNames lets the columns of the table's first shape have the names that they have in a state.
 func (t *storedTable) inheritNames(former *tablestate.State) {
-	if former.Live != nil && former.Mode == t.cfg.Mode { // another mode adds other columns, which keep their names
+	// Names are only inherited within one mode. Another mode adds other columns of its own, whose names the source's columns
+	// must not take.
+	if former.Live != nil && former.Mode == t.cfg.Mode {
 		t.formerShape = former.Live
 	}
 }

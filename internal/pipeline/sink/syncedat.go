@@ -45,8 +45,8 @@ func (t *storedTable) nextStamp() []byte {
 	return t.state.NextStamp(time.Now()).Text()
 }
 
-// storeClock precedes a write of rows. A target without atomic writes may show them and then lose its state, after which a wall
-// clock that has gone back would give out lower stamps.
+// storeClock stores the table's clock before a write of rows. A target without atomic writes may show the rows and then fail to
+// store the state. If the wall clock then went back, later rows would get lower stamps, and readers would miss them.
 func (t *storedTable) storeClock(ctx context.Context) error {
 	if t.traits.HasAtomicWrites || t.stored.Clock.Last == t.state.Clock.Last {
 		return nil
@@ -66,7 +66,9 @@ func (t *storedTable) sweep(ctx context.Context, next tablestate.State, generati
 	}
 
 	step := contract.Step{Table: enc.Table}
-	if generation != 0 { // a truncation has no scope
+
+	// The generation 0 stands for a truncation, which concerns all rows and so has no scope.
+	if generation != 0 {
 		if step.Scope, err = filterFor(next.LoadScope(), loaded); err != nil {
 			return err
 		}

@@ -35,16 +35,16 @@ type tableWriter struct {
 	table *storedTable
 
 	buffer  *rowbuffer.Buffer // nil: no row waits
-	counted int               // of the buffer's size, in memory.bufferedBytes
+	counted int               // how much of the buffer's size is counted in memory.bufferedBytes
 	hidden  []int             // the columns whose values in the present record must not be written
 
 	oldBuffer *rowbuffer.Buffer // has the changes of buffer for the old table, if both tables are fed (rebuilds.go); or nil
 
 	isDirty bool              // the table's state differs from the stored one
-	due     time.Time         // when it is to be stored; zero if it is not dirty
+	due     time.Time         // when the state is to be stored; zero if it is not dirty
 	oldest  time.Time         // of the changes in the buffer
 	lag     time.Duration     // at the last commit
-	shown   *tablestate.State // in place of the stored state, while that is only the guard of a write; or nil
+	shown   *tablestate.State // what the status shows while the stored state is only the guard of a write; otherwise nil
 
 	// These are for pacing.go.
 	pace         *pace.Table // nil if the table's commits are not measured
@@ -52,7 +52,7 @@ type tableWriter struct {
 	shownFiles   connectapi.TableFiles
 
 	// These are for idle.go.
-	isIdle      bool      // only the offset and the barrier differ, and need not be stored yet
+	isIdle      bool      // only the offset and the barrier differ from the stored state, and need not be stored yet
 	idleSince   time.Time // of the first record that is not stored
 	idleBarrier int64     // the last that the table has answered without a commit
 }
@@ -108,11 +108,13 @@ func (w *tableWriter) flushRows(ctx context.Context) error {
 
 func (w *tableWriter) writeBuffer(ctx context.Context) error {
 	switch {
-	case w.table.encoder == nil: // there is nowhere to store a state, and nothing that it would describe
+	case w.table.encoder == nil:
+		// The target has no table yet. There is nowhere to store a state, and no rows that it would describe.
 		w.table.stored = w.table.state
 		w.status.noteChange()
 		return nil
-	case w.buffer == nil && w.table.state.TakesRanges() && reflect.DeepEqual(w.table.state, w.table.stored): // as after Create or Stage
+	case w.buffer == nil && w.table.state.TakesRanges() && reflect.DeepEqual(w.table.state, w.table.stored):
+		// The step that has begun the load, Create or Stage, has stored this very state.
 		return nil
 	case w.buffer == nil:
 		return w.table.write(ctx, w.table.state, nil)
@@ -128,7 +130,10 @@ func (w *tableWriter) writeBuffer(ctx context.Context) error {
 	if err := w.table.storeClock(ctx); err != nil {
 		return err
 	}
-	if w.buffer.DeletesRows && !w.traits.HasAtomicWrites { // a second attempt would delete other equal rows
+
+	// Rows without a key are deleted by their values. If this write were interrupted and repeated, it would delete further
+	// equal rows. So a guard is stored first, which has the table loaded after an interruption.
+	if w.buffer.DeletesRows && !w.traits.HasAtomicWrites {
 		guarded, unguarded := w.table.stored, w.table.stored
 		w.shown = &unguarded
 		defer func() { w.shown = nil; w.status.noteChange() }()
@@ -186,7 +191,9 @@ func (w *tableWriter) fillWith(e *rowbuffer.Encoder, r *tablestream.Record, add 
 	if w.buffer == nil {
 		w.buffer, w.oldest = rowbuffer.NewBuffer(e), r.Time()
 		w.buffer.Stamp = w.table.nextStamp()
-		if len(r.Data) >= tablestream.BlockBytes/4 { // more is likely to follow
+
+		// A large record is likely to be followed by more, so this buffer gets the task's spare memory.
+		if len(r.Data) >= tablestream.BlockBytes/4 {
 			w.buffer.Reuse(w.memory.spareData)
 			w.memory.spareData = nil
 		}
@@ -249,7 +256,8 @@ func (w *tableWriter) findRows(ctx context.Context) error {
 		return fmt.Errorf("finding the rows to delete: %w", err)
 	}
 
-	// A target without atomic writes may have rows of this buffer from an earlier attempt.
+	// A target without atomic writes may have rows of this buffer from an earlier attempt. The buffer deals with its own rows,
+	// so only those up to the stored number may be deleted.
 	for hash, ids := range found {
 		found[hash] = slices.DeleteFunc(ids, func(id int64) bool { return id > w.table.stored.LastID })
 	}

@@ -25,8 +25,8 @@ import (
 
 func isStreaming(s *tablestate.State) bool { return s.Phase() == follow.Streaming && s.Live != nil }
 
-// commitMoment commits the table if a record has a moment. It commits an unchanged table too, since the age of a tag
-// is that of its version.
+// commitMoment commits the table if a record has a moment. It commits an unchanged table too. A tag expires by the age of its
+// version, so a tag of an old version could expire at once.
 func (w *tableWriter) commitMoment(ctx context.Context, r *tablestream.Record) error {
 	if w.target.Tagger == nil || r.Moment == "" {
 		return nil

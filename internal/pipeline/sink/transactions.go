@@ -56,12 +56,12 @@ type transactions struct {
 	queues     queueSet
 	resyncs    wayBackResyncs
 
-	current      *tablestream.Commit  // the last one that was begun; nil if there is none, or if it is void
-	firstCommit  *connectapi.Origin   // the first one that the target lacks, or nil
-	storedCommit int64                // the number of the last one that the target has; 0 if that is not known
-	latest       tablestream.Position // of the records that members have taken
-	latestCommit int64                // the highest number in a record that a table has taken
-	touched      []*queue             // those with firstTaken
+	current      *tablestream.Commit  // the last commit that was begun; nil if there is none, or if it is void
+	firstCommit  *connectapi.Origin   // the first commit that the target lacks, or nil
+	storedCommit int64                // the number of the last commit that the target has; 0 if that is not known
+	latest       tablestream.Position // the latest position in the records that members have taken
+	latestCommit int64                // the highest number of a commit in a record that a table has taken
+	touched      []*queue             // the queues whose firstTaken is set
 	members      []*queue
 	due          time.Time // when the members should be committed
 	hold         *table.Hold
@@ -106,7 +106,9 @@ func (x *transactions) Flush(ctx context.Context, all bool) error {
 		return err
 	}
 
-	if x.open != nil { // another step could wait for one of its locks
+	// While the target's transaction is open, no other table is flushed. Its step could wait for a lock of that transaction,
+	// which only this goroutine can end.
+	if x.open != nil {
 		x.dispatcher.report()
 		return nil
 	}
@@ -220,7 +222,8 @@ func (x *transactions) passRecords(ctx context.Context) error {
 		return err
 	}
 
-	for i := 0; i < len(x.queues.pending); i++ { // a failure adds to them
+	// The loop has an index, since a table that fails adds queues to pending.
+	for i := 0; i < len(x.queues.pending); i++ {
 		q := x.queues.pending[i]
 		for len(q.records) > 0 && x.queues.isDue(q) {
 			if hasPassed, err := x.pass(ctx, q); err != nil {
@@ -230,7 +233,9 @@ func (x *transactions) passRecords(ctx context.Context) error {
 			}
 		}
 
-		if x.queues.isPremature(q) { // it has all changes up to there
+		// The table's next record is beyond the commits so far, so it has all changes that those need. No commit must wait for
+		// it.
+		if x.queues.isPremature(q) {
 			q.reached = later(q.reached, q.needed)
 		}
 
@@ -294,7 +299,9 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 	}
 
 	err = x.dispatcher.accept(ctx, r.origin, r.Record)
-	if err == nil && len(q.records) > 0 { // without records, it was rewound
+
+	// An empty queue means that the table was rewound. It has then not taken the record, which comes again.
+	if err == nil && len(q.records) > 0 {
 		x.queues.dequeue(q, 0, 1)
 		q.noteTaken(r)
 		x.reviewMembership(q, r)
@@ -311,8 +318,9 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 // noteLatest is called when a table was passed a record. A member may have later changes, from an earlier task or from before it
 // has joined, and the next boundary must be after those.
 //
-// That does not hold for a position from before a restore, which the restored source may never reach. Such a position may have been
-// counted already, since the task can first read records that the backup has, and learns of the restore only after those.
+// A position from before a restore of the data directory does not count, since the restored source may never reach it, and no
+// boundary would come. Such a position may have been counted already: the task can first read records that the backup has, and
+// learn of the restore only after those. So latest is computed again then.
 func (x *transactions) noteLatest(q *queue, origin connectapi.Origin) {
 	q.taken = tablestream.Position{}
 	if q.isMember {
@@ -348,20 +356,26 @@ func (x *transactions) admit(t *topic, r *tablestream.Record) error {
 		return nil
 	}
 
-	// A table takes an Invalid for a repeat if it has later changes from an earlier task. But it may get no further ones.
+	// An Invalid says that changes are lost. A table that has later changes from an earlier task of the source skips it as a
+	// repeat, and seems current. But the source may send it no further changes, so it must leave the others.
 	missesInvalid := r.LosesChanges() && r.Commit != 0 && t.last >= s.Offset && r.Position.Compare(s.Position) <= 0
-	if missesInvalid && s.IsCurrent() && !q.isApart && !q.staysInStep { // on the way back, checkInStep stops all tables
-		x.enlist(q) // so that the next commit stores that it has left
+
+	// A table of the way back never leaves the others. There, checkInStep stops all tables instead.
+	if missesInvalid && s.IsCurrent() && !q.isApart && !q.staysInStep {
+		x.enlist(q) // so that the next commit stores that the table has left the others
 		q.isApart, q.isNewMember = true, false
 	}
 
-	// From the end of a round of ranges on, the old table gets no more changes.
+	// From the end of a round of ranges on, the old table gets no more changes, so it can't stay consistent with the others.
 	endsRanges := mark != nil && s.TakesRanges() && r.Generation == s.Generation &&
 		(mark.Step == tablestream.StepEnd || mark.Step == tablestream.StepReplay)
 	if s.IsJoining && !q.isNewMember || !s.IsCurrent() || endsRanges {
 		q.isApart = true
 	}
-	if r.Commit != 0 && r.Commit <= x.queues.log.missed && t.last >= s.Offset && !q.isApart { // it may be far behind the others
+
+	// The record belongs to a commit that this task has not seen. The table may be far behind the others, which only a further
+	// commit that lists it can show.
+	if r.Commit != 0 && r.Commit <= x.queues.log.missed && t.last >= s.Offset && !q.isApart {
 		q.needsListing = true
 	}
 	if isJoining := (q.isApart || q.isNewMember) && r.Commit != 0; isJoining != s.IsJoining {
@@ -412,7 +426,9 @@ func (x *transactions) enlist(q *queue) {
 // that. So a reader can tell from the stored states which tables are consistent.
 func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 	t := x.dispatcher.topics[q.partition.Topic]
-	if t.refusal != nil { // it skips its changes
+
+	// The table skips its changes while it looks for a later load (lookahead.go), so the others can't wait for it.
+	if t.refusal != nil {
 		q.isApart = true
 	}
 	if t.refusal != nil || t.replica == nil || r.Commit == 0 {
@@ -420,7 +436,9 @@ func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 	}
 
 	if x.reviewStage(q, t.replica.table); q.stage == resyncStaged {
-		x.dispatcher.holdRecord(t, r.origin) // after a rollback, the record makes the table a member again
+		// The record is held until the commit. After a rollback it comes again, and makes the table a member again, or its swap
+		// would be forgotten.
+		x.dispatcher.holdRecord(t, r.origin)
 	}
 	if q.stage != noResync {
 		return
@@ -439,7 +457,10 @@ func (x *transactions) reviewMembership(q *queue, r queuedRecord) {
 	q.needsListing = isLoaded && (x.othersMayBeAhead() || t.replica.fullSchema.awaitsStructure(r.Record))
 	if isLoaded && hasCaughtUp && !q.needsListing && r.Commit > x.queues.log.missed {
 		q.isApart = false
-		x.dispatcher.holdRecord(t, r.origin) // it may have been stored already
+
+		// The table may have stored the record on its own, and released its hold. A member needs a hold, from which it is
+		// rewound after a rollback.
+		x.dispatcher.holdRecord(t, r.origin)
 		x.enlist(q)
 		q.isNewMember = true
 	}
@@ -459,7 +480,10 @@ func (x *transactions) commit(ctx context.Context) error {
 	var failed *topic
 	err := wave.Run(x.calls.waves, x.calls.width(), x.members, func(q *queue) error {
 		t := x.dispatcher.topics[q.partition.Topic]
-		if q.isNewMember && !q.isApart { // not earlier, since a schema change would store that while the table is still behind
+
+		// IsJoining is only cleared now. If it were cleared when the table became a member, a schema change could store that
+		// state while the table is still behind the others.
+		if q.isNewMember && !q.isApart {
 			t.replica.table.state.IsJoining, t.replica.writer.isDirty = false, true
 		}
 		if !t.replica.writer.isDirty {
@@ -467,7 +491,9 @@ func (x *transactions) commit(ctx context.Context) error {
 		}
 
 		err := t.replica.writer.flush(ctx)
-		if err == nil || errors.Is(err, errTransactionBroken) { // the table that has broken it returns its own error
+
+		// errTransactionBroken is not this table's fault. The table that has broken the transaction returns its own error.
+		if err == nil || errors.Is(err, errTransactionBroken) {
 			return nil
 		}
 		failed = cmp.Or(failed, t)
@@ -488,7 +514,10 @@ func (x *transactions) commit(ctx context.Context) error {
 
 	for _, q := range x.touched {
 		q.firstTaken = nil
-		if !q.awaitsInvalid() { // no rewind goes back to it now
+
+		// The table has stored its Invalid, and no rewind goes back before this commit. So it must not wait for that Invalid
+		// again.
+		if !q.awaitsInvalid() {
 			q.invalidIn = 0
 		}
 		if q.needsListing && !q.isApart && q.listedIn > x.queues.log.missed && !x.othersMayBeAhead() {
@@ -502,7 +531,8 @@ func (x *transactions) commit(ctx context.Context) error {
 	x.members, x.touched, x.firstCommit = x.members[:0], x.touched[:0], nil
 	x.storedCommit = x.queues.log.number
 
-	if wasOpen { // the offsets move, and other tables may have waited
+	// The offsets can move now, and other tables may have waited for the transaction to end. So a flush follows at once.
+	if wasOpen {
 		x.task.FlushAt(time.Now())
 	}
 	return nil
@@ -514,7 +544,10 @@ func (x *transactions) noteCommitted(ctx context.Context, q *queue) {
 	if q.stage == resyncStaged {
 		x.endResync(ctx, q, t.replica.table.name)
 	}
-	if s := &t.replica.table.state; s.HasOldNames && s.IsCurrent() { // the barrier lets it rename its columns
+
+	// The table has postponed renames of columns (wayback.go), which wait for its next record. needsListing makes the leader
+	// send a barrier, so that one comes even if the table is idle.
+	if s := &t.replica.table.state; s.HasOldNames && s.IsCurrent() {
 		q.needsListing = true
 	}
 	if q.isNewMember {

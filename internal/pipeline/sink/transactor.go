@@ -16,8 +16,9 @@ func (x *transactions) forRows(ctx context.Context, t *storedTable, hasRows bool
 
 // forDefinition returns the context for any step that forRows has not put into the transaction. x may be nil.
 //
-// A step needs the transaction only if one is open. A target without atomic DDL can't run it there, and the transaction may have
-// locked the table. That happens if the source has written and altered a table in one transaction, which then has to be split.
+// Such a step, as for DDL, only matters to the transaction if one is open. A target with atomic DDL runs the step in it. Any
+// other target can't, and the step would wait for the transaction's locks if that has written the table. So the transaction is
+// committed first. This splits a source's transaction that has both written and altered a table.
 func (x *transactions) forDefinition(ctx context.Context, t *storedTable) (context.Context, error) {
 	q := x.memberFor(t)
 	switch {
@@ -83,8 +84,8 @@ func (x *transactions) commitWrites(ctx context.Context) error {
 	return nil
 }
 
-// withOpen returns the context for DDL that stores no state. If a transaction of the target is open, any other could wait for its
-// locks for good. x may be nil.
+// withOpen returns the context for DDL that stores no state. If a transaction of the target is open, the DDL runs in it. On
+// another connection it could wait for the transaction's locks for good. x may be nil.
 func (x *transactions) withOpen(ctx context.Context) context.Context {
 	if x == nil || x.open == nil || !x.traits.HasAtomicDDL {
 		return ctx

@@ -26,7 +26,9 @@ func (w *tableWriter) giveUpRows(cause error) error {
 	}
 
 	w.dropBuffer()
-	if w.table.state.IsFeeding() { // its rebuild goes on
+
+	// The rows were only meant for the old table. Its feed ends, and its rebuild goes on.
+	if w.table.state.IsFeeding() {
 		w.table.state.Feed = tablestate.Feed{}
 		return nil
 	}
@@ -41,7 +43,9 @@ func (w *tableWriter) noteDamage(ctx context.Context, cause error) error {
 	isKnown := w.table.stored.Gap.IsUnmarked()
 	w.dropBuffer()
 	w.table.state = w.table.stored
-	_ = w.abandonRanges("") // the records come again anyway
+
+	// The request to rewind is ignored, since the returned error makes the records come again anyway.
+	_ = w.abandonRanges("")
 	w.table.noteGap(fmt.Sprintf("%.1000s", cause))
 	w.table.state.MayCompare = false
 	if err := w.table.write(ctx, w.table.state, nil); err != nil {
@@ -121,8 +125,9 @@ func (r waitingRules) causeOfJump(origin connectapi.Origin, from int64) string {
 	return follow.CauseOfJump
 }
 
-// hideColumns notes in which columns a record has values that the rules have hidden since. Its changes are then written without
-// those, and its load is void. It reports whether the table can take the record.
+// hideColumns notes in which columns a record has values that the rules have hidden since it was sent. Such values must not
+// reach the target. So the record's changes are written without them, and a load that the record belongs to is void.
+// hideColumns reports whether the table can take the record.
 func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err error) {
 	const cause = "its rules now hide a column that its waiting changes have"
 	w.hidden = nil
@@ -137,7 +142,7 @@ func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err erro
 		return true, nil
 	}
 
-	isOfLoad := r.Generation != 0 // or of a comparison
+	isOfLoad := r.Generation != 0 // the record belongs to a load or to a comparison
 	if !isOfLoad && r.Kind != tablestream.Changes && !hasFill(r.Definition, w.hidden) {
 		return true, nil
 	}

@@ -40,7 +40,8 @@ func (t *storedTable) beginWayBack(topic string, source contract.Name) {
 	t.stored = t.state
 }
 
-// attach lets a table of the way back follow the changes after a description. It does so again if the source has begun anew.
+// attach lets a table of the way back follow the changes after a description, without a load. If the way back's source has
+// started anew, the table waits for a load again, and is attached again.
 func (sc *schemaChanger) attach(ctx context.Context, r *tablestream.Record) error {
 	attacher := sc.catalog.attacher()
 	if attacher == nil || !sc.table.state.IsWayBack || sc.table.state.Phase() != follow.AwaitingLoad || !r.IsSettled {

@@ -131,11 +131,15 @@ func (x *transactions) admitToLoad(q *queue, t *replica) error {
 	}
 
 	switch s := &t.table.state; {
-	case q.lastLoad.isAfter(s): // this also gets the table past a record that it can't write
+	case q.lastLoad.isAfter(s):
+		// The records before the new load are skipped, since the load replaces their rows. That also gets the table past a
+		// record that it can't write.
 		t.writer.dropBuffer()
 		s.NeedLoad(q.lastLoad.reason)
 		return t.writer.abandonRanges("")
-	case s.IsCurrent(): // an earlier release has begun the load
+	case s.IsCurrent():
+		// An earlier release has begun the load, and has left the old table taking changes. It must stop, or it would get ahead
+		// of the other tables.
 		s.NeedLoad(s.Cause)
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
 
-// parts has the settings of a task or a session, and the parts that all its tables share.
-// Only the constructors in this file use it. They give each type the parts that the type needs.
+// parts has the settings of a task or a session, and the objects that all its tables share. Only the constructors in this file
+// use it. They give each type only what it needs, so that a type's fields show what it depends on.
 type parts struct {
 	cfg        contract.Config
 	target     *abilities.Target
@@ -238,6 +238,6 @@ func (p *parts) newReplica(stored *storedTable) *replica {
 // memory accounts for the buffers of all tables (I5).
 type memory struct {
 	bufferedBytes int
-	spools        int    // that are open
-	spareData     []byte // for the next buffer
+	spools        int    // the number of open spools
+	spareData     []byte // the memory of a buffer that was written, which the next large buffer reuses
 }

@@ -108,7 +108,7 @@ func (r *copyRun) plan(ctx context.Context, file *api.Pipeline) (api.PipelinePla
 
 	planWith := func(d copies.Declared) (api.PipelinePlan, error) {
 		d.AddsRows = r.options.adding.mode() != ""
-		encoded, _ := json.Marshal(d) // texts always can be
+		encoded, _ := json.Marshal(d) // texts can always be encoded
 		file.Source.Config = pipelineclient.WithSetting(file.Source.Config, copies.DeclaredKey, string(encoded))
 		return r.PlanWithLogins(ctx, file)
 	}
@@ -206,7 +206,9 @@ func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 
 	switch {
 	case err == nil:
-	case len(r.report.Added) > 0: // a failure would make a scheduler add them again
+	case len(r.report.Added) > 0:
+		// The rows are committed, and only the cleanup has failed. If the command failed, a job scheduler would run it again
+		// and add the rows twice.
 		r.Notef("The rows are committed, but their staging tables may remain until the next copy: %v", err)
 		return nil
 	case ctx.Err() != nil && r.failure == failedCommit:
@@ -216,7 +218,9 @@ func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 		const patience = 15 * time.Second
 		cleanupCtx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
-		_, _ = r.handCopyOver(cleanupCtx, file.Name, 0) // otherwise the next copy removes the staging tables
+
+		// This only removes the staging tables. If it fails, the next copy removes them.
+		_, _ = r.handCopyOver(cleanupCtx, file.Name, 0)
 	}
 	return err
 }

@@ -31,7 +31,7 @@ type stored struct {
 }
 
 func (s stored) properties() map[string]string {
-	text, _ := json.Marshal(s) // the state is JSON
+	text, _ := json.Marshal(s) // the state is valid JSON, so it can be encoded
 	return map[string]string{stateProperty: string(text)}
 }
 
@@ -89,7 +89,9 @@ func (t *Target) load(ctx context.Context, of *replica.Table) (*tables.Table, er
 type getter func(ctx context.Context, name, branch string) (*tables.Table, error)
 
 func (t *Target) get(ctx context.Context, of *replica.Table, from getter) (*tables.Table, error) {
-	t.inspections.Remove(of.Name) // on a network file system, a stamp may show a commit late
+	// The cached inspection is dropped before each step. On a network file system, the stamp that validates it may show a
+	// commit late.
+	t.inspections.Remove(of.Name)
 
 	branch := icebergtable.MainBranch
 	if of.IsStaged {
@@ -140,7 +142,8 @@ func (t *Target) commitColumns(ctx context.Context, of *replica.Table, s *replic
 		return err
 	}
 	if loaded, err := t.load(ctx, s.Table); err == nil {
-		_, _ = t.arrange(ctx, loaded, s) // the step has taken effect, and the next one tries this again
+		// The step has taken effect, so an error here must not fail it. The next step applies the layout again.
+		_, _ = t.arrange(ctx, loaded, s)
 	}
 	return nil
 }
@@ -149,7 +152,8 @@ func (t *Target) commitColumns(ctx context.Context, of *replica.Table, s *replic
 func (t *Target) commitAfter(ctx context.Context, loaded *tables.Table, revision int64, s *replica.Step, fill func(*commit) error) error {
 	state, isStaged := s.State, loaded.Branch == tables.StagingBranch
 
-	// A task that has lost the table must not change its layout. Before a schema change, the layout may name other columns.
+	// The layout is only applied if the table has the expected revision, since a task that has lost the table must not change
+	// it. It is not applied before a schema change either, since it may name columns that the table does not have yet.
 	if before, _, err := storedIn(loaded); err == nil && before.Revision == revision && s.From == nil {
 		if loaded, err = t.arrange(ctx, loaded, s); err != nil {
 			return explain(err)
@@ -188,7 +192,8 @@ func (t *Target) commitAfter(ctx context.Context, loaded *tables.Table, revision
 		return c.Change, nil
 	})
 
-	if err == nil && isMain && !s.AwaitsRanges && t.options.Housekeeper != nil { // table maintenance would slow a load down
+	// Table maintenance is not told of commits during a load, which it would slow down.
+	if err == nil && isMain && !s.AwaitsRanges && t.options.Housekeeper != nil {
 		t.options.Housekeeper.NoticeCommit(loaded.Main())
 	}
 	return explainLoss(err)

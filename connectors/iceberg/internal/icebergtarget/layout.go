@@ -47,7 +47,9 @@ func (t *Target) partitionFields(of *replica.Table) (fields []rows.PartitionFiel
 	}
 
 	fields, err := rows.ParsePartitionFields(t.options.PartitionBy(of.Name.String()))
-	for i, f := range fields { // in Amazon S3 Tables, the column has another case than in the source
+
+	// The settings name the source's columns. In Amazon S3 Tables, the table's columns have those names in another case.
+	for i, f := range fields {
 		if name := t.ColumnName(f.Column); slices.ContainsFunc(of.Columns, func(c replica.Column) bool { return c.Name == name }) {
 			fields[i].Column, fields[i].Name = name, t.ColumnName(f.Name)
 		}

@@ -313,7 +313,8 @@ func (c *commit) deleteOverlap(ctx context.Context, key *rows.Projection) error 
 	findKeys := func() error {
 		defer func() { keys = keys[:0] }()
 		return c.withIndex(ctx, key, func(indexed *keyindex.Table[*tables.File]) error {
-			index, err := keyindex.Follow(ctx, c.indexes, indexed, func(int64) {}) // so many lookups are worth the wait
+			// There are so many keys to look up that it is worth waiting until the index of keys is built.
+			index, err := keyindex.Follow(ctx, c.indexes, indexed, func(int64) {})
 			if err != nil {
 				return err
 			}

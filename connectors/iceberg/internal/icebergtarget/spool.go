@@ -28,7 +28,9 @@ func (s *spool) Add(ctx context.Context, b *replica.Batch) error { return s.rang
 func (s *spool) Commit(ctx context.Context, step *replica.Step) (err error) {
 	if s.receipt == nil {
 		if s.receipt, err = s.rangeWriter.Commit(ctx); err != nil {
-			return errors.New(err.Error()) // another call could not help, whatever the cause is
+			// The error loses its kind, so that the task does not repeat this call. A writer can't commit a second time,
+			// whatever the cause is.
+			return errors.New(err.Error())
 		}
 	}
 	return s.target.CommitRanges(ctx, step, [][]byte{s.receipt}, false)

@@ -27,7 +27,9 @@ func (t *Target) SetTag(ctx context.Context, table replica.Name, tag replica.Tag
 	if err != nil {
 		return err
 	}
-	if err := loaded.RemoveOverdueTags(ctx); err != nil { // a pipeline that only runs briefly gets no table maintenance
+
+	// Overdue tags are removed here too, since a pipeline that only runs briefly gets no table maintenance.
+	if err := loaded.RemoveOverdueTags(ctx); err != nil {
 		return err
 	}
 	return loaded.SetTag(ctx, tag)

@@ -84,7 +84,10 @@ func mayLieBetween(text string, low, high any) bool {
 		return !isInteger || err != nil || low <= n && n <= high
 	case string:
 		high, isString := high.(string)
-		return !isString || low <= text && text <= high || strings.HasPrefix(text, high) // a bound may be cut short
+
+		// A file's upper bound may be a shortened text. A text that begins with that bound may then be in the file, although it
+		// sorts higher.
+		return !isString || low <= text && text <= high || strings.HasPrefix(text, high)
 	}
 	return true
 }

@@ -28,7 +28,10 @@ func (t *Table) Expire(ctx context.Context, before time.Time) (int64, error) {
 	if err == nil && count > 0 {
 		err = t.remove(ctx, isExpired, func(*tablescan.Row) bool { return false })
 	}
-	if lake := t.Target.Rewriter; lake != nil && err == nil { // a table without changes gets no other maintenance
+
+	// A lake keeps the removed rows in its earlier versions. A table without changes gets no other maintenance that would
+	// expire those.
+	if lake := t.Target.Rewriter; lake != nil && err == nil {
 		err = lake.ExpireVersions(ctx, t.Table)
 	}
 	return count, err
@@ -110,7 +113,7 @@ func (t *Table) findOldPart(ctx context.Context, before time.Time) (oldPart, err
 	return old, err
 }
 
-// chooseReplaced selects the rows of a history that no replay needs for the table at some time, or later.
+// chooseReplaced selects the rows of a history that are not needed to tell what the table was at the time before, or later.
 func (t *Table) chooseReplaced(ctx context.Context, before time.Time) (predicate, int64, error) {
 	old, err := t.findOldPart(ctx, before)
 	if err != nil {
@@ -138,7 +141,8 @@ func (t *Table) chooseReplaced(ctx context.Context, before time.Time) (predicate
 		}
 	}
 
-	t.scanned = nil // the removal needs fewer columns
+	// The columns that were scanned so far are forgotten, since the removal only needs the numbers of rows.
+	t.scanned = nil
 	return func(row *tablescan.Row) bool { return expired.has(numberOf(row)) }, expired.count(), nil
 }
 

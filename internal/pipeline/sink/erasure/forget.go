@@ -44,7 +44,9 @@ func (t *Table) Survey(ctx context.Context, place erasures.Place) (erasures.Find
 		Problem: s.problem(traces),
 		Unseen:  s.unseenKeys(),
 	}
-	if s.current == 0 { // otherwise Forget purges nothing
+
+	// While a key has a current row, Forget purges no versions. So the user is only told of them if there is none.
+	if s.current == 0 {
 		finding.Versions = traces.Versions
 	}
 	return finding, err
@@ -117,7 +119,9 @@ func (s *keySearch) lookup() (*tablescan.Filter, error) {
 	}
 
 	m := s.matchers[0]
-	if len(m.hashed) > 0 && s.Mode != contract.Mirror { // a lookup would miss the past rows whose keys are not hashed
+
+	// The key is hashed now, but past rows may be from before that mask. A lookup of the hashes would miss them.
+	if len(m.hashed) > 0 && s.Mode != contract.Mirror {
 		return nil, nil
 	}
 
@@ -138,7 +142,10 @@ func (s *keySearch) unseenKeys() (numbers []int) {
 		if !slices.Contains(m.isSeen, true) {
 			continue
 		}
-		if len(m.Keys) != len(isSeen) { // it has only the keys of one shard, without their numbers
+
+		// This matcher has only the keys of one shard, and does not know their numbers in the request. So it can't tell which
+		// were seen.
+		if len(m.Keys) != len(isSeen) {
 			return nil
 		}
 		for i := range isSeen {
@@ -158,7 +165,8 @@ func (s *keySearch) unseenKeys() (numbers []int) {
 func (s *keySearch) traceSelection() *contract.Selection {
 	selection := s.selection(s.isRelated, s.isTrace)
 	if len(s.matchers) != 1 || len(s.matchers[0].Path) > 0 || len(s.place.Keyless) > 0 || s.place.SecretID != "" {
-		return selection // rows with other keys can be traces too
+		// Rows with other keys can have traces of these keys too, so the selection is not narrowed to the keys' values.
+		return selection
 	}
 
 	m := s.matchers[0]

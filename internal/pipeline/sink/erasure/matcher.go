@@ -69,7 +69,8 @@ func (t *Table) newMatcher(match erasures.Match) *matcher {
 	for at, key := range m.Keys {
 		texts := key.Texts()
 		for i := range min(len(texts), len(normalizers)) {
-			if normalizers[i] != nil { // the target has given the column another type
+			// The target has given the column another type, so the key is also looked for in the form in which it is stored.
+			if normalizers[i] != nil {
 				texts[i] = normalizers[i]([]byte{}, texts[i])
 			}
 		}

@@ -101,7 +101,7 @@ const opDelete, opTruncate = "d", "t"
 
 // numberOf returns the _row_number of a row in a history, which is its key.
 func numberOf(row *tablescan.Row) int64 {
-	number, _ := strconv.ParseInt(string(row.Text(0)), 10, 64) // the sink has written it
+	number, _ := strconv.ParseInt(string(row.Text(0)), 10, 64) // the sink has written a number there
 	return number
 }
 
@@ -116,7 +116,10 @@ func (t *Table) canRemove() bool {
 // remove removes the selected rows. In a lake it also removes the dead rows that are traces.
 func (t *Table) remove(ctx context.Context, isSelected, isTrace predicate) error {
 	rounds := []predicate{isSelected}
-	if t.Mode == contract.History { // I2
+
+	// In a history, the deletes and truncations are removed last (I2). After an interruption, a row would otherwise be left
+	// without its delete, and look current.
+	if t.Mode == contract.History {
 		op := t.useRole(contract.RoleOp)
 		rounds = slices.Insert(rounds, 0, func(row *tablescan.Row) bool {
 			return string(row.Text(op)) != opDelete && string(row.Text(op)) != opTruncate && isSelected(row)

@@ -68,7 +68,8 @@ type reclassifiedError struct {
 func Reclassify(c Class, cause error) error { return &reclassifiedError{c, cause} }
 
 func (e *reclassifiedError) Error() string {
-	if e.class == Held { // the status needs room for the remedies
+	// The cause is cut, since the status adds the remedies after it and has a limited length.
+	if e.class == Held {
 		return fmt.Sprintf("%.600s", e.cause)
 	}
 	return e.cause.Error()

@@ -135,7 +135,7 @@ func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes
 	latest := maps.Clone(t.latest)
 	t.mu.Unlock()
 
-	joined, _ := t.join(nil, latest[server]) // a definition fits itself
+	joined, _ := t.join(nil, latest[server]) // a single definition has no other to conflict with
 	for _, other := range s.servers() {
 		p := s.Parts[other]
 		if other == server {
@@ -223,13 +223,16 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 	}
 
 	switch next, err := t.planRebuild(t.stored.Load(), step.server, cause); {
-	case step.beginsLoad && step.state.LoadScope() != nil: // a rebuild needs all its rows
+	case step.beginsLoad && step.state.LoadScope() != nil:
+		// The load has only a scope, but a rebuild needs all rows of the part. So the part is made to ask for a whole load.
 		edited := t.stored.Load().clone()
 		edited.needLoad(step.server, cause.Error())
 		return cmp.Or(t.write(ctx, edited, partStep{}), contract.ErrConflict)
 	case t.cfg.Mode == contract.Mirror && !step.beginsLoad:
 		return fmt.Errorf("%w: %w", contract.ErrNeedsLoad, cause)
-	case err != nil && step.beginsLoad: // the engine skips the load, and so reaches later definitions
+	case err != nil && step.beginsLoad:
+		// After a rejection the engine skips this load, and reaches later definitions, which may fit. If the part paused here,
+		// it would never see them.
 		return table.Reject(err)
 	case err != nil:
 		return &contract.BlockedError{Err: err}
@@ -337,7 +340,9 @@ func (t *sharedTable) alter(ctx context.Context, next *state, shape *shapes.Shap
 func (t *sharedTable) finishAlter(ctx context.Context) error {
 	before, after := t.stored.Load().clone(), t.stored.Load().clone()
 	after.Live, after.Altering, before.Altering = before.Altering, nil, nil
-	for _, server := range after.copying() { // I5
+
+	// The writers of a load that is under way still have the former columns, so that load begins again (I5).
+	for _, server := range after.copying() {
 		after.needLoad(server, "the merged table was altered during its load")
 	}
 
@@ -346,7 +351,8 @@ func (t *sharedTable) finishAlter(ctx context.Context) error {
 		return err
 	}
 
-	// A target may refuse to repeat what it has done already.
+	// An earlier attempt may have altered the table without storing the state, and the target may refuse to repeat that. So the
+	// table's columns decide whether the alteration is done.
 	onlyDrops := len(after.Live.Columns) < len(before.Live.Columns)
 	mayBeDone := !t.real.Traits().HasAtomicDDL && (!errclass.Is(err, errclass.NeedsLoad) || onlyDrops)
 	if mayBeDone && t.checkColumns(ctx, after) == nil {
@@ -364,7 +370,9 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == contract.KeepColumns || s.Live == t.unprunable {
 		return nil
 	}
-	if len(s.copying()) > 0 { // their loads would begin again
+
+	// Dropping a column would make the loads that are under way begin again, so it waits for their end.
+	if len(s.copying()) > 0 {
 		return nil
 	}
 
@@ -399,7 +407,8 @@ func (t *sharedTable) rebuild(ctx context.Context, step *partStep, shape *shapes
 	next.needLoads("", "the merged table is rebuilt for a change on server "+step.server)
 	t.forgetRefusals()
 
-	if next.KeepsPastRows() { // the engine then repeats the step
+	// The conflict makes the engine open the part again and repeat its step, which then fits the altered table.
+	if next.KeepsPastRows() {
 		return cmp.Or(t.alter(ctx, next, shape), contract.ErrConflict)
 	}
 
@@ -407,7 +416,9 @@ func (t *sharedTable) rebuild(ctx context.Context, step *partStep, shape *shapes
 		p.HasRows, p.HasOlderRows = false, false
 		next.Parts[server] = p
 	}
-	if next.IsStaging() { // the rows in the present staging table are lost, even if the step is interrupted
+
+	// Stage discards the rows of the present staging table, even if it is interrupted. So that loss is stored first.
+	if next.IsStaging() {
 		if err := t.guardStaging(ctx, step.server); err != nil {
 			return err
 		}
@@ -448,7 +459,8 @@ func (t *sharedTable) finishRebuild(ctx context.Context, next *state) error {
 	switch {
 	case errclass.Is(err, errclass.NeedsLoad):
 		return cmp.Or(t.abandonStaging(ctx, "", fmt.Sprintf("%.500s", err)), contract.ErrConflict)
-	case errclass.Is(err, errclass.Rejected): // a load would not help
+	case errclass.Is(err, errclass.Rejected):
+		// Another load would end at the same rows, so the table pauses instead.
 		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: err})
 	}
 	return err

@@ -27,7 +27,10 @@ func (p *part) ownNumber(inTable int64) int64 {
 // checkNumbers returns an error if a part is about to run out of numbers.
 func (t *sharedTable) checkNumbers(s *state) error {
 	limit := int64(math.MaxInt64 / partsPerTurn)
-	if len(s.Parts) > partsPerTurn { // the later ones have the blocks of the second turn
+
+	// The further parts take the blocks of numbers that the first parts would use in their second turn. So each part has only
+	// one block.
+	if len(s.Parts) > partsPerTurn {
 		limit = rowsPerPart
 	}
 

@@ -80,7 +80,9 @@ func (g *Target) OpenRanges(ctx context.Context, l *contract.Load) (contract.Ran
 // CommitRanges adds the rows of a part's receipts.
 func (g *Target) CommitRanges(ctx context.Context, s *contract.Step, receipts [][]byte, mayOverlap bool) error {
 	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *contract.Step, p part) error {
-		if mayOverlap = mayOverlap || p.overlaps(); mayOverlap { // it has to find each key, so no other table may wait for it
+		// This commit has to look up each key, which takes long. With isDefining set, the other parts are tried again later
+		// instead of waiting for the lock, which would hold up the whole task.
+		if mayOverlap = mayOverlap || p.overlaps(); mayOverlap {
 			t, _ := g.tableOf(s.Table.Name)
 			t.isDefining.Store(true)
 			defer t.isDefining.Store(false)
@@ -95,7 +97,10 @@ func (g *Target) EndRanges(ctx context.Context, s *contract.Step, isLast bool) e
 		inTable.Generation, inTable.PublishedRanges = p.Load, s.PublishedRanges
 		t, server := g.tableOf(s.Table.Name)
 		inTable.Server = server
-		t.isDefining.Store(s.PublishedRanges > 1) // no other table may wait for a large index
+
+		// An index of many ranges takes long. With isDefining set, the other parts are tried again later instead of waiting for
+		// the lock, which would hold up the whole task.
+		t.isDefining.Store(s.PublishedRanges > 1)
 		defer t.isDefining.Store(false)
 
 		err := g.real.Indexer.EndRanges(ctx, inTable, isLast)

@@ -14,7 +14,8 @@ import (
 
 // counterpart returns the index of the column that has the same source or role as one of another table, or -1.
 func counterpart(columns []contract.Column, of contract.Column) int {
-	if of.Source == "" && of.Role == "" { // the source has dropped it
+	// The source has dropped this column, so no column of another table corresponds to it.
+	if of.Source == "" && of.Role == "" {
 		return -1
 	}
 	return slices.IndexFunc(columns, func(c contract.Column) bool { return c.Source == of.Source && c.Role == of.Role })
@@ -116,7 +117,10 @@ func (s *state) fieldFor(server string, columns []contract.Column, c contract.Co
 	}
 
 	var null, memory []byte
-	if c.Source == tablestream.ShardColumn { // a truncation in a history is about one server
+
+	// The row for a truncation in a history has no shard. It gets the server's prefix, or readers would take it for a
+	// truncation of all servers.
+	if c.Source == tablestream.ShardColumn {
 		null = []byte(tablestream.ShardPrefix(server))
 	}
 	widen := widening(columns[at].Type, c.Type)

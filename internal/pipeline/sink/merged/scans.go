@@ -90,7 +90,7 @@ func (g *Target) scanPart(ctx context.Context, scan partScan, own []contract.Col
 func (p *part) narrowing(inTable, own contract.Column) func(dst, text []byte) []byte {
 	if own.Role == contract.RoleID {
 		return func(dst, text []byte) []byte {
-			number, _ := strconv.ParseInt(string(text), 10, 64) // the sink has written it
+			number, _ := strconv.ParseInt(string(text), 10, 64) // the sink has written a number there
 			return strconv.AppendInt(dst, p.ownNumber(number), 10)
 		}
 	}

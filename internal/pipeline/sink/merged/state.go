@@ -132,7 +132,9 @@ func (s *state) servers() []string { return slices.Sorted(maps.Keys(s.Parts)) }
 func (s *state) take(step *partStep) {
 	if s.Owner != step.state.Owner {
 		copyOwner(&s.State, &step.state)
-		for server, p := range s.Parts { // the former owner has to notice (I4)
+
+		// Each part gets a new revision, so that the next step of the former owner fails with a conflict (I4).
+		for server, p := range s.Parts {
 			p.Revision++
 			s.Parts[server] = p
 		}

@@ -76,7 +76,8 @@ func (t *sharedTable) checkSwept(ctx context.Context, older olderRows) error {
 }
 
 func errUndeletable(t *contract.Table, older olderRows) error {
-	if older.scope != nil { // the advice below would also hit the rows outside it
+	// The advice below would also make the user delete rows outside the scope. So all rows are resynced instead.
+	if older.scope != nil {
 		return fmt.Errorf("%w: a row can't be deleted by its key", contract.ErrNeedsLoad)
 	}
 	return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows of server %s "+

@@ -115,7 +115,9 @@ func (t *sharedTable) prepare(ctx context.Context, step *partStep) error {
 	if err := t.finishAlter(ctx); t.stored.Load().Altering != nil {
 		return err
 	}
-	return t.check(t.stored.Load(), step) // that may have ended its load
+
+	// The alteration may have ended the part's load, so the step is checked again.
+	return t.check(t.stored.Load(), step)
 }
 
 func (t *sharedTable) check(s *state, step *partStep) error {
@@ -279,7 +281,9 @@ func (t *sharedTable) commit(ctx context.Context, own *partStep) error {
 	t.mu.Unlock()
 
 	err := t.commitTogether(ctx, append(others, own))
-	if err != nil && len(others) > 0 && !errclass.Is(err, errclass.Away) { // each finds out whether the error is its own
+
+	// The error may be caused by any of the steps. Each is repeated alone, so that only the one at fault fails.
+	if err != nil && len(others) > 0 && !errclass.Is(err, errclass.Away) {
 		return t.commitTogether(ctx, []*partStep{own})
 	}
 	for _, step := range others {
@@ -297,7 +301,9 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 
 	next, all := t.stored.Load().clone(), partStep{}
 	for server, p := range next.Parts {
-		if p.State.Load != nil && !slices.Contains(t.cfg.Servers, server) { // the target would wait for its end
+		// Nobody will end the load of a server that was removed from the pipeline. It is given up, or the target would wait for
+		// its ranges for good.
+		if p.State.Load != nil && !slices.Contains(t.cfg.Servers, server) {
 			next.needLoad(server, "the server was removed during its load")
 		}
 	}
@@ -311,7 +317,8 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 		next.take(step)
 		all.isAwaited = all.isAwaited || step.isAwaited
 
-		if len(step.batches) > 0 && !holds(next.Current(), step.shape()) { // another server has changed the table meanwhile
+		// Another server has altered the table since these rows were made. The conflict makes the engine open the part again.
+		if len(step.batches) > 0 && !holds(next.Current(), step.shape()) {
 			return contract.ErrConflict
 		}
 		for _, b := range step.batches {
@@ -323,7 +330,8 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 		}
 	}
 
-	// A swap stores the state that completes a rebuild, so that the step is repeated if the swap fails.
+	// The state that completes a rebuild is only stored by the swap. If it were stored before and the swap failed, the step
+	// would not be repeated.
 	endsRebuild := next.IsStaging() && next.Damage == "" && len(next.unloaded()) == 0
 	if !endsRebuild || len(all.batches) > 0 || all.run != nil {
 		if err := t.write(ctx, next, all); err != nil {

@@ -157,7 +157,9 @@ func (g *Target) Write(ctx context.Context, s *contract.Step, batches []*contrac
 	case t.isDefining.Load():
 		return errDefining
 	case getsRows && !holds(t.stored.Load().Current(), step.state.Current()):
-		return t.admit(ctx, step) // the engine calls Alter only if a native type changes
+		// The table can't hold the part's columns. The engine calls Alter only if a native type changes, so other changes first
+		// show here.
+		return t.admit(ctx, step)
 	}
 	return t.commit(ctx, step)
 }
@@ -203,7 +205,9 @@ func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string
 	if err != nil {
 		return nil, err
 	}
-	if whole.ColumnWith(contract.RoleHash) == nil { // a rebuild has given the table a key
+
+	// A rebuild has given the table a key, so it no longer has hashes. The conflict makes the engine open the part again.
+	if whole.ColumnWith(contract.RoleHash) == nil {
 		return nil, contract.ErrConflict
 	}
 
@@ -262,7 +266,10 @@ func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *co
 	switch {
 	case status.NeedsLoad:
 		obstacle = t.obstacleOf(s, server, d)
-		if strings.HasSuffix(status.Cause, awaitsFit) { // its last load came before another server had caught up
+
+		// The part's last load was refused, since another server did not have the same columns yet. That cause is outdated
+		// unless there is an obstacle now.
+		if strings.HasSuffix(status.Cause, awaitsFit) {
 			status.State, status.Cause = connectapi.TableResyncing, "the servers have columns that fit together again"
 		}
 	case s.IsStaging() && status.State == connectapi.TableStreaming && g.cfg.Copy != copies.Loads:

@@ -135,7 +135,9 @@ func (p *Planner) Plan(now time.Time, tables []*Table) {
 	for _, d := range demands {
 		commits += d.commitsPerMinute(share)
 	}
-	const slack = 0.8 // without it, commits that are spread out already would still move
+
+	// The spacing is a little less than the average. Otherwise commits that are spread out already would still be moved.
+	const slack = 0.8
 	p.spread(held, min(seconds(slack*60/commits), maxSpacing))
 }
 

@@ -96,7 +96,9 @@ func (b *Buffer) add(op contract.Op, from int, missing []int) {
 // merge returns the entry that has the effect of an earlier one and a patch.
 func (b *Buffer) merge(earlier, patch entry) entry {
 	if earlier.op == contract.Delete {
-		return entry{op: contract.Upsert, from: patch.from, to: patch.to} // it has null in its missing columns
+		// The row was deleted, so there are no values for the patch to keep. It becomes a whole row, with null in its missing
+		// columns.
+		return entry{op: contract.Upsert, from: patch.from, to: patch.to}
 	}
 
 	merged := entry{op: earlier.op, from: len(b.data)}

@@ -222,7 +222,9 @@ func (rb *Builder) identify() (hash []byte) {
 
 	rb.State.LastID++
 	rb.Encoder.setInt(contract.RoleID, rb.State.LastID)
-	if rb.Encoder.indexOf(contract.RoleHash) == none { // as in a one-off copy
+
+	// Some tables without a key have no column for hashes, such as those of a one-off copy.
+	if rb.Encoder.indexOf(contract.RoleHash) == none {
 		return nil
 	}
 
@@ -341,7 +343,9 @@ func (rb *Builder) DeleteFound(found map[string][]int64) error {
 			ids = append(ids, takeIDs(b.inserted, fieldHash, count-len(ids))...)
 			deleted, count = append(deleted, ids...), count-len(ids)
 		}
-		if count > 0 && rb.State.IsOnlyCopy { // a load would repeat the same delete
+
+		// The load of such a table reads its topic again, and would meet the same delete. So the loss is reported instead.
+		if count > 0 && rb.State.IsOnlyCopy {
 			rb.NoteReplaced(connectapi.Condition{
 				Code:     table.CodeDeletesLost,
 				Subject:  connectapi.Subject{Table: rb.Encoder.Name.String()},
@@ -375,7 +379,8 @@ func takeIDs(byHash map[string][]int64, hash string, count int) []int64 {
 
 // deleteByValues buffers the deletion of one stored row that equals the present row.
 func (rb *Builder) deleteByValues() error {
-	rb.identify() // the number only tells it from the other rows in the buffer
+	// The row gets a number only so that the buffer can tell it from equal rows. The target finds it by its values.
+	rb.identify()
 	return rb.add(contract.DeleteEqual, nil)
 }
 

@@ -82,7 +82,10 @@ func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*En
 // LimitsOf returns which values a column of a table can't hold.
 func LimitsOf(target contract.Target, t *contract.Table, c contract.Column) table.Limits {
 	_, limits := target.ColumnType(contract.Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
-	if t.IsPrepared || c.Conversion.To != "" { // the user's type may be a text, which holds any JSON
+
+	// The user has chosen the column's type. That may be a text, which holds any JSON, so the limits of the target's own JSON
+	// type do not apply.
+	if t.IsPrepared || c.Conversion.To != "" {
 		limits.JSON = table.JSONLimits{}
 	}
 	return limits

@@ -58,7 +58,9 @@ func conditionOfLoss(name contract.Name, c *contract.Column, loss tablestream.Lo
 		Severity: connectapi.SeverityDataLoss,
 		Message:  fmt.Sprintf("column %s of %s %s", c.Name, name, loss.Clause()),
 	}
-	if loss == tablestream.LossOfZero { // null is what a zero date means
+
+	// A zero date stands for no date, so null in its place loses no data.
+	if loss == tablestream.LossOfZero {
 		condition.Severity = connectapi.SeverityWarning
 	}
 	return condition
@@ -67,7 +69,7 @@ func conditionOfLoss(name contract.Name, c *contract.Column, loss tablestream.Lo
 // keyError returns the error for a value in a key that the target would change. Another row may have the changed value, now or
 // later, and the two would become one.
 func keyError(c *contract.Column, value []byte) error {
-	described := "a value that is empty or hidden" // a hashed column has no original
+	described := "a value that is empty or hidden" // the value is empty for a hashed column, whose original is not sent
 	if len(value) > 0 {
 		described = "the value '" + strings.Trim(fmt.Sprintf("%.200q", value), `"`) + "'"
 	}

@@ -16,7 +16,7 @@ func (ds *Designer) withCast(source contract.Name, c Column) Column {
 	c.Conversion, c.CastTo = contract.Conversion{}, tablestream.Schema{}
 	for _, rule := range contract.CastsOf(&ds.cfg) {
 		if columntypes.Matches(rule, source, tablestream.Column{Name: c.Source, RenamedFrom: c.RenamedFrom, Schema: c.Schema}) {
-			to, _ := columntypes.Parse(rule.To) // the rules were checked
+			to, _ := columntypes.Parse(rule.To) // the types were checked when the configuration was read
 			c.Conversion, c.CastTo.Schema = contract.Conversion{To: rule.To, Zone: rule.Zone}, to.Schema
 			break
 		}

@@ -53,7 +53,8 @@ func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
 
 	name, t := tablestream.ColumnName{Table: source, Column: c.Source}, table.TypeOf(c.Schema.Schema)
 	conversionWith := func(l contract.Lineage) contract.Conversion {
-		if c.RenamedFrom != "" { // so that an entry for that name matches too
+		// The column's name before a rule renamed it counts as a parent, so that a user's entry for that name matches too.
+		if c.RenamedFrom != "" {
 			l.Parents = append(slices.Clip(l.Parents), tablestream.ColumnName{Table: source, Column: c.RenamedFrom})
 		}
 		return converter.ConversionOf(name, t, l)

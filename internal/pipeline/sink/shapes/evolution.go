@@ -195,7 +195,9 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 		e.needLoad("column %s has changed from %s to %s", of.Name, from, to)
 	}
 
-	if isWider || ds.cfg.Mode == contract.Mirror { // else past rows keep their values in the old column
+	// The column keeps its identity if its values fit the new type, or if a load replaces them all. Otherwise it becomes a new
+	// column, so that the past rows keep their values in the old one.
+	if isWider || ds.cfg.Mode == contract.Mirror {
 		c.ID = was.ID
 		if was.Source == of.Name {
 			c.Name = was.Name
@@ -245,7 +247,9 @@ func (c Column) nextNameIn(d *tablestream.Definition) string {
 		}
 	}
 
-	if len(names) != 1 { // a rule may add a column under the name of one that it renames
+	// The column is gone, or the match is ambiguous, as when a rule adds a column under the name of one that it renames. It
+	// keeps its name then.
+	if len(names) != 1 {
 		return c.Source
 	}
 	return names[0]

@@ -33,7 +33,7 @@ func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, tableAllows
 		fill.Columns, fill.Rows[0] = append(fill.Columns, c), append(fill.Rows[0], field...)
 		schema.Field(c.Name, c.Type.Schema)
 	}
-	fill.Schema = schema.MustBuild() // the names of a shape differ
+	fill.Schema = schema.MustBuild() // it can't fail, since the columns of a shape have different names
 	return fill
 }
 

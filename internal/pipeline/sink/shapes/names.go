@@ -42,14 +42,16 @@ func (ds *Designer) ColumnName(source string) string {
 	return ds.target.ColumnName(ds.style().Apply(source))
 }
 
-// nameColumns gives each column a name of its own. Those that have one keep it, then those get theirs that the target allows as
-// they are or in its style, and the rest get a similar one. A kept column gives way to all but the rest. A style never
-// takes the name of a column that Penstock adds, such as _op.
+// nameColumns gives each column a name of its own, in this order. Columns that have a name keep it. Then columns get the name
+// of their source, if the target allows that as it is or in its style. Then the kept columns, which the source has dropped, get
+// their names back if those are still free. The rest get a similar name. A style never takes the name of a column that Penstock
+// adds, such as _op.
 func (ds *Designer) nameColumns(columns []Column) {
 	taken := map[string]bool{}
 	take := func(name string) bool {
 		if ds.traits.IgnoresCase {
-			name = strings.ToLower(strings.ToUpper(name)) // MariaDB also takes a dotless ı for an i
+			// The detour through upper case also folds a dotless ı, which MariaDB takes for an i.
+			name = strings.ToLower(strings.ToUpper(name))
 		}
 		isFree := !taken[name]
 		taken[name] = true

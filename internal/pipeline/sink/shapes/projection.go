@@ -91,7 +91,10 @@ func NewProjection(old *Shape, oldIDs string, d *tablestream.Definition, ids str
 	}
 	for i, at := range sources {
 		source, fits := sourceOf(olderFields[i], newerFields, at)
-		mayBeOfOtherModel := at >= d.VectorColumn(0) && old.Epoch != d.Epoch // a search must not mix two kinds of vectors
+
+		// In another epoch, the vectors may come from another model. They are left out, since a search must not mix two kinds
+		// of vectors.
+		mayBeOfOtherModel := at >= d.VectorColumn(0) && old.Epoch != d.Epoch
 		if !fits || mayBeOfOtherModel {
 			source.index, p.unfit = -1, append(p.unfit, i)
 		}
@@ -150,7 +153,7 @@ func withOptionalFields(s *connectapi.Schema) *connectapi.Schema {
 	for _, p := range s.Parameters() {
 		b.Parameter(p.Key, p.Value)
 	}
-	return b.MustBuild() // it has the parts of a valid schema
+	return b.MustBuild() // it can't fail, since all parts come from a valid schema
 }
 
 // fieldsOf returns the columns of a definition with their IDs.
@@ -226,7 +229,7 @@ func (p *Projection) Project(r *tablestream.Record, hidden []int) (*tablestream.
 			return nil, err
 		}
 
-		change := tablestream.Change{Op: c.Op, Position: c.Position, Row: c.Row} // a delete has the key, which stays
+		change := tablestream.Change{Op: c.Op, Position: c.Position, Row: c.Row} // a delete has only the key, which is the same in both shapes
 		if c.Op != tablestream.Delete {
 			if row, err = appendFields(row[:0], p.columns, connectapi.NewValue(p.from.RowSchema(), c.Row)); err != nil {
 				return nil, err

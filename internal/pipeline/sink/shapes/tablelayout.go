@@ -66,7 +66,7 @@ func (ds *Designer) ResolveLayout(wanted tablestream.Layout, s *Shape) (l contra
 	}
 
 	for _, text := range wanted.PartitionBy {
-		f, _ := tablestream.ParseLayoutField(text) // the rules were checked
+		f, _ := tablestream.ParseLayoutField(text) // the fields were checked when the configuration was read
 		if layouts.SortsPartitions {
 			add(&l.SortBy, f, "partition_by", true)
 		} else {

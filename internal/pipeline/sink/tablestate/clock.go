@@ -40,7 +40,8 @@ func (c *Clock) Tick(now time.Time) Stamp {
 // NextStamp returns the stamp for the next write of changes.
 func (s *State) NextStamp(now time.Time) Stamp {
 	switch c := &s.Clock; {
-	case s.IsStaging(): // all its rows appear at once
+	case s.IsStaging():
+		// All rows of a staging table become visible at its swap, so its changes get the same stamp as its loaded rows.
 		return c.Loaded
 	case s.Staged != nil && s.TakesRanges():
 		if c.Last = c.Last.Next(); c.Last.Next() >= c.Loaded {

@@ -138,7 +138,10 @@ func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) 
 	s.BeginLoad(r)
 	s.Load.FirstID, s.Load.Attempt = s.LastID, int64(rand.Uint32())
 	s.Offset, s.NeedsLoad = offset+1, isOutdated
-	if s.Feed.IsOn || wasCurrent && s.Mode == contract.Mirror { // a restarted source may repeat changes that the old table has
+
+	// The old table keeps its own position. A restarted source may have begun the load at an earlier one, and the old table
+	// would then apply changes a second time.
+	if s.Feed.IsOn || wasCurrent && s.Mode == contract.Mirror {
 		s.Position = position
 	}
 }
@@ -161,11 +164,14 @@ func (s *State) BeginReplay(offset int64, mark *tablestream.RangeMark) {
 		s.Feed.Reached = s.Position
 	}
 	s.setProgress(s.Progress().BeginReplay(offset))
-	l := s.Load // a new copy
+	l := s.Load // setProgress has made a new copy, which may be changed
 	l.WasOutdated, s.NeedsLoad, s.IsRejected = s.NeedsLoad, false, false
 
 	s.LastID = max(s.LastID, l.LastID)
-	if mark.Step != tablestream.StepEnd && s.Mode == contract.History { // the ranges that follow come before all changes
+
+	// Further rounds follow, whose rows must come before all changes in a history. So the changes get numbers above all that
+	// the load can use.
+	if mark.Step != tablestream.StepEnd && s.Mode == contract.History {
 		s.LastID = max(s.LastID, l.FirstID+idsPerLoad)
 	}
 	switch {
@@ -201,7 +207,8 @@ func (s *State) ForgetRanges(cause string) {
 	s.LastID = max(s.LastID, s.Load.FirstID+(s.Load.Done.Count()+load.MaxOpenRanges)*IDsPerRange)
 	s.setProgress(s.Progress().AbandonLoad())
 	switch {
-	case s.IsFeeding(): // the old table needs a load already, and loses nothing
+	case s.IsFeeding():
+		// The old table already needs a load, and has missed no change, so its state stays.
 	case scope == nil:
 		s.NeedLoad(cause)
 	default:
@@ -247,7 +254,9 @@ func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
 		s.Cause = r.Reason
 	}
 	s.Live, s.Staged, s.Scopes, s.Hidden = live, nil, Scopes{}, r.Hidden
-	s.LeftOut = LeftOut{} // the comparison finds those rows missing, unless the source has deleted them
+
+	// The left-out rows need not be remembered. The comparison finds them missing, unless the source has deleted them.
+	s.LeftOut = LeftOut{}
 	s.Feed, s.FieldIDs = Feed{}, ""
 	s.setProgress(s.Progress().BeginComparison(r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""

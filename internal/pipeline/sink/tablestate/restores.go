@@ -77,7 +77,10 @@ func (s *State) NoteRun(r *tablestream.Record) {
 	if r.Run.ID == 0 {
 		return
 	}
-	if s.Run == 0 { // an earlier release may have altered the table
+
+	// An earlier release has stored this state, and has not noted when it last altered the table. So that may have been as late
+	// as this record.
+	if s.Run == 0 {
 		s.NoteAlteration(r)
 	}
 	s.Run, s.Rules = r.Run.ID, r.Run.Rules
@@ -85,7 +88,7 @@ func (s *State) NoteRun(r *tablestream.Record) {
 
 // NoteAlteration is called before the table follows a record with other columns.
 func (s *State) NoteAlteration(r *tablestream.Record) {
-	s.AlteredAt, _ = r.LastPosition() // the table fails when it applies a damaged record
+	s.AlteredAt, _ = r.LastPosition() // an error is ignored, since the table fails when it applies a damaged record
 }
 
 // NoteFills is called when the table has followed a definition.
@@ -152,6 +155,6 @@ func (s *State) isWhereRunBegins(origin connectapi.Origin, r *tablestream.Record
 	}
 
 	hasBackup := origin.Offset <= s.Offset && s.RestoredRun <= from.After
-	isAhead := slices.Compare(s.Position[:2], from.Position[:2]) > 0 // between transactions, the last number is a time
+	isAhead := slices.Compare(s.Position[:2], from.Position[:2]) > 0 // only transactions are compared; between them, the third number is a time
 	return hasBackup && from.After <= s.Run && !isAhead
 }

@@ -45,7 +45,8 @@ func (s *State) NeedsScope() bool { return s.Stale != nil && !s.NeedsLoad && !s.
 
 // Rescope moves the table that gets the changes to another epoch, and notes that the rows in which that differs are stale.
 func (s *State) Rescope(r Rescoping, departures int, cause string) {
-	if s.IsComparing { // the rows in the scope may have been compared already
+	// The comparison may have passed the rows in the scope already, and would not find that they are stale now.
+	if s.IsComparing {
 		s.NeedResync(cause)
 	}
 
@@ -57,7 +58,8 @@ func (s *State) Rescope(r Rescoping, departures int, cause string) {
 		s.Live = &shape
 	}
 
-	const maxKept = 16 // each write stores them
+	// The last scope is a part of the state, which each write stores. So a large one is not kept.
+	const maxKept = 16
 	s.Stale, s.Cause, s.LastRescoping = s.Stale.Union(r.Scope), cmp.Or(s.Cause, cause), nil
 	if len(r.Scope.Shards)+len(r.Scope.Spans) <= maxKept {
 		s.LastRescoping = &r

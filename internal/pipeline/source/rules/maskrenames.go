@@ -58,7 +58,8 @@ func (s *Set) noteReplacements(t *Table, columns []Column, isGuessed bool) {
 		}
 	}
 
-	if s.describeLists(t) == nil { // a list shows a new column only if a user has named it
+	// With a list of columns, a new column is only sent if the user has named it, so it can't reveal a hidden one unnoticed.
+	if s.describeLists(t) == nil {
 		t.noteVacatedIn(next)
 	}
 }
@@ -96,7 +97,8 @@ func (s *Set) noteVanished(t *Table, column int, next *Table, isGuessed bool) {
 // noteSuccessor marks the columns that a table has beyond those of its predecessor. Its rows come with a load, and may have been
 // copied in any way.
 func (s *Set) noteSuccessor(t, predecessor *Table) {
-	if s.describeLists(t) != nil { // a list shows a new column only if a user has named it
+	// With a list of columns, a new column is only sent if the user has named it, so it can't reveal a hidden one unnoticed.
+	if s.describeLists(t) != nil {
 		return
 	}
 
@@ -118,7 +120,10 @@ func (s *Set) noteSibling(t, sibling *Table) {
 		isRespelled := func(c Column) bool {
 			return s.hidesSpellingOf(t, c.Name) && looksAlike(c.Name, sibling.Columns[at].Name)
 		}
-		if t.hasNameOf(&sibling.Columns[at]) || slices.ContainsFunc(t.Columns, isRespelled) { // CheckSpelling has a better message
+
+		// A column that is only spelled differently counts as present. CheckSpelling pauses the table for it, with a clearer
+		// message.
+		if t.hasNameOf(&sibling.Columns[at]) || slices.ContainsFunc(t.Columns, isRespelled) {
 			continue
 		}
 		if !s.HidesByName(sibling, at) {
@@ -306,7 +311,8 @@ func (s *Set) NoteCopy(t *Table, p *Projection, before, after *Row) bool {
 // reveals reports whether a value is that of a hidden column in a row. A migration may change the case of a text on the way, or
 // put it into a longer text or into JSON.
 func (t *Table) reveals(value []byte, row *Row, hidden int) bool {
-	const minContainedBytes = 8 // shorter texts are often parts of others by chance
+	// A shorter text is often a part of another by chance, and would pause tables that reveal nothing.
+	const minContainedBytes = 8
 	secret := t.distinctiveValue(row, hidden)
 	isText := t.Columns[hidden].Schema.Type() == connectapi.TypeString
 	return bytes.Equal(value, secret) || bytes.EqualFold(value, secret) && utf8.Valid(value) ||

@@ -34,7 +34,8 @@ func (s *Set) CheckUnusedRules(t *Table, all []*Table) error {
 		why := "matches no table"
 		if isShadowed {
 			why = fmt.Sprintf("comes after the rule that takes the table (match: %q)", own.Match)
-		} else if len(r.matchesAmong(all)) > 0 { // it is meant for other tables
+		} else if len(r.matchesAmong(all)) > 0 {
+			// The rule matches other tables of the source, so it was probably not meant for this one.
 			continue
 		}
 		return fmt.Errorf("table %s has %s, but rule %d (match: %q), which would hide that, %s. %w",
