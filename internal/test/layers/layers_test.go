@@ -76,20 +76,86 @@ var within = map[string][]string{
 	},
 }
 
-// everywhere lists packages that every other may import.
-var everywhere = []string{
-	"internal/stack", "internal/wait", "internal/format/javaregexp", "internal/limits/regexpsize", "internal/limits/shorten", "internal/format/avroname", "internal/format/keystore",
-	"internal/legacy", "internal/limits/cellimits", "internal/format/textfile", "internal/format/textfile/yamlfile", "internal/installation",
-	"internal/format/parquetfile", "internal/pipeline/load", "internal/pipeline/copies", "internal/format/varint", "internal/sharedmemory",
-	"internal/kafkaclient", "internal/brokerinfo/messages", "internal/brokerinfo/mqttfilter", "internal/brokerinfo/mqttsessions", "internal/limits/lz4check",
-	"internal/brokerinfo/producers", "internal/brokerinfo/topicwatch", "internal/pipeline/follow", "internal/settingname",
-	"internal/pipeline/calls", "internal/pipeline/calls/plans", "internal/pipeline/calls/cutovers", "internal/pipeline/calls/tags", "internal/pipeline/calls/erasures",
-	"internal/pipeline/calls/migrations", "internal/pipeline/calls/comparisons", "internal/outage",
-	"internal/pipeline/keyhash", "internal/pipeline/spec/pollspec", "internal/pipeline/spec/eventspec", "internal/pipeline/spec/topicspec", "internal/eventbus/webhook",
-	"internal/pipeline/columntypes", "internal/pipeline/namestyle", "internal/pipeline/scopes", "internal/pipeline/tablelimit",
-	"internal/pipeline/dbobjects", "internal/objstore", "internal/objstore/s3", "internal/objstore/gcs", "internal/objstore/azure",
-	"internal/objstore/traffic",
-	"internal/eventbus/rawjson", "internal/eventbus/pattern", "internal/eventbus/shape", "internal/eventbus/cloudevent",
+// everywhere lists the helpers that every package may import.
+var everywhere = []string{"internal/wait", "internal/limits/shorten", "internal/settingname", "internal/format/textfile"}
+
+// importers lists the other shared packages, each with the layers that may import it. The names connect-api and connectors
+// include the layers within those folders.
+var importers = map[string][]string{
+	"internal/brokerinfo/messages":      {"broker", "cmd/penstock", "rest", "rest/api"},
+	"internal/brokerinfo/mqttfilter":    {"access", "broker"},
+	"internal/brokerinfo/mqttsessions":  {"broker", "cmd/penstock", "rest", "rest/api"},
+	"internal/brokerinfo/producers":     {"broker", "rest", "rest/api"},
+	"internal/brokerinfo/topicwatch":    {"broker", "runtime", "worker"},
+	"internal/eventbus/cloudevent":      {"rest", "runtime"},
+	"internal/eventbus/pattern":         {"runtime"},
+	"internal/eventbus/rawjson":         {"runtime"},
+	"internal/eventbus/shape":           {"runtime"},
+	"internal/eventbus/webhook":         {"connectors", "rest"},
+	"internal/format/avroname":          {"connect-api", "connectors", "internal/pipeline", "runtime"},
+	"internal/format/javaregexp":        {"connect-api", "connectors", "internal/pipeline/source", "runtime"},
+	"internal/format/keystore":          {"access", "broker", "cmd/penstock", "connect-api", "runtime"},
+	"internal/format/parquetfile":       {"connect-api", "connectors"},
+	"internal/format/textfile/yamlfile": {"cmd/penstock", "internal/pipeline/pipelinefile"},
+	"internal/format/varint":            {"connect-api", "connectors"},
+	"internal/installation":             {"cmd/penstock", "internal/pipeline/pipelinefile", "runtime", "worker"},
+	"internal/kafkaclient":              {"connectors", "runtime"},
+	"internal/legacy":                   {"cmd/penstock", "connect-api", "rest", "rest/api", "runtime", "worker"},
+	"internal/limits/cellimits":         {"internal/pipeline/source", "runtime"},
+	"internal/limits/lz4check":          {"broker", "connectors"},
+	"internal/limits/regexpsize":        {"broker", "runtime"},
+	"internal/objstore":                 {"broker", "connectors"},
+	"internal/objstore/azure":           {"broker", "connectors"},
+	"internal/objstore/gcs":             {"broker", "connectors"},
+	"internal/objstore/s3":              {"broker", "connectors"},
+	"internal/objstore/traffic":         {"connect-api", "connectors", "internal/pipeline/sink"},
+	"internal/outage":                   {"connect-api", "runtime"},
+	"internal/pipeline/calls": {
+		"connect-api", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
+	},
+	"internal/pipeline/calls/comparisons": {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
+	"internal/pipeline/calls/cutovers":    {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
+	"internal/pipeline/calls/erasures":    {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
+	"internal/pipeline/calls/migrations":  {"internal/pipeline/source", "worker"},
+	"internal/pipeline/calls/plans": {
+		"connect-api", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
+	},
+	"internal/pipeline/calls/tags": {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
+	"internal/pipeline/columntypes": {
+		"cmd/penstock", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "worker",
+	},
+	"internal/pipeline/copies": {
+		"cmd/penstock", "connect-api", "connectors", "internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "worker",
+	},
+	"internal/pipeline/dbobjects": {"connectors", "internal/pipeline/sink", "worker"},
+	"internal/pipeline/follow":    {"internal/pipeline/sink", "runtime"},
+	"internal/pipeline/keyhash":   {"connect-api", "runtime"},
+	"internal/pipeline/load": {
+		"connect-api", "connectors", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
+	},
+	"internal/pipeline/namestyle": {
+		"internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "worker",
+	},
+	"internal/pipeline/scopes":         {"connect-api", "internal/pipeline/sink", "internal/pipeline/source", "runtime"},
+	"internal/pipeline/spec/eventspec": {"connectors", "internal/pipeline/pipelinefile", "runtime", "worker"},
+	"internal/pipeline/spec/pollspec": {
+		"cmd/penstock", "connect-api", "connectors", "internal/pipeline/features", "internal/pipeline/pipelinefile", "runtime", "worker",
+	},
+	"internal/pipeline/spec/topicspec": {"connect-api", "connectors", "internal/pipeline/source", "runtime", "worker"},
+	"internal/pipeline/tablelimit":     {"connectors", "internal/pipeline/sink", "internal/pipeline/source"},
+	"internal/sharedmemory":            {"connect-api", "internal/pipeline"},
+	"internal/stack":                   {"connectors", "internal/pipeline/sink"},
+}
+
+// sdkBelowEngines lists the packages of the SDK that internal/pipeline may import. They import nothing of internal/pipeline.
+var sdkBelowEngines = []string{
+	"connect-api", "connect-api/columns", "connect-api/table", "connect-api/tablescan", "connect-api/tablestream",
+}
+
+// sdkAboveEngines lists the packages of the SDK that are built on an engine, by that engine.
+var sdkAboveEngines = map[string][]string{
+	"internal/pipeline/source": {"connect-api/cdc", "connect-api/tablesource"},
+	"internal/pipeline/sink":   {"connect-api/replica", "connect-api/tabletarget"},
 }
 
 // outside lists folders that belong to no layer and may import anything.
@@ -130,8 +196,29 @@ func TestPackagesImportOnlyFromLayersBelow(t *testing.T) {
 				t.Errorf("%s imports %s: it is not in a layer below (see DESIGN.md, Packages)", from, to)
 			}
 		}
-		if !ok && !isOutside(from) && from != "" {
+		if !ok && !isIn(from, outside...) && from != "" {
 			t.Errorf("package %s belongs to no layer: add it to DESIGN.md and to this test, or move it", from)
+		}
+	}
+}
+
+// The SDK and the engines import each other as folders, but in a fixed order of packages; see DESIGN.md, Packages.
+func TestTheEnginesLieBetweenTwoPartsOfTheSDK(t *testing.T) {
+	for _, p := range list(t) {
+		from := strings.TrimPrefix(p.ImportPath, module)
+		for _, imp := range p.Imports {
+			to := strings.TrimPrefix(imp, module)
+			engine, _ := layerOf(to)
+			users, isOfEngine := sdkAboveEngines[engine]
+
+			switch {
+			case isIn(from, "internal/pipeline") && isIn(to, "connect-api") && !slices.Contains(sdkBelowEngines, to):
+				t.Errorf("%s imports %s, which is not below the engines", from, to)
+			case slices.Contains(sdkBelowEngines, from) && isIn(to, "internal/pipeline"):
+				t.Errorf("%s imports %s, although it is below the engines", from, to)
+			case isIn(from, "connect-api") && isOfEngine && !isIn(from, users...):
+				t.Errorf("%s imports %s, which only %v may do in the SDK", from, to, users)
+			}
 		}
 	}
 }
@@ -175,7 +262,9 @@ func documented(t *testing.T, p pkg) bool {
 }
 
 func mayImport(from, layer, to string) bool {
-	if slices.Contains(everywhere, to) {
+	folder, _, _ := strings.Cut(layer, "/")
+	isInListedFolder := strings.HasPrefix(folder, "connect") && slices.Contains(importers[to], folder)
+	if slices.Contains(everywhere, to) || slices.Contains(importers[to], layer) || isInListedFolder {
 		return true
 	}
 
@@ -218,8 +307,9 @@ func layerOf(p string) (string, bool) {
 	return best, best != ""
 }
 
-func isOutside(p string) bool {
-	for _, o := range outside {
+// isIn reports whether a package is one of some folders, or lies below one.
+func isIn(p string, folders ...string) bool {
+	for _, o := range folders {
 		if p == o || strings.HasPrefix(p, o+"/") {
 			return true
 		}
