@@ -34,7 +34,7 @@ func (d Database) For(copies Copies) *Database {
 	for i := range d.Objects {
 		o := &d.Objects[i]
 		if _, isCopied := copies[o.Table.String()]; isCopied && o.IsOfSchema || o.Kind == Extension || o.Key() == SearchPath {
-			g.markEarly(o)
+			g.setEarly(o)
 		}
 		if o.LeftOut != "" {
 			o.SQL = ""
@@ -176,8 +176,8 @@ func (g *graph) leaveOutDependents() {
 	}
 }
 
-// markEarly marks an object and all that it needs. A view is never early, since it would keep its tables from being altered.
-func (g *graph) markEarly(o *Object) {
+// setEarly marks an object and all that it needs. A view is never early, since it would keep its tables from being altered.
+func (g *graph) setEarly(o *Object) {
 	isLeftOut := o.LeftOut != "" && !o.IsOfSchema
 	if o.IsEarly || isLeftOut || o.Kind == View || o.Kind == MaterializedView {
 		return
@@ -185,12 +185,12 @@ func (g *graph) markEarly(o *Object) {
 
 	o.IsEarly = true
 	for _, other := range g.needsOf(o) {
-		g.markEarly(other)
+		g.setEarly(other)
 	}
 	for word := range g.mentions[o].words {
 		for _, other := range g.byName[word] {
 			if other.Kind == Type || other.Kind == "collation" || strings.HasPrefix(other.Kind, "text search") {
-				g.markEarly(other)
+				g.setEarly(other)
 			}
 		}
 	}

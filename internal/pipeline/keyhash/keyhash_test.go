@@ -99,7 +99,7 @@ func TestAStoreThatDoesNotFitIsReplaced(t *testing.T) {
 	for name, spoil := range map[string]func(folder string, sent *Position){
 		"older":   func(_ string, sent *Position) { sent.Sequence++ },
 		"another": func(_ string, sent *Position) { sent.ID = "other" },
-		"marked":  func(folder string, _ *Position) { os.WriteFile(filepath.Join(folder, damageMark), nil, 0o600) },
+		"marked":  func(folder string, _ *Position) { os.WriteFile(filepath.Join(folder, damageFile), nil, 0o600) },
 		"incomplete": func(folder string, _ *Position) {
 			files, _ := filepath.Glob(filepath.Join(folder, "MANIFEST*"))
 			os.Remove(files[0])

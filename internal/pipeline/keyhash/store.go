@@ -24,8 +24,8 @@ import (
 // batchBytes is the size at which a batch is written.
 const batchBytes = 512 << 10
 
-// damageMark is the file that makes the next call of Open replace the store.
-const damageMark = "DAMAGED"
+// damageFile is the file that makes the next call of Open replace the store.
+const damageFile = "DAMAGED"
 
 // Store has the keys and hashes of some tables. After an error it must be closed.
 type Store struct {
@@ -68,7 +68,7 @@ func Open(folder string, sent Position, log *slog.Logger) (*Store, error) {
 }
 
 func open(folder string, sent Position, log *slog.Logger) (*Store, error) {
-	if _, err := os.Stat(filepath.Join(folder, damageMark)); err == nil {
+	if _, err := os.Stat(filepath.Join(folder, damageFile)); err == nil {
 		return nil, errMalformed
 	}
 	if err := os.MkdirAll(folder, 0o700); err != nil {
@@ -112,7 +112,7 @@ func options(folder string, log *slog.Logger) *pebble.Options {
 		MaxOpenFiles:       256,
 		Logger:             logger{log},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {
-			_ = os.WriteFile(filepath.Join(folder, damageMark), nil, 0o600) // the read fails in any case
+			_ = os.WriteFile(filepath.Join(folder, damageFile), nil, 0o600) // the read fails in any case
 		}},
 	}
 }

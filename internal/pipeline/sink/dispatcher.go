@@ -22,7 +22,7 @@ import (
 
 // Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.
 func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config, target contract.Target) (connectapi.SinkTask, error) {
-	waiting, err := readWaitingRules(cfg)
+	waiting, err := readWaitingDecisions(cfg)
 	if err = errors.Join(err, checkClaim(cfg.Claim)); err != nil {
 		return nil, errors.Join(err, target.Close(ctx))
 	}
@@ -60,7 +60,7 @@ type dispatcher struct {
 	background   *background
 	pacer        *pacer
 	task         *table.Task
-	waiting      waitingRules
+	waiting      waitingDecisions
 	transactions *transactions // nil unless the task keeps transactions whole
 	newReplica   func(*storedTable) *replica
 
@@ -457,7 +457,7 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 	}
 	if !all {
 		d.inspectIdleTables(ctx)
-		d.followPlan()
+		d.followSchedule()
 	}
 
 	var due, soon []*topic

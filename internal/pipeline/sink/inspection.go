@@ -38,7 +38,7 @@ const (
 // inspection is a task's progress in its passes over all tables.
 type inspection struct {
 	remaining []string // the topics that the present pass has yet to inspect
-	roundAt   time.Time
+	passAt    time.Time
 	sliceAt   time.Time
 }
 
@@ -61,7 +61,7 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 
 	interval := d.checkInterval()
 	if len(i.remaining) == 0 {
-		i.remaining, i.roundAt = slices.Sorted(maps.Keys(d.topics)), began
+		i.remaining, i.passAt = slices.Sorted(maps.Keys(d.topics)), began
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectionTimeout)
 	defer cancel()
@@ -82,8 +82,8 @@ func (d *dispatcher) inspectIdleTables(ctx context.Context) {
 	}
 
 	i.sliceAt = time.Now().Add(min(restsPerSlice*time.Since(began), interval))
-	if nextRound := i.roundAt.Add(interval); len(i.remaining) == 0 && i.sliceAt.Before(nextRound) {
-		i.sliceAt = nextRound
+	if nextPass := i.passAt.Add(interval); len(i.remaining) == 0 && i.sliceAt.Before(nextPass) {
+		i.sliceAt = nextPass
 	}
 }
 

@@ -14,20 +14,20 @@ import (
 // In an object store each commit costs money, so the changes of a streaming table may wait longer than Traits.Linger. Package pace
 // says for how long. Nothing else is delayed: a barrier, a schema change or a full buffer commits the table as it always does.
 
-// planInterval is the least time between two schedules of commits. Making one looks at all tables.
-const planInterval = time.Second
+// scheduleInterval is the least time between two schedules of commits. Making one looks at all tables.
+const scheduleInterval = time.Second
 
 // pacer measures the commits of a task's tables, and has package pace schedule them.
 type pacer struct {
-	planner *pace.Planner
-	rules   []tablestream.FreshnessRule
-	traffic *traffic.Counter // may be nil
+	scheduler *pace.Scheduler
+	rules     []tablestream.FreshnessRule
+	traffic   *traffic.Counter // may be nil
 
 	holdsBack bool // the target's linger is so long that changes count as held back even without a schedule
 
-	plannedAt  time.Time
-	shownBytes int // see showHeldChanges
-	writes     pace.Rate
+	scheduledAt time.Time
+	shownBytes  int // see showHeldChanges
+	writes      pace.Rate
 }
 
 func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
@@ -36,7 +36,7 @@ func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
 		return nil, connectapi.ConfigError(tablestream.FreshnessRulesKey, err)
 	}
 	return &pacer{
-		planner:   pace.NewPlanner(int(cfg.WritesPerMinute), traits.Linger),
+		scheduler: pace.NewScheduler(int(cfg.WritesPerMinute), traits.Linger),
 		rules:     rules,
 		traffic:   traits.Traffic,
 		holdsBack: connectapi.TableCommits{Interval: traits.Linger}.HoldsBack(),
@@ -57,12 +57,12 @@ func (p *pacer) newTable(source contract.Name) *pace.Table {
 
 // decides reports whether the schedule says when a table commits its changes. The table may be nil.
 func (p *pacer) decides(t *pace.Table) bool {
-	return t != nil && (t.IsFixed() || p.planner.IsLimiting())
+	return t != nil && (t.IsFixed() || p.scheduler.IsLimiting())
 }
 
 func (p *pacer) noteTraffic(now time.Time) {
 	if isCharged(p.traffic) {
-		p.planner.NoteTraffic(now, p.traffic.Usage().Writes)
+		p.scheduler.NoteTraffic(now, p.traffic.Usage().Writes)
 	}
 }
 
@@ -90,7 +90,7 @@ func (w *tableWriter) writeMeasured(ctx context.Context) error {
 	}
 
 	c.Ended, c.Writes, c.BytesWritten = time.Now(), counter.Usage().Writes, counter.Usage().BytesWritten
-	w.pacer.planner.NoteCommit(w.pace, c)
+	w.pacer.scheduler.NoteCommit(w.pace, c)
 	return nil
 }
 
@@ -114,7 +114,7 @@ func (w *tableWriter) mayHoldBack(r *tablestream.Record) bool {
 func (d *dispatcher) schedulePaced(t *topic) {
 	if w := t.replica.writer; w.pace.Due().IsZero() {
 		d.flushAt(t, time.Now().Add(tablestream.MaxFreshness))
-		d.task.FlushAt(d.pacer.plannedAt.Add(planInterval))
+		d.task.FlushAt(d.pacer.scheduledAt.Add(scheduleInterval))
 	}
 	d.showHeldChanges()
 }
@@ -130,12 +130,12 @@ func (d *dispatcher) showHeldChanges() {
 	}
 }
 
-// followPlan renews the schedule if that is old, and makes the tables due whose time in it has come.
-func (d *dispatcher) followPlan() {
+// followSchedule renews the schedule if that is old, and makes the tables due whose time in it has come.
+func (d *dispatcher) followSchedule() {
 	now := time.Now()
 	d.pacer.noteTraffic(now)
-	if now.Sub(d.pacer.plannedAt) >= planInterval {
-		d.plan(now)
+	if now.Sub(d.pacer.scheduledAt) >= scheduleInterval {
+		d.renewSchedule(now)
 		d.reviewStorage(now)
 	}
 
@@ -146,7 +146,7 @@ func (d *dispatcher) followPlan() {
 
 		switch due := t.replica.writer.pace.Due(); {
 		case due.IsZero():
-			d.task.FlushAt(d.pacer.plannedAt.Add(planInterval))
+			d.task.FlushAt(d.pacer.scheduledAt.Add(scheduleInterval))
 		case now.Before(due):
 			d.task.FlushAt(due)
 		default:
@@ -155,7 +155,7 @@ func (d *dispatcher) followPlan() {
 	}
 }
 
-func (d *dispatcher) plan(now time.Time) {
+func (d *dispatcher) renewSchedule(now time.Time) {
 	var tables []*pace.Table
 	partsOf := map[contract.Name][]*pace.Table{}
 	for _, t := range d.topicsInOrder() {
@@ -170,8 +170,8 @@ func (d *dispatcher) plan(now time.Time) {
 		}
 	}
 
-	d.pacer.plannedAt = now
-	d.pacer.planner.Plan(now, tables)
+	d.pacer.scheduledAt = now
+	d.pacer.scheduler.Schedule(now, tables)
 	for _, parts := range partsOf {
 		pace.Align(parts)
 	}

@@ -22,7 +22,7 @@ type replica struct {
 	catalog      *catalog
 	status       *reporter
 	task         *table.Task
-	waiting      waitingRules
+	waiting      waitingDecisions
 	transactions *transactions // nil unless the task keeps transactions whole
 
 	table      *storedTable

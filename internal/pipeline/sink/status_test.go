@@ -33,7 +33,7 @@ func (idleWorker) ReportActivity(string) {}
 func TestATableNeedsNoLoadUnlessItsGuardedWriteFails(t *testing.T) {
 	p := plainParts(contract.Config{})
 	_, err := table.Open(t.Context(), idleWorker{}, table.Options{}, func(task *table.Task) (table.Writer, error) {
-		return p.startTask(task, waitingRules{}), nil
+		return p.startTask(task, waitingDecisions{}), nil
 	})
 	if err != nil {
 		t.Fatal(err)

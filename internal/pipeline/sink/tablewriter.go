@@ -29,7 +29,7 @@ type tableWriter struct {
 	memory       *memory
 	pacer        *pacer
 	task         *table.Task
-	waiting      waitingRules
+	waiting      waitingDecisions
 	transactions *transactions // nil unless the task keeps transactions whole
 
 	table *storedTable

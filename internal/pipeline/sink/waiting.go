@@ -84,15 +84,15 @@ func shellWord(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// waitingRules is what a user has decided about the records that wait.
-type waitingRules struct {
+// waitingDecisions is what a user has decided about the records that wait.
+type waitingDecisions struct {
 	skips  map[string]tablestream.Skip // by topic
 	hiding *tablestream.Hiding         // nil unless the rules were edited
 
 	exclusions *tablestream.Hiding // hiding without its masks
 }
 
-func readWaitingRules(cfg contract.Config) (rules waitingRules, err error) {
+func readWaitingDecisions(cfg contract.Config) (decided waitingDecisions, err error) {
 	read := func(key, text string, into any) {
 		if text == "" || err != nil {
 			return
@@ -102,22 +102,22 @@ func readWaitingRules(cfg contract.Config) (rules waitingRules, err error) {
 		}
 	}
 
-	read(tablestream.SkippedKey, cfg.Skipped, &rules.skips)
-	read(tablestream.HidingKey, cfg.Hiding, &rules.hiding)
-	if rules.hiding != nil {
-		rules.exclusions = withoutMasks(*rules.hiding)
+	read(tablestream.SkippedKey, cfg.Skipped, &decided.skips)
+	read(tablestream.HidingKey, cfg.Hiding, &decided.hiding)
+	if decided.hiding != nil {
+		decided.exclusions = withoutMasks(*decided.hiding)
 	}
-	return rules, err
+	return decided, err
 }
 
 // isSkipped reports whether a user has given a record up.
-func (r waitingRules) isSkipped(origin connectapi.Origin) bool {
+func (r waitingDecisions) isSkipped(origin connectapi.Origin) bool {
 	skip, exists := r.skips[origin.Topic]
 	return exists && origin.Offset < skip.Before && connectapi.IsSameTopic(origin.History, skip.History)
 }
 
 // causeOfJump returns why a table has missed the records before one.
-func (r waitingRules) causeOfJump(origin connectapi.Origin, from int64) string {
+func (r waitingDecisions) causeOfJump(origin connectapi.Origin, from int64) string {
 	origin.Offset = from
 	if r.isSkipped(origin) {
 		return "a user has given up its waiting changes"

@@ -31,7 +31,7 @@ type parts struct {
 	task         *table.Task
 	pacer        *pacer
 	openedAt     time.Time
-	waiting      waitingRules
+	waiting      waitingDecisions
 	transactions *transactions // nil unless the task keeps transactions whole
 }
 
@@ -75,7 +75,7 @@ func newParts(cfg contract.Config, target *abilities.Target) *parts {
 }
 
 // startTask makes the parts those of a task, and returns its dispatcher. No table may be open yet.
-func (p *parts) startTask(task *table.Task, waiting waitingRules) *dispatcher {
+func (p *parts) startTask(task *table.Task, waiting waitingDecisions) *dispatcher {
 	p.task, p.waiting, p.openedAt = task, waiting, time.Now()
 	p.status.task, p.background.task, p.catalog.openedAt = task, task, p.openedAt
 

@@ -187,7 +187,7 @@ func (s *scanSession) noteComparisonFailure(ctx context.Context, f comparisons.F
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(context.Context, Log) (none calls.None, _ error) {
 		e.scheduler.Comparisons.NoteFailure(f)
-		e.Statuses.markOutdated()
+		e.Statuses.noteOutdated()
 		return none, nil
 	})
 }
@@ -204,7 +204,7 @@ func (s *scanSession) endComparison(ctx context.Context, o comparisons.Outcome) 
 		if err := e.streams.describeChanged(ctx); err != nil {
 			return none, err
 		}
-		e.Statuses.markOutdated()
+		e.Statuses.noteOutdated()
 		return none, e.outbox.Flush(ctx)
 	})
 }

@@ -41,7 +41,7 @@ type documentSet struct {
 	streams  *Streams
 	out      *streamWriter
 	loads    loadControl
-	statuses interface{ markOutdated() }
+	statuses interface{ noteOutdated() }
 	cascades interface{ ForgetDocuments() }
 
 	joiner   Joiner // may be nil
@@ -129,7 +129,7 @@ func (d documentStream) OwnBarrier() int64         { return d.s.ownBarrier }
 
 func (d documentStream) SetObstacle(o joined.Obstacle) {
 	d.set.streams.setObstacle(d.s, obstacle{o.State, o.Cause, o.Statement})
-	d.set.statuses.markOutdated()
+	d.set.statuses.noteOutdated()
 }
 
 func (d documentStream) Define(definition *tablestream.Definition, wasSent bool) bool {
@@ -162,7 +162,7 @@ func (d documentStream) QueueLoad(reason string) {
 
 func (d documentStream) Describe() {
 	d.set.streams.describeLater(d.s)
-	d.set.statuses.markOutdated()
+	d.set.statuses.noteOutdated()
 }
 
 func (d documentStream) SendOwnBarrier(barrier int64) {

@@ -155,7 +155,7 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 	}
 	if isDefined && l.loader.Start(s.route.Topic, r) {
 		s.load.isRepeated = s.load.isRepeated || !wasLoading
-		l.statuses.markOutdated()
+		l.statuses.noteOutdated()
 		return
 	}
 	l.queue(s, Load{Targets: r.Targets, Reason: r.Reason, isNotCompared: r.Compares == load.ComparesNone})
@@ -251,7 +251,7 @@ func (l *Loads) queue(s *tableStream, next Load) {
 	if d := s.document; d != nil && d.Root != nil {
 		l.jobs.Add(Job{Table: TableRef{d.Root.Name, d.Root.Number}, Load: next})
 	}
-	l.statuses.markOutdated()
+	l.statuses.noteOutdated()
 }
 
 // cancel ends the load of a stream, if it has one.
@@ -433,6 +433,6 @@ func (l *Loads) checkpoint() {
 	l.state.Loads, l.state.LoadsVersion = c.Progress, c.Version
 	for topic, request := range c.Requests {
 		l.tables.store.noteLoad(topic, request)
-		l.statuses.markOutdated()
+		l.statuses.noteOutdated()
 	}
 }

@@ -80,7 +80,7 @@ func (l *Loads) NoteMigrated(name tablestream.Name) {
 
 	t.stream.noteChange(nil) // a repair must not send the rows that it has read from the old table
 	l.streams.documents.ReloadThoseOf(name, migrationReason)
-	l.statuses.markOutdated()
+	l.statuses.noteOutdated()
 }
 
 // noteWholeLoad is called when all rows of a stream are about to be loaded into some targets, or without any into all.

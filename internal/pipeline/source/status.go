@@ -48,12 +48,12 @@ type StatusTable struct {
 	isReplacementAccepted bool
 }
 
-func (st *StatusTable) markOutdated()  { st.isOutdated = true }
+func (st *StatusTable) noteOutdated()  { st.isOutdated = true }
 func (st *StatusTable) noteRedefined() { st.isOutdated, st.areRulesChecked = true, false }
 
 // NoteProgress is called periodically while a snapshot sends rows.
 func (st *StatusTable) NoteProgress() {
-	st.markOutdated()
+	st.noteOutdated()
 	st.publishIfDue(time.Now())
 }
 

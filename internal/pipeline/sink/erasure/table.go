@@ -115,18 +115,18 @@ func (t *Table) canRemove() bool {
 
 // remove removes the selected rows. In a lake it also removes the dead rows that are traces.
 func (t *Table) remove(ctx context.Context, isSelected, isTrace predicate) error {
-	rounds := []predicate{isSelected}
+	passes := []predicate{isSelected}
 
 	// In a history, the deletes and truncations are removed last (I2). After an interruption, a row would otherwise be left
 	// without its delete, and look current.
 	if t.Mode == contract.History {
 		op := t.useRole(contract.RoleOp)
-		rounds = slices.Insert(rounds, 0, func(row *tablescan.Row) bool {
+		passes = slices.Insert(passes, 0, func(row *tablescan.Row) bool {
 			return string(row.Text(op)) != opDelete && string(row.Text(op)) != opTruncate && isSelected(row)
 		})
 	}
 
-	for _, isSelected := range rounds {
+	for _, isSelected := range passes {
 		err := errCannotRemove
 		switch {
 		case t.Target.Rewriter != nil:

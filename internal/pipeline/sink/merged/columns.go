@@ -107,8 +107,8 @@ func (t *sharedTable) noteRefusal(server string, r refusal) {
 	t.refusals[server] = r
 }
 
-// planInPlace returns the shape with which a table also holds the rows of a server, or why it can't get that in place.
-func (t *sharedTable) planInPlace(s *state, d *tablestream.Definition) (*shapes.Shape, error) {
+// shapeInPlace returns the shape with which a table also holds the rows of a server, or why it can't get that in place.
+func (t *sharedTable) shapeInPlace(s *state, d *tablestream.Definition) (*shapes.Shape, error) {
 	joined, err := t.join(s.Current().Definition(), d)
 	if err != nil {
 		return nil, err
@@ -128,9 +128,9 @@ func (t *sharedTable) planInPlace(s *state, d *tablestream.Definition) (*shapes.
 // that in a stored state, so it must not be reworded.
 const awaitsFit = "It goes on when all servers have columns that fit together"
 
-// planRebuild returns the shape for the latest columns of all servers. Its error is the obstacle of the server that
+// shapeForRebuild returns the shape for the latest columns of all servers. Its error is the obstacle of the server that
 // needs the rebuild for some cause.
-func (t *sharedTable) planRebuild(s *state, server string, cause error) (*shapes.Shape, error) {
+func (t *sharedTable) shapeForRebuild(s *state, server string, cause error) (*shapes.Shape, error) {
 	t.mu.Lock()
 	latest := maps.Clone(t.latest)
 	t.mu.Unlock()
@@ -185,12 +185,12 @@ func (t *sharedTable) obstacleOf(s *state, server string, d *tablestream.Definit
 	refused, latest := t.refusals[server], t.latest[server]
 	t.mu.Unlock()
 
-	_, err := t.planInPlace(s, latest)
+	_, err := t.shapeInPlace(s, latest)
 	if refused.shape != nil && refused.shape.HasColumnsOf(d) {
 		err = refused.cause
 	}
 	if err != nil {
-		_, err = t.planRebuild(s, server, err)
+		_, err = t.shapeForRebuild(s, server, err)
 	}
 	return err
 }
@@ -211,7 +211,7 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 		return t.create(ctx, step, s.exists)
 	}
 
-	next, cause := t.planInPlace(s, definitionOf(own))
+	next, cause := t.shapeInPlace(s, definitionOf(own))
 	if cause == nil {
 		if cause = t.admitInPlace(ctx, step, next); cause == nil {
 			return t.commitTogether(ctx, []*partStep{step})
@@ -222,7 +222,7 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 		t.noteRefusal(step.server, refusal{own, cause})
 	}
 
-	switch next, err := t.planRebuild(t.stored.Load(), step.server, cause); {
+	switch next, err := t.shapeForRebuild(t.stored.Load(), step.server, cause); {
 	case step.beginsLoad && step.state.LoadScope() != nil:
 		// The load has only a scope, but a rebuild needs all rows of the part. So the part is made to ask for a whole load.
 		edited := t.stored.Load().clone()
@@ -289,7 +289,7 @@ func (t *sharedTable) forgetRefusals() {
 	clear(t.refusals)
 }
 
-// admitInPlace alters the table to a shape from planInPlace. It returns [contract.ErrNeedsLoad] if that needs a rebuild.
+// admitInPlace alters the table to a shape from shapeInPlace. It returns [contract.ErrNeedsLoad] if that needs a rebuild.
 func (t *sharedTable) admitInPlace(ctx context.Context, step *partStep, shape *shapes.Shape) error {
 	s := t.stored.Load()
 	if step.beginsLoad && s.Parts[step.server].HasRows && (s.IsStaging() || !t.canSweep()) {

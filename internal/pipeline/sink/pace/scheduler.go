@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// MaxInterval is the longest interval that a planner chooses.
+	// MaxInterval is the longest interval that a scheduler chooses.
 	MaxInterval = 5 * time.Minute
 
 	// assumedWrites is the cost of a table that has not committed yet.
@@ -21,8 +21,8 @@ const (
 	maxSpacing = time.Second
 )
 
-// Planner plans the commits of a task's tables.
-type Planner struct {
+// Scheduler schedules the commits of a task's tables.
+type Scheduler struct {
 	budget  float64 // writes a minute; 0: there is no limit
 	minimum time.Duration
 
@@ -33,16 +33,16 @@ type Planner struct {
 	sampledWrites int64 // the target's total at that time, with the writes of the commits since
 }
 
-// NewPlanner returns a planner for a number of writes a minute. With 0, all tables without a fixed interval have the minimum.
-func NewPlanner(writesPerMinute int, minimum time.Duration) *Planner {
-	return &Planner{budget: float64(writesPerMinute), minimum: minimum}
+// NewScheduler returns a scheduler for a number of writes a minute. With 0, all tables without a fixed interval have the minimum.
+func NewScheduler(writesPerMinute int, minimum time.Duration) *Scheduler {
+	return &Scheduler{budget: float64(writesPerMinute), minimum: minimum}
 }
 
-// IsLimiting reports whether the planner has a budget, and a target that uses it.
-func (p *Planner) IsLimiting() bool { return p.budget > 0 && p.isCharged }
+// IsLimiting reports whether the scheduler has a budget, and a target that uses it.
+func (p *Scheduler) IsLimiting() bool { return p.budget > 0 && p.isCharged }
 
 // NoteTraffic is called now and then between commits, with the number of writes that a target which charges has made in all.
-func (p *Planner) NoteTraffic(now time.Time, writes int64) {
+func (p *Scheduler) NoteTraffic(now time.Time, writes int64) {
 	span := now.Sub(p.sampledAt)
 	if p.isCharged && span < sampleInterval {
 		return
@@ -58,14 +58,14 @@ func (p *Planner) NoteTraffic(now time.Time, writes int64) {
 }
 
 // NoteCommit is called when a waiting table has committed its changes.
-func (p *Planner) NoteCommit(t *Table, c Commit) {
+func (p *Scheduler) NoteCommit(t *Table, c Commit) {
 	p.sampledWrites += c.Writes
 
 	if c.Began.Sub(t.roundBegan) >= max(p.minimum, t.interval/2) {
-		t.roundBegan, t.formerCommits, t.roundCommits, t.roundWrites = c.Began, t.roundCommits, 0, 0
+		t.roundBegan, t.formerCommits, t.roundCommits, t.peakWrites = c.Began, t.roundCommits, 0, 0
 		t.lastQuiet = t.quiet(p.minimum)
 	}
-	t.roundCommits, t.roundWrites = t.roundCommits+1, max(t.roundWrites, c.Writes)
+	t.roundCommits, t.peakWrites = t.roundCommits+1, max(t.peakWrites, c.Writes)
 
 	t.lastChanges, t.lastSpan, t.wasAwaited = t.changes, c.Began.Sub(t.last.Began), t.last.IsAwaited
 	t.last, t.hasCommitted, t.changes = c, true, 0
@@ -87,7 +87,7 @@ func (d demand) commitsPerMinute(share float64) float64 {
 	return 1 / max(d.interval(share), d.period).Minutes()
 }
 
-func (p *Planner) demandOf(t *Table, now time.Time) (d demand, isActive bool) {
+func (p *Scheduler) demandOf(t *Table, now time.Time) (d demand, isActive bool) {
 	d.writes, d.shortest = float64(t.writes()), p.minimum
 	if !t.hasCommitted {
 		d.writes = assumedWrites
@@ -99,8 +99,8 @@ func (p *Planner) demandOf(t *Table, now time.Time) (d demand, isActive bool) {
 	return d, isActive
 }
 
-// Plan sets the interval of each table, and the time at which each waiting table is due.
-func (p *Planner) Plan(now time.Time, tables []*Table) {
+// Schedule sets the interval of each table, and the time at which each waiting table is due.
+func (p *Scheduler) Schedule(now time.Time, tables []*Table) {
 	budget := p.budget - min(p.background, maxBackgroundShare*p.budget)
 	var demands []demand
 	for _, t := range tables {
@@ -141,7 +141,7 @@ func (p *Planner) Plan(now time.Time, tables []*Table) {
 	p.spread(held, min(seconds(slack*60/commits), maxSpacing))
 }
 
-// Align follows a plan, and gives one interval and one time to the parts of a table that several servers share. Parts that are due
+// Align follows a schedule, and gives one interval and one time to the parts of a table that several servers share. Parts that are due
 // together share their commits. A part with a fixed interval keeps that.
 func Align(parts []*Table) {
 	parts = slices.DeleteFunc(slices.Clone(parts), (*Table).IsFixed)
@@ -192,7 +192,7 @@ func fairShare(demands []demand, budget float64) float64 {
 
 // dueAt returns when the interval of a waiting table ends. If the table has become busy after a long time without changes, that
 // counts from its first change. Otherwise all tables would commit at once when an application starts.
-func (p *Planner) dueAt(t *Table) time.Time {
+func (p *Scheduler) dueAt(t *Table) time.Time {
 	due, earliest := t.last.Began.Add(t.interval), t.firstChange.Add(p.minimum)
 	switch {
 	case due.Before(t.firstChange) && t.isSteady(p.minimum):
@@ -205,7 +205,7 @@ func (p *Planner) dueAt(t *Table) time.Time {
 
 // spread moves commits forward, so that some time lies between any two. Tables that have once committed together, as after a
 // barrier, would otherwise do so for ever.
-func (p *Planner) spread(tables []*Table, spacing time.Duration) {
+func (p *Scheduler) spread(tables []*Table, spacing time.Duration) {
 	slices.SortStableFunc(tables, func(a, b *Table) int { return b.due.Compare(a.due) })
 	for i := 1; i < len(tables); i++ {
 		t, latest := tables[i], tables[i-1].due.Add(-spacing)

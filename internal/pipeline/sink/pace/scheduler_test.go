@@ -32,20 +32,20 @@ type simulated struct {
 	maxLag   time.Duration
 }
 
-// simulation runs a planner against a clock that moves by seconds.
+// simulation runs a scheduler against a clock that moves by seconds.
 type simulation struct {
-	random  *rand.Rand
-	planner *Planner
-	tables  []*simulated
-	now     time.Time
-	isFree  bool
+	random    *rand.Rand
+	scheduler *Scheduler
+	tables    []*simulated
+	now       time.Time
+	isFree    bool
 
 	writes, bytes, changes int64
 	largestHerd            int
 }
 
 func simulate(seed uint64, loads ...load) *simulation {
-	s := &simulation{random: rand.New(rand.NewPCG(seed, 0)), planner: NewPlanner(budget, minimum), now: start}
+	s := &simulation{random: rand.New(rand.NewPCG(seed, 0)), scheduler: NewScheduler(budget, minimum), now: start}
 	for _, l := range loads {
 		s.tables = append(s.tables, &simulated{load: l, Table: NewTable(start, l.fixed)})
 	}
@@ -67,9 +67,9 @@ func (s *simulation) run(span time.Duration) float64 {
 			s.change(t)
 		}
 		if !s.isFree {
-			s.planner.NoteTraffic(s.now, s.writes)
+			s.scheduler.NoteTraffic(s.now, s.writes)
 		}
-		s.planner.Plan(s.now, tables)
+		s.scheduler.Schedule(s.now, tables)
 
 		herd := 0
 		for _, t := range s.tables {
@@ -110,7 +110,7 @@ func (s *simulation) commit(t *simulated, c Commit) {
 
 	const maintenance = 1
 	s.writes, s.bytes = s.writes+c.Writes+maintenance, s.bytes+c.BytesWritten
-	s.planner.NoteCommit(t.Table, c)
+	s.scheduler.NoteCommit(t.Table, c)
 }
 
 func (s *simulation) barrier() {

@@ -20,9 +20,9 @@ type Commit struct {
 	IsAwaited    bool  // a barrier has asked for it
 }
 
-// Table is what a planner knows about a table.
+// Table is what a scheduler knows about a table.
 type Table struct {
-	fixed time.Duration // 0: the planner chooses the interval
+	fixed time.Duration // 0: the scheduler chooses the interval
 	last  Commit        // before the first, only its times are set
 
 	hasCommitted bool
@@ -34,13 +34,13 @@ type Table struct {
 	// A round is the commits within half an interval. The repair of a cascade causes several, time after time.
 	roundBegan                  time.Time
 	roundCommits, formerCommits int64
-	roundWrites                 int64 // of its largest commit
+	peakWrites                  int64 // of its largest commit
 
 	// These describe the changes that wait.
 	changes                 int
 	firstChange, lastChange time.Time
 
-	// These are the results of the last plan.
+	// These are the results of the last schedule.
 	interval time.Duration
 	due      time.Time
 }
@@ -67,10 +67,10 @@ func (t *Table) IsWaiting() bool { return t.changes > 0 }
 // IsFixed reports whether the table has a fixed interval.
 func (t *Table) IsFixed() bool { return t.fixed > 0 }
 
-// Due returns when a waiting table should commit. It is zero if no plan has seen its changes yet.
+// Due returns when a waiting table should commit. It is zero if no schedule has seen its changes yet.
 func (t *Table) Due() time.Time { return t.due }
 
-// Interval returns for how long a change may wait, according to the last plan.
+// Interval returns for how long a change may wait, according to the last schedule.
 func (t *Table) Interval() time.Duration { return t.interval }
 
 // RewrittenBytes returns about how many bytes of unchanged rows the last commit has written, unless those were few.
@@ -81,9 +81,9 @@ func (t *Table) RewrittenBytes() int64 {
 // writes returns the cost of a round. Further commits only count if two rounds have had them, so one barrier changes nothing.
 func (t *Table) writes() int64 {
 	if min(t.roundCommits, t.formerCommits) <= 1 {
-		return t.roundWrites
+		return t.peakWrites
 	}
-	return t.roundWrites * max(t.roundCommits, t.formerCommits)
+	return t.peakWrites * max(t.roundCommits, t.formerCommits)
 }
 
 // rewriteInterval returns how long it takes until the table has enough changes for the bytes that a commit rewrites.
