@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
@@ -59,11 +58,7 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 	t.table.noteGap(tablestate.CauseAdopted)
 	t.table.inheritRows(&former)
 	t.table.stored = t.table.state
-	t.status.announce(connectapi.Condition{
-		Code:    contract.CodeContinued,
-		Subject: connectapi.Subject{Topic: topic, Table: t.table.name.String()},
-		Message: fmt.Sprintf("table %s was adopted with its past rows, which stay. It is resynced", t.table.name),
-	})
+	t.table.announce(contract.CodeContinued, "table %s was adopted with its past rows, which stay. It is resynced", t.table.name)
 	return t.table.useShape()
 }
 

@@ -57,11 +57,7 @@ func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
 	}
 
 	t.table.state.NeedLoad("after an upgrade, the target holds more values: " + finding.Text)
-	t.status.announce(connectapi.Condition{
-		Code:    contract.CodeCorrected,
-		Subject: connectapi.Subject{Topic: t.table.state.Topic, Table: t.table.name.String()},
-		Message: fmt.Sprintf("table %s is resynced after an upgrade, since %s", t.table.name, finding.Text),
-	})
+	t.table.announce(contract.CodeCorrected, "table %s is resynced after an upgrade, since %s", t.table.name, finding.Text)
 
 	// The load of a mirror replaces all rows, and reports any value that is still inexact, so the stored warning can go. Other
 	// modes keep the warning, since their past rows stay wrong.
@@ -87,9 +83,6 @@ func (t *replica) adviseRepair(finding *contract.Finding) {
 		advice = "The rows of a history stay as they are"
 	}
 
-	t.status.announce(connectapi.Condition{
-		Code:    contract.CodeUnverified,
-		Subject: connectapi.Subject{Topic: t.table.state.Topic, Table: t.table.name.String()},
-		Message: fmt.Sprintf("an earlier release may have changed values of table %s, since %s. %s", t.table.name, finding.Text, advice),
-	})
+	t.table.announce(contract.CodeUnverified,
+		"an earlier release may have changed values of table %s, since %s. %s", t.table.name, finding.Text, advice)
 }

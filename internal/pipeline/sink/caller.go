@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
@@ -25,8 +24,7 @@ var errTransactionBroken = errors.New("another table has failed in the transacti
 
 // caller calls the target for tables on which the task may be working at the same time.
 type caller struct {
-	target *abilities.Target
-	traits contract.Traits
+	*setup
 
 	waves *wave.Scheduler
 	slots chan struct{} // has an element for each call that overlaps others

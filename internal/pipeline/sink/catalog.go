@@ -9,19 +9,13 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
-	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // catalog finds tables in the target, and decides which of them the connector may write.
 type catalog struct {
-	cfg      contract.Config
-	target   *abilities.Target
-	shared   *merged.Target // nil unless several servers share the tables
-	designer *shapes.Designer
+	*setup
 	calls    *caller
 	openedAt time.Time
 	newTable func(contract.Name) *storedTable

@@ -18,10 +18,7 @@ import (
 // planExisting adds to the plan of a copy what the target knows about the user's table: the kinds of its columns, and whether
 // it is in a database that the copy reads.
 func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, d *tablestream.Definition, sources []string) error {
-	target := pl.target
-	if pl.shared != nil {
-		target = pl.shared.Unwrap()
-	}
+	target := pl.wholeTables()
 	if target.ColumnMatcher == nil {
 		return nil
 	}

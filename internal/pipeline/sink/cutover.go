@@ -12,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
@@ -33,14 +32,6 @@ func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (d
 		own, err := s.listOwn(ctx, finisher)
 		return own.OwnTables, err
 	})
-}
-
-// wholeTables returns the target whose tables are not divided into the parts of several servers.
-func (s *scanSession) wholeTables() *abilities.Target {
-	if s.shared != nil {
-		return s.shared.Unwrap()
-	}
-	return s.target
 }
 
 // openCutover returns what each request of a cutover works with.

@@ -15,7 +15,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
-	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
@@ -49,10 +48,7 @@ func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config,
 
 // dispatcher passes the records of each topic to its replica, and decides when those are flushed.
 type dispatcher struct {
-	cfg          contract.Config
-	target       *abilities.Target
-	shared       *merged.Target // nil unless several servers share the tables
-	traits       contract.Traits
+	*setup
 	catalog      *catalog
 	calls        *caller
 	status       *reporter

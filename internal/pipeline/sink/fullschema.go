@@ -12,15 +12,13 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // fullSchema gives a table the indexes and constraints of its source, if the target is a [contract.Furnisher].
 type fullSchema struct {
-	target       *abilities.Target
-	designer     *shapes.Designer
+	*setup
 	catalog      *catalog
 	calls        *caller
 	status       *reporter
@@ -75,7 +73,7 @@ func (fs *fullSchema) release(ctx context.Context, r *tablestream.Record) error 
 		return nil
 	}
 
-	fs.task.Status.Clear(contract.CodeSchemaLeftOut, connectapi.Subject{Topic: fs.table.state.Topic, Table: fs.table.name.String()})
+	fs.task.Status.Clear(contract.CodeSchemaLeftOut, fs.table.subject())
 	return fs.table.interpret(furnisher.Release(fs.transactions.withOpen(ctx), fs.table.encoder.Table))
 }
 
@@ -179,7 +177,7 @@ func (fs *fullSchema) showOmissions(all []tablestream.Omission, needsWarning boo
 
 	c := connectapi.Condition{
 		Code:     contract.CodeSchemaLeftOut,
-		Subject:  connectapi.Subject{Topic: fs.table.state.Topic, Table: fs.table.name.String()},
+		Subject:  fs.table.subject(),
 		Severity: connectapi.SeverityInfo,
 		Message:  fmt.Sprintf("table %s lacks %s", fs.table.name, report),
 	}

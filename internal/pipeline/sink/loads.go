@@ -6,19 +6,14 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
-	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // loader carries out the loads of a table, in ranges (ranges.go) or in blocks (blocks.go).
 type loader struct {
-	cfg      contract.Config
-	target   *abilities.Target
-	traits   contract.Traits
-	designer *shapes.Designer
+	*setup
 	catalog  *catalog
 	calls    *caller
 	task     *table.Task

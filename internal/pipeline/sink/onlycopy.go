@@ -63,7 +63,7 @@ func (t *storedTable) checkAdoptionFrom(ctx context.Context, d *tablestream.Defi
 func (t *storedTable) warnOfMissing(message string) {
 	t.task.Status.Set(connectapi.Condition{
 		Code:     tablestream.CodeChangesMissing,
-		Subject:  connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
+		Subject:  t.subject(),
 		Severity: connectapi.SeverityDataLoss,
 		Message:  message,
 	})

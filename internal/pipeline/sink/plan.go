@@ -12,10 +12,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
-	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -25,11 +23,8 @@ import (
 
 // planner makes plans.
 type planner struct {
-	cfg      contract.Config
-	target   *abilities.Target
-	shared   *merged.Target // nil unless several servers share the tables
-	designer *shapes.Designer
-	catalog  *catalog
+	*setup
+	catalog *catalog
 }
 
 // plan answers [tablescan.OpPlan].
@@ -228,10 +223,7 @@ func (pl *planner) rebuildsShared(from, to *shapes.Shape) bool {
 
 // checkDefinition has a [contract.Rebuilder] check the table that a plan would create or change.
 func (pl *planner) checkDefinition(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) {
-	rebuilder := pl.target.Rebuilder
-	if pl.shared != nil {
-		rebuilder = pl.shared.Unwrap().Rebuilder
-	}
+	rebuilder := pl.wholeTables().Rebuilder
 	if rebuilder == nil || p.Action == tablescan.ActionKeep || p.Action == tablescan.ActionPause {
 		return
 	}

@@ -19,7 +19,7 @@ import (
 
 // queueSet has the records and the commits that wait.
 type queueSet struct {
-	traits  contract.Traits
+	*setup
 	catalog *catalog
 	calls   *caller
 	status  *reporter

@@ -10,23 +10,18 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
-	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
 type rangeSession struct {
-	cfg      contract.Config
-	target   *abilities.Target
-	traits   contract.Traits
-	designer *shapes.Designer
-	catalog  *catalog
-	calls    *caller
-	status   *reporter
-	memory   *memory
+	*setup
+	catalog *catalog
+	calls   *caller
+	status  *reporter
+	memory  *memory
 
 	rows    [][]byte      // reused for the rows of each batch
 	vectors columns.Batch // as the reader has sent them

@@ -6,19 +6,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
-	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // replica is what a task knows about one table. After an error of the connection it is kept, and the method that has failed can
 // be called again. After any other error it is discarded, and made again from the stored state and the topic.
 type replica struct {
-	cfg          contract.Config
-	target       *abilities.Target
-	shared       *merged.Target // nil unless several servers share the tables
-	designer     *shapes.Designer
+	*setup
 	catalog      *catalog
 	status       *reporter
 	task         *table.Task

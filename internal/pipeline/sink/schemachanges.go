@@ -14,7 +14,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -23,10 +22,7 @@ import (
 
 // schemaChanger gives a table the name and the columns of its source.
 type schemaChanger struct {
-	cfg          contract.Config
-	target       *abilities.Target
-	traits       contract.Traits
-	designer     *shapes.Designer
+	*setup
 	catalog      *catalog
 	calls        *caller
 	status       *reporter
@@ -147,12 +143,9 @@ func (t *storedTable) warnOfDepartures(d *tablestream.Definition) {
 	if t.state.KeepsPastRows() {
 		effect = "keeps those rows only as past rows"
 	}
-	t.status.announce(connectapi.Condition{
-		Code:    contract.CodeShardRemoved,
-		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-		Message: fmt.Sprintf("table %s has had the rows of %s, which the source has dropped or renamed, or which no rule merges "+
-			"any more. Its resync %s. With schema_changes: pause, it waits for your approval first", t.name, departed, effect),
-	})
+	t.announce(contract.CodeShardRemoved,
+		"table %s has had the rows of %s, which the source has dropped or renamed, or which no rule merges "+
+			"any more. Its resync %s. With schema_changes: pause, it waits for your approval first", t.name, departed, effect)
 }
 
 // alter gives the table the columns of a record. If that is not possible, a mirror waits for a load, and any other table
@@ -277,11 +270,7 @@ func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
 	if err := sc.table.rename(ctx, name, archived); err != nil {
 		return fmt.Errorf("renaming it to %s: %w", name, err)
 	}
-	sc.status.announce(connectapi.Condition{
-		Code:    contract.CodeArchived,
-		Subject: connectapi.Subject{Topic: sc.table.state.Topic, Table: sc.table.name.String()},
-		Message: fmt.Sprintf("table %s %s. Its past rows are now in %s", sc.table.name, reason, name),
-	})
+	sc.table.announce(contract.CodeArchived, "table %s %s. Its past rows are now in %s", sc.table.name, reason, name)
 
 	sc.table.exists, sc.table.revision, sc.table.encoder, sc.table.fitted, sc.table.isContinued = false, 0, nil, nil, true
 	sc.table.inheritNames(&archived)
@@ -454,12 +443,9 @@ func (t *storedTable) warnOfCollisions(s *shapes.Shape) {
 		return
 	}
 
-	t.status.announce(connectapi.Condition{
-		Code:    contract.CodeColumnsCollide,
-		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-		Message: fmt.Sprintf("the names of some columns collide in table %s, so %.800s. If the target had this table before, "+
-			"check the queries that read these columns. To choose their names, use rename", t.name, strings.Join(descriptions, ", and ")),
-	})
+	t.announce(contract.CodeColumnsCollide,
+		"the names of some columns collide in table %s, so %.800s. If the target had this table before, "+
+			"check the queries that read these columns. To choose their names, use rename", t.name, strings.Join(descriptions, ", and "))
 }
 
 // unlessRejected skips a load whose definition the target has refused, so that a later one with a corrected definition is reached.
@@ -493,10 +479,6 @@ func (t *storedTable) warnOfLayout() {
 		return
 	}
 	if _, problems := t.designer.ResolveLayout(t.state.Layout, s); problems != nil {
-		t.status.announce(connectapi.Condition{
-			Code:    contract.CodeLayoutIgnored,
-			Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-			Message: fmt.Sprintf("table %s: %s. Correct its rule", t.name, strings.Join(problems, "; ")),
-		})
+		t.announce(contract.CodeLayoutIgnored, "table %s: %s. Correct its rule", t.name, strings.Join(problems, "; "))
 	}
 }

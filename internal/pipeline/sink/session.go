@@ -19,9 +19,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
-	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
@@ -54,12 +52,8 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 }
 
 type scanSession struct {
-	cfg      contract.Config
-	target   *abilities.Target
-	shared   *merged.Target // nil unless several servers share the tables
-	traits   contract.Traits
-	designer *shapes.Designer
-	catalog  *catalog
+	*setup
+	catalog *catalog
 
 	router   calls.Router
 	planner  planner

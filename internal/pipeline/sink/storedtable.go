@@ -9,7 +9,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
@@ -19,10 +18,7 @@ import (
 
 // storedTable is a table of the target with its state. Each step of the target passes it, and stores the next revision (I1).
 type storedTable struct {
-	cfg          contract.Config
-	target       *abilities.Target
-	traits       contract.Traits
-	designer     *shapes.Designer
+	*setup
 	catalog      *catalog
 	calls        *caller
 	status       *reporter
@@ -151,17 +147,24 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 	return nil
 }
 
+// subject returns the table as the subject of a condition.
+func (t *storedTable) subject() connectapi.Subject {
+	return connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()}
+}
+
+// announce tells the user what has happened to the table; see [reporter.announce].
+func (t *storedTable) announce(code, format string, args ...any) {
+	t.status.announce(connectapi.Condition{Code: code, Subject: t.subject(), Message: fmt.Sprintf(format, args...)})
+}
+
 func (t *storedTable) warnOfEmptied(columns []string) {
 	if len(columns) == 0 {
 		return
 	}
 
-	t.status.announce(connectapi.Condition{
-		Code:    contract.CodeColumnsEmptied,
-		Subject: connectapi.Subject{Topic: t.state.Topic, Table: t.name.String()},
-		Message: fmt.Sprintf("all rows of table %s were written again, so the columns that the source lacks are now null: %.500s. "+
-			"Fill them again if you need their values", t.name, strings.Join(columns, ", ")),
-	})
+	t.announce(contract.CodeColumnsEmptied,
+		"all rows of table %s were written again, so the columns that the source lacks are now null: %.500s. "+
+			"Fill them again if you need their values", t.name, strings.Join(columns, ", "))
 }
 
 // showIfSlow shows a step as the task's activity if it has not ended soon. A write that takes very long is also shown as a wait,

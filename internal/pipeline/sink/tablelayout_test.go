@@ -29,7 +29,7 @@ func partsWithLayouts(t *testing.T, rules string) *parts {
 		t.Fatal(err)
 	}
 	target := abilities.Of(upperCase{})
-	return &parts{designer: shapes.NewDesigner(contract.Config{Mode: contract.Mirror}, target, contract.Traits{Layouts: layouts})}
+	return &parts{setup: &setup{designer: shapes.NewDesigner(contract.Config{Mode: contract.Mirror}, target, contract.Traits{Layouts: layouts})}}
 }
 
 func TestALayoutFollowsRenamedColumnsAndLeavesOutWhatDoesNotFit(t *testing.T) {

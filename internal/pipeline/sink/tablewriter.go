@@ -11,7 +11,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
@@ -21,9 +20,7 @@ import (
 
 // tableWriter buffers the rows of a table, writes them, and handles those that the target refuses.
 type tableWriter struct {
-	cfg          contract.Config
-	target       *abilities.Target
-	traits       contract.Traits
+	*setup
 	calls        *caller
 	status       *reporter
 	memory       *memory

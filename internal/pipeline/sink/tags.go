@@ -13,7 +13,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -42,14 +41,13 @@ func (w *tableWriter) commitMoment(ctx context.Context, r *tablestream.Record) e
 
 // tagSession serves the requests of package tags.
 type tagSession struct {
-	target  *abilities.Target
-	traits  contract.Traits
+	*setup
 	catalog *catalog
 }
 
 func (s *scanSession) handleTags() {
 	if s.target.Tagger != nil {
-		session := tagSession{target: s.target, traits: s.traits, catalog: s.catalog}
+		session := tagSession{setup: s.setup, catalog: s.catalog}
 		tags.Find.Handle(s.router, session.find)
 		tags.Set.Handle(s.router, session.set)
 		tags.Remove.Handle(s.router, session.remove)

@@ -10,7 +10,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
@@ -41,9 +40,7 @@ const (
 
 // transactions is the writer of a task that keeps transactions whole.
 type transactions struct {
-	cfg      contract.Config
-	target   *abilities.Target
-	traits   contract.Traits
+	*setup
 	catalog  *catalog
 	calls    *caller
 	status   *reporter

@@ -13,14 +13,27 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
 
-// parts has the settings of a task or a session, and the objects that all its tables share. Only the constructors in this file
+// setup has the settings of a task or a session, and describes its target. Its fields do not change after newParts.
+type setup struct {
+	cfg      contract.Config
+	target   *abilities.Target
+	shared   *merged.Target // the same target if several servers share its tables, or else nil
+	traits   contract.Traits
+	designer *shapes.Designer
+}
+
+// wholeTables returns the target whose tables are not divided into the parts of several servers.
+func (s *setup) wholeTables() *abilities.Target {
+	if s.shared != nil {
+		return s.shared.Unwrap()
+	}
+	return s.target
+}
+
+// parts has the objects that all tables of a task or a session share. Only the constructors in this file
 // use it. They give each type only what it needs, so that a type's fields show what it depends on.
 type parts struct {
-	cfg        contract.Config
-	target     *abilities.Target
-	shared     *merged.Target // the same target if several servers share its tables, or else nil
-	traits     contract.Traits
-	designer   *shapes.Designer
+	*setup
 	catalog    *catalog
 	calls      *caller
 	status     *reporter
@@ -42,24 +55,18 @@ func newParts(cfg contract.Config, target *abilities.Target) *parts {
 		shared = merged.New(cfg, target)
 		target = shared.Abilities()
 	}
-
 	traits := target.Traits()
 	traits.BatchBytes, traits.Linger = cmp.Or(traits.BatchBytes, 16<<20), cmp.Or(traits.Linger, 100*time.Millisecond)
 
-	p := &parts{cfg: cfg, target: target, traits: traits}
-	p.shared = shared
-	p.designer, p.memory = shapes.NewDesigner(cfg, target, traits), &memory{}
+	p := &parts{memory: &memory{}}
+	p.setup = &setup{cfg: cfg, target: target, shared: shared, traits: traits, designer: shapes.NewDesigner(cfg, target, traits)}
 	p.calls = &caller{
-		target: p.target,
-		traits: p.traits,
-		waves:  wave.NewScheduler(),
-		slots:  make(chan struct{}, max(cmp.Or(traits.Concurrency, traits.Writers), 1)),
+		setup: p.setup,
+		waves: wave.NewScheduler(),
+		slots: make(chan struct{}, max(cmp.Or(traits.Concurrency, traits.Writers), 1)),
 	}
 	p.catalog = &catalog{
-		cfg:        p.cfg,
-		target:     p.target,
-		shared:     p.shared,
-		designer:   p.designer,
+		setup:      p.setup,
 		calls:      p.calls,
 		newTable:   p.newTable,
 		identities: map[string]string{},
@@ -80,10 +87,7 @@ func (p *parts) startTask(task *table.Task, waiting waitingDecisions) *dispatche
 	p.status.task, p.background.task, p.catalog.openedAt = task, task, p.openedAt
 
 	return &dispatcher{
-		cfg:        p.cfg,
-		target:     p.target,
-		shared:     p.shared,
-		traits:     p.traits,
+		setup:      p.setup,
 		catalog:    p.catalog,
 		calls:      p.calls,
 		status:     p.status,
@@ -101,9 +105,7 @@ func (p *parts) startTask(task *table.Task, waiting waitingDecisions) *dispatche
 // startTransactions makes a task keep transactions whole. No table may be open yet.
 func (p *parts) startTransactions(d *dispatcher, transactor contract.Transactor) *transactions {
 	p.transactions = &transactions{
-		cfg:        p.cfg,
-		target:     p.target,
-		traits:     p.traits,
+		setup:      p.setup,
 		catalog:    p.catalog,
 		calls:      p.calls,
 		status:     p.status,
@@ -114,7 +116,7 @@ func (p *parts) startTransactions(d *dispatcher, transactor contract.Transactor)
 		transactor: transactor,
 		resyncs:    wayBackResyncs{loading: map[*queue]bool{}, announced: map[*queue]bool{}},
 		queues: queueSet{
-			traits:  p.traits,
+			setup:   p.setup,
 			catalog: p.catalog,
 			calls:   p.calls,
 			status:  p.status,
@@ -128,38 +130,25 @@ func (p *parts) startTransactions(d *dispatcher, transactor contract.Transactor)
 
 func (p *parts) newSession() *scanSession {
 	return &scanSession{
-		cfg:      p.cfg,
-		target:   p.target,
-		shared:   p.shared,
-		traits:   p.traits,
-		designer: p.designer,
-		catalog:  p.catalog,
+		setup:   p.setup,
+		catalog: p.catalog,
 		planner: planner{
-			cfg:      p.cfg,
-			target:   p.target,
-			shared:   p.shared,
-			designer: p.designer,
-			catalog:  p.catalog,
+			setup:   p.setup,
+			catalog: p.catalog,
 		},
 		ranges: rangeSession{
-			cfg:      p.cfg,
-			target:   p.target,
-			traits:   p.traits,
-			designer: p.designer,
-			catalog:  p.catalog,
-			calls:    p.calls,
-			status:   p.status,
-			memory:   p.memory,
+			setup:   p.setup,
+			catalog: p.catalog,
+			calls:   p.calls,
+			status:  p.status,
+			memory:  p.memory,
 		},
 	}
 }
 
 func (p *parts) newTable(name contract.Name) *storedTable {
 	return &storedTable{
-		cfg:          p.cfg,
-		target:       p.target,
-		traits:       p.traits,
-		designer:     p.designer,
+		setup:        p.setup,
 		catalog:      p.catalog,
 		calls:        p.calls,
 		status:       p.status,
@@ -172,10 +161,7 @@ func (p *parts) newTable(name contract.Name) *storedTable {
 
 func (p *parts) newReplica(stored *storedTable) *replica {
 	r := &replica{
-		cfg:          p.cfg,
-		target:       p.target,
-		shared:       p.shared,
-		designer:     p.designer,
+		setup:        p.setup,
 		catalog:      p.catalog,
 		status:       p.status,
 		task:         p.task,
@@ -184,9 +170,7 @@ func (p *parts) newReplica(stored *storedTable) *replica {
 		table:        stored,
 	}
 	r.writer = &tableWriter{
-		cfg:          p.cfg,
-		target:       p.target,
-		traits:       p.traits,
+		setup:        p.setup,
 		calls:        p.calls,
 		status:       p.status,
 		memory:       p.memory,
@@ -197,10 +181,7 @@ func (p *parts) newReplica(stored *storedTable) *replica {
 		table:        stored,
 	}
 	r.schema = &schemaChanger{
-		cfg:          p.cfg,
-		target:       p.target,
-		traits:       p.traits,
-		designer:     p.designer,
+		setup:        p.setup,
 		catalog:      p.catalog,
 		calls:        p.calls,
 		status:       p.status,
@@ -209,8 +190,7 @@ func (p *parts) newReplica(stored *storedTable) *replica {
 		writer:       r.writer,
 	}
 	r.fullSchema = &fullSchema{
-		target:       p.target,
-		designer:     p.designer,
+		setup:        p.setup,
 		catalog:      p.catalog,
 		calls:        p.calls,
 		status:       p.status,
@@ -220,10 +200,7 @@ func (p *parts) newReplica(stored *storedTable) *replica {
 		writer:       r.writer,
 	}
 	r.loader = &loader{
-		cfg:      p.cfg,
-		target:   p.target,
-		traits:   p.traits,
-		designer: p.designer,
+		setup:    p.setup,
 		catalog:  p.catalog,
 		calls:    p.calls,
 		task:     p.task,
