@@ -120,11 +120,7 @@ func startCutover(ctx context.Context, worker pipelineWorker, c *gin.Context) (r
 
 // applyPipeline answers PUT, and POST, which only creates.
 func applyPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
-	body, err := readBody(c)
-	if err != nil {
-		return response{}, err
-	}
-	file, err := parsePipeline(c, body)
+	file, err := readPipeline(c)
 	if err != nil {
 		return response{}, err
 	}
@@ -149,11 +145,7 @@ func previewPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context)
 
 	var file *api.Pipeline
 	if c.Request.Method == http.MethodPost {
-		body, err := readBody(c)
-		if err != nil {
-			return response{}, err
-		}
-		parsed, err := parsePipeline(c, body)
+		parsed, err := readPipeline(c)
 		if err != nil {
 			return response{}, err
 		}
@@ -164,17 +156,22 @@ func previewPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context)
 }
 
 func planPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
-	body, err := readBody(c)
-	if err != nil {
-		return response{}, err
-	}
-	file, err := parsePipeline(c, body)
+	file, err := readPipeline(c)
 	if err != nil {
 		return response{}, err
 	}
 
 	plan, err := worker.PlanPipeline(ctx, file)
 	return success(plan), err
+}
+
+// readPipeline reads the body of a call, and parses it.
+func readPipeline(c *gin.Context) (api.Pipeline, error) {
+	body, err := readBody(c)
+	if err != nil {
+		return api.Pipeline{}, err
+	}
+	return parsePipeline(c, body)
 }
 
 // parsePipeline returns the file in the body of a call. Without a name, it has that in the path. For a plan it needs no targets.

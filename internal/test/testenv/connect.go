@@ -97,30 +97,6 @@ func (c *JavaConnect) Stop() { c.process.stop(time.Minute) }
 // Kill ends the worker with SIGKILL.
 func (c *JavaConnect) Kill() { c.process.kill() }
 
-// Do sends a request with a JSON body, and returns the status and the body of the answer.
-func (c *JavaConnect) Do(method, path string, body any) (int, []byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
-	defer cancel()
-	b, err := json.Marshal(body)
-	if err != nil {
-		return 0, nil, err
-	}
-
-	req, err := http.NewRequestWithContext(ctx, method, c.REST+path, bytes.NewReader(b))
-	if err != nil {
-		return 0, nil, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer resp.Body.Close()
-	b, err = io.ReadAll(resp.Body)
-	return resp.StatusCode, b, err
-}
-
 // Create creates a connector and waits until its task runs. While the group is rebalancing, it tries again.
 func (c *JavaConnect) Create(t testing.TB, name string, cfg map[string]string) {
 	t.Helper()
@@ -137,4 +113,32 @@ func (c *JavaConnect) Create(t testing.TB, name string, cfg map[string]string) {
 		code, answer, err := c.Do("GET", "/connectors/"+name+"/tasks/0/status", nil)
 		return err == nil && code == 200 && bytes.Contains(answer, []byte(`"RUNNING"`))
 	})
+}
+
+// Do sends a request with a JSON body, and returns the status and the body of the response.
+func (c *JavaConnect) Do(method, path string, body any) (int, []byte, error) {
+	b, err := json.Marshal(body)
+	if err != nil {
+		return 0, nil, err
+	}
+	return sendJSON(method, c.REST+path, b, 90*time.Second)
+}
+
+func sendJSON(method, url string, body []byte, timeout time.Duration) (int, []byte, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+
+	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	if err != nil {
+		return 0, nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+
+	body, err = io.ReadAll(resp.Body)
+	return resp.StatusCode, body, err
 }

@@ -1,11 +1,8 @@
 package testenv
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -89,21 +86,7 @@ func (s *Elasticsearch) Crash() (err error) {
 	return err
 }
 
-// Do sends a request with a JSON body, and returns the status and the body of the answer.
+// Do sends a request with a JSON body, and returns the status and the body of the response.
 func (s *Elasticsearch) Do(method, path, body string) (int, []byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, s.URL+path, bytes.NewReader([]byte(body)))
-	if err != nil {
-		return 0, nil, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, b, err
+	return sendJSON(method, s.URL+path, []byte(body), 30*time.Second)
 }

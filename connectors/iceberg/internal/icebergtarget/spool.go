@@ -28,7 +28,8 @@ func (s *spool) Add(ctx context.Context, b *replica.Batch) error { return s.rang
 func (s *spool) Commit(ctx context.Context, step *replica.Step) (err error) {
 	if s.receipt == nil {
 		if s.receipt, err = s.rangeWriter.Commit(ctx); err != nil {
-			// The error loses its kind, so that the task does not repeat this call. The rows have to be written again, whatever the cause is.
+			// The error loses its kind, so that the task does not repeat this call. The rows have to be written again,
+			// whatever the cause is.
 			return errors.New(err.Error())
 		}
 	}

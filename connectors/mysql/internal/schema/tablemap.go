@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,22 +9,16 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 )
 
-// These are the type codes of MariaDB's compressed columns.
-const (
-	compressedBlobCode    = 140
-	compressedVarcharCode = 141
-)
-
-// loggedTypes maps type codes to types. A string counts as text until its character set is known.
-var loggedTypes = map[byte]string{
+// TypeNames contains the types of the protocol and the log that belong to exactly one column type.
+var TypeNames = map[byte]string{
 	mysql.MYSQL_TYPE_TINY:       "tinyint",
 	mysql.MYSQL_TYPE_SHORT:      "smallint",
 	mysql.MYSQL_TYPE_INT24:      "mediumint",
 	mysql.MYSQL_TYPE_LONG:       "int",
 	mysql.MYSQL_TYPE_LONGLONG:   "bigint",
-	mysql.MYSQL_TYPE_NEWDECIMAL: "decimal",
 	mysql.MYSQL_TYPE_FLOAT:      "float",
 	mysql.MYSQL_TYPE_DOUBLE:     "double",
+	mysql.MYSQL_TYPE_NEWDECIMAL: "decimal",
 	mysql.MYSQL_TYPE_BIT:        "bit",
 	mysql.MYSQL_TYPE_YEAR:       "year",
 	mysql.MYSQL_TYPE_DATE:       "date",
@@ -34,18 +29,28 @@ var loggedTypes = map[byte]string{
 	mysql.MYSQL_TYPE_DATETIME2:  "datetime",
 	mysql.MYSQL_TYPE_TIMESTAMP:  "timestamp",
 	mysql.MYSQL_TYPE_TIMESTAMP2: "timestamp",
+	mysql.MYSQL_TYPE_ENUM:       "enum",
+	mysql.MYSQL_TYPE_SET:        "set",
+	mysql.MYSQL_TYPE_JSON:       "json",
+	mysql.MYSQL_TYPE_VECTOR:     "vector",
+}
+
+// sharedTypeNames has the other types of the log. A string counts as text until its character set is known.
+var sharedTypeNames = map[byte]string{
 	mysql.MYSQL_TYPE_STRING:     "char",
 	mysql.MYSQL_TYPE_VARCHAR:    "varchar",
 	mysql.MYSQL_TYPE_VAR_STRING: "varchar",
-	mysql.MYSQL_TYPE_ENUM:       "enum",
-	mysql.MYSQL_TYPE_SET:        "set",
 	mysql.MYSQL_TYPE_BLOB:       "text",
-	mysql.MYSQL_TYPE_JSON:       "json",
-	mysql.MYSQL_TYPE_VECTOR:     "vector",
 	mysql.MYSQL_TYPE_GEOMETRY:   "geometry",
-	compressedBlobCode:          "text",
-	compressedVarcharCode:       "varchar",
 }
+
+func loggedType(code byte) string { return cmp.Or(TypeNames[code], sharedTypeNames[code]) }
+
+// These are the type codes of MariaDB's compressed columns.
+const (
+	compressedBlobCode    = 140
+	compressedVarcharCode = 141
+)
 
 // geometryTypes are in the order of their numbers in table maps.
 var geometryTypes = []string{
@@ -66,7 +71,7 @@ func readTableMap(m *replication.TableMapEvent, charsetOf func(uint64) string) [
 	columns := make([]loggedColumn, len(m.ColumnType))
 	for i, code := range m.ColumnType {
 		c := &columns[i]
-		c.Type, c.Length, c.Scale = loggedTypes[code], NoLength, NoLength
+		c.Type, c.Length, c.Scale = loggedType(code), NoLength, NoLength
 		c.readLength(code, int(m.ColumnMeta[i]))
 		_, c.IsNullable = m.Nullable(i)
 	}
@@ -140,7 +145,7 @@ func (c *loggedColumn) readLength(code byte, meta int) {
 	case mysql.MYSQL_TYPE_STRING:
 		// The high byte is the real type. Two of its bits are inverted to store lengths above 255.
 		const lengthBits = 0x30
-		if c.Type = loggedTypes[byte(high|lengthBits)]; c.Type == "char" {
+		if c.Type = loggedType(byte(high | lengthBits)); c.Type == "char" {
 			c.Length = (^high&lengthBits)<<4 | low
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/charset"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // family is a group of column types whose values are handled alike.
@@ -308,7 +309,7 @@ func (c *column) encodeZero() (zero []byte) {
 	case c.family == timeFamily, c.family == decimalFamily:
 		zero, _ = c.appendNumberLiteral(nil, "0")
 	default:
-		zero = types.AppendZero(nil, c.schema)
+		zero = columntypes.AppendZero(nil, c.schema)
 	}
 	return zero
 }

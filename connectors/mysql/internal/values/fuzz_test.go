@@ -32,7 +32,7 @@ func tablesOfAllFamilies(t testing.TB) []*Table {
 
 func FuzzImagesGiveValidRowsOrErrors(f *testing.F) {
 	tables := tablesOfAllFamilies(f)
-	for logType := range typeNames {
+	for logType := range schema.TypeNames {
 		f.Add(logType, uint16(2), []byte("\x01\x01\x00\x02\x00\x04\x01\x00\x00\x00\x00"))
 	}
 	f.Add(byte(typeBlobCompressed), uint16(1), []byte("\x01\x01\x00\x05\x89\x01\x4b\x04\x00"))

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 // These are the types of table maps that go-mysql does not know.
@@ -102,32 +104,6 @@ func newFormat(logType byte, meta uint16, scale int) (format, error) {
 	return f, nil
 }
 
-// typeNames contains the types of the protocol and the log that belong to exactly one column type.
-var typeNames = map[byte]string{
-	mysql.MYSQL_TYPE_TINY:       "tinyint",
-	mysql.MYSQL_TYPE_SHORT:      "smallint",
-	mysql.MYSQL_TYPE_INT24:      "mediumint",
-	mysql.MYSQL_TYPE_LONG:       "int",
-	mysql.MYSQL_TYPE_LONGLONG:   "bigint",
-	mysql.MYSQL_TYPE_FLOAT:      "float",
-	mysql.MYSQL_TYPE_DOUBLE:     "double",
-	mysql.MYSQL_TYPE_NEWDECIMAL: "decimal",
-	mysql.MYSQL_TYPE_BIT:        "bit",
-	mysql.MYSQL_TYPE_YEAR:       "year",
-	mysql.MYSQL_TYPE_DATE:       "date",
-	mysql.MYSQL_TYPE_NEWDATE:    "date",
-	mysql.MYSQL_TYPE_TIME:       "time",
-	mysql.MYSQL_TYPE_TIME2:      "time",
-	mysql.MYSQL_TYPE_DATETIME:   "datetime",
-	mysql.MYSQL_TYPE_DATETIME2:  "datetime",
-	mysql.MYSQL_TYPE_TIMESTAMP:  "timestamp",
-	mysql.MYSQL_TYPE_TIMESTAMP2: "timestamp",
-	mysql.MYSQL_TYPE_ENUM:       "enum",
-	mysql.MYSQL_TYPE_SET:        "set",
-	mysql.MYSQL_TYPE_JSON:       "json",
-	mysql.MYSQL_TYPE_VECTOR:     "vector",
-}
-
 // suits reports whether a server may store the column in this format.
 func (f format) suits(c *column) bool {
 	switch f.logType {
@@ -141,7 +117,7 @@ func (f format) suits(c *column) bool {
 	case mysql.MYSQL_TYPE_NEWDECIMAL:
 		return c.family == decimalFamily && f.digits == c.digits
 	default:
-		return typeNames[f.logType] == c.Type
+		return schema.TypeNames[f.logType] == c.Type
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 // resultSizes contains the sizes of the types that have no length in the binary protocol.
@@ -27,7 +28,7 @@ var resultSizes = map[byte]uint64{
 // resultDecoder returns the decoder for a column of a result. In a user's query, that may have any type. If it is not
 // the column's own type, values are converted like literals.
 func (c *column) resultDecoder(field *mysql.Field) decoder {
-	switch name := typeNames[field.Type]; name {
+	switch name := schema.TypeNames[field.Type]; name {
 	case "tinyint", "smallint", "mediumint", "int", "bigint", "year":
 		return c.resultIntegerDecoder(field)
 
@@ -68,7 +69,7 @@ func (c *column) resultDecoder(field *mysql.Field) decoder {
 
 func (c *column) resultIntegerDecoder(field *mysql.Field) decoder {
 	isUnsigned := field.Flag&mysql.UNSIGNED_FLAG != 0
-	hasOwnType := typeNames[field.Type] == c.Type
+	hasOwnType := schema.TypeNames[field.Type] == c.Type
 
 	switch {
 	case hasOwnType && c.family == yearFamily:

@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 // vectorDecoder appends a value of a result that is not null to a vector, and reports whether it is a usual one.
@@ -61,7 +62,7 @@ func (r *resultReader) readVectors(packet []byte) (isComplete bool) {
 // vectorDecoder returns the decoder for a column of a result. The common types skip their encoded fields. A value for which ofField
 // has an error is never usual.
 func (c *column) vectorDecoder(field *mysql.Field, v *columns.Vector, ofField decoder) vectorDecoder {
-	name := typeNames[field.Type]
+	name := schema.TypeNames[field.Type]
 	isOwnInteger := c.family == integerFamily && name == c.Type && (field.Flag&mysql.UNSIGNED_FLAG != 0) == c.IsUnsigned
 
 	switch {

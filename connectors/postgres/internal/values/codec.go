@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 var (
@@ -192,7 +193,7 @@ func (m mapping) encodeZero(schema *connectapi.Schema) []byte {
 	if m.zero != nil {
 		return m.zero
 	}
-	return types.AppendZero(nil, schema)
+	return columntypes.AppendZero(nil, schema)
 }
 
 func (c *Codec) asField(value []byte) []byte {

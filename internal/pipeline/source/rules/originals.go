@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // AppendOriginals appends the originals of the replicated row. The original of a hidden column never leaves this
@@ -84,21 +85,8 @@ func (p *Projection) keyOriginal(o *output, row *Row) (_ tablestream.Original, e
 
 // appendStandIn appends a placeholder for a field of the key, which can't be null. No target stores the placeholder.
 func appendStandIn(dst []byte, s *connectapi.Schema) []byte {
-	switch {
-	case s.Optional():
+	if s.Optional() {
 		return connectapi.AppendNull(dst)
-	case s.Name() == connectapi.DecimalName:
-		return connectapi.AppendBytes(dst, []byte{0})
-	case s.Type() == connectapi.TypeFloat32:
-		return connectapi.AppendFloat32(dst, 0)
-	case s.Type() == connectapi.TypeFloat64:
-		return connectapi.AppendFloat64(dst, 0)
-	case s.Type() != connectapi.TypeStruct:
-		return connectapi.AppendInt(dst, 0) // false and empty values have the same encoding
 	}
-
-	for _, field := range s.Fields() {
-		dst = appendStandIn(dst, field.Schema)
-	}
-	return dst
+	return columntypes.AppendZero(dst, s)
 }
