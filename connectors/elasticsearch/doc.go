@@ -14,15 +14,15 @@
 //
 // # The other packages
 //
-//	config      the settings, and the names of indices
-//	validation  what is checked before a task starts
-//	taskenv     what the parts of a task share
-//	conditions  what a task reports
-//	mapping     the mapping that a schema needs, and whether an index can hold it
-//	notes       what the sink stores in the _meta of a mapping
-//	cluster     requests, and what their responses mean
-//	reload      new indices that replace the old ones
-//	replicas    the target that takes the place of the task if replica.enabled is set
+//	config        the settings, and the names of indices
+//	validation    what is checked before a task starts
+//	taskenv       what the parts of a task share
+//	conditions    what a task reports
+//	mapping       the mapping that a schema needs, and whether an index can hold it
+//	notes         what the sink stores in the _meta of a mapping
+//	cluster       requests, and what their responses mean
+//	reload        new indices that replace the old ones
+//	searchtarget  the target that takes the place of the task if replica.enabled is set
 //
 // # Invariants
 //

@@ -17,24 +17,24 @@
 //
 // The packages under internal are these:
 //
-//	settings      the configuration and its validation
-//	rowops        what a record asks of a table
-//	writers       from events to commits
-//	schemas       how tables are created and altered
-//	buffers       the changes that wait
-//	progress      which records a table has
-//	receipts      which records it had
-//	status        conditions and activity
-//	rows          rows in memory, their types, and Parquet
-//	bytecache     a cache with a bound in bytes
-//	sorting       more rows than fit into memory
-//	tables        catalogs, files and snapshots
-//	keyindex      where the row with a key is
-//	journal       which keys the last commits have changed, and when
-//	upkeep        compaction, expiry of snapshots, and orphans
-//	housekeeping  when the upkeep runs
-//	replicas      the target of pipelines, which replica.go opens
-//	targetrows   what that shares with the targets for other formats
+//	settings       the configuration and its validation
+//	rowops         what a record asks of a table
+//	writers        from events to commits
+//	schemas        how tables are created and altered
+//	buffers        the changes that wait
+//	progress       which records a table has
+//	receipts       which records it had
+//	status         conditions and activity
+//	rows           rows in memory, their types, and Parquet
+//	bytecache      a cache with a bound in bytes
+//	sorting        more rows than fit into memory
+//	tables         catalogs, files and snapshots
+//	keyindex       where the row with a key is
+//	journal        which keys the last commits have changed, and when
+//	upkeep         compaction, expiry of snapshots, and orphans
+//	housekeeping   when the upkeep runs
+//	icebergtarget  the target of pipelines, which pipelinetarget.go opens
+//	targetrows     what that shares with the targets for other formats
 //
 // The plugin also has the sinks for Delta Lake and Hudi, which use rows and keyindex too:
 //

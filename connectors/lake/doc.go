@@ -15,17 +15,16 @@
 //
 // # The packages below internal
 //
-//	rows        turns a record into a row, and finds its slot
-//	paths       the folder of a record, and the name of a file
-//	files       writes and publishes a file, so that each record is there once
-//	formats     the kinds of files that the settings ask for
-//	encoding    Parquet, Avro, CSV and lines
-//	store       a local folder
-//	cloud       a bucket in any cloud
-//	sftp        a folder on a server, for the connector sftp-sink (sftpsink.go)
-//	config      what the settings mean together
-//	validation  warnings about them
-//	history     the target that takes the place of the task if replica.enabled is set
+//	rows      turns a record into a row, and finds its slot
+//	paths     the folder of a record, and the name of a file
+//	files     writes and publishes a file, so that each record is there once
+//	formats   the kinds of files that the settings ask for
+//	encoding  Parquet, Avro, CSV and lines
+//	store     a local folder
+//	cloud     a bucket in any cloud
+//	sftp      a folder on a server, for the connector sftp-sink (sftpsink.go)
+//	config    what the settings mean together
+//	history   the target that takes the place of the task if replica.enabled is set
 //
 // # Invariants
 //
