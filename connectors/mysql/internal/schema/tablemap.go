@@ -42,6 +42,8 @@ var sharedTypeNames = map[byte]string{
 	mysql.MYSQL_TYPE_VAR_STRING: "varchar",
 	mysql.MYSQL_TYPE_BLOB:       "text",
 	mysql.MYSQL_TYPE_GEOMETRY:   "geometry",
+	compressedBlobCode:          "text",
+	compressedVarcharCode:       "varchar",
 }
 
 func loggedType(code byte) string { return cmp.Or(TypeNames[code], sharedTypeNames[code]) }
