@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -224,5 +225,15 @@ func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
 
 	if diff := cmp.Diff([]string{"one", "two"}, kept); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestOutcomesOfSignalsAreShownWithoutSecrets(t *testing.T) {
+	reported := &connectapi.SignalOutcomes{Accepted: []string{"a"}, Failed: map[string]string{"b": "no login with 5ecret"}}
+
+	shown := withoutSecrets(connectapi.StatusReport{Signals: reported}, strings.NewReplacer("5ecret", "***").Replace).Signals
+
+	if !slices.Equal(shown.Accepted, []string{"a"}) || shown.Failed["b"] != "no login with ***" {
+		t.Errorf("the outcomes are shown as %+v", shown)
 	}
 }

@@ -19,7 +19,7 @@ func TestDefinitionsAreReadHoweverTheyWereSaved(t *testing.T) {
 		"a.JSON":       `{"name": "ä", "connector.class": "c", "password": "x "} ` + "\n",
 	} {
 		for form, path := range textfiletest.Files(t, name, text) {
-			got, err := NewSession().readDefinitions(t.Context(), []string{filepath.Dir(path)})
+			got, err := newApplier().readDefinitions(t.Context(), []string{filepath.Dir(path)})
 			if err != nil || len(got) != 1 || !maps.Equal(got[0].Config, want) {
 				t.Errorf("%s, %s: got %v, %v", name, form, got, err)
 			}
@@ -42,8 +42,11 @@ func TestAValueThatYAMLDropsGivesAWarning(t *testing.T) {
 
 func TestOffsetsAreReadHoweverTheyWereSaved(t *testing.T) {
 	for form, path := range textfiletest.Files(t, "offsets.json", `{"offsets": [{"partition": {"a": 1}, "offset": {"b": 2}}]}`) {
-		if got, err := NewSession().readOffsets(t.Context(), path); len(got) != 1 || err != nil {
+		editor := &offsetsEditor{cluster: &cluster{client.NewSession()}}
+		if got, err := editor.readOffsets(t.Context(), path); len(got) != 1 || err != nil {
 			t.Errorf("%s: got %v, %v", form, got, err)
 		}
 	}
 }
+
+func newApplier() *applier { return &applier{cluster: &cluster{client.NewSession()}} }
