@@ -235,14 +235,46 @@ func TestTheNextRunFinishesEmptyingABucket(t *testing.T) {
 	}
 }
 
-const leasedGoldenFile = "testdata/leased-v2.zip"
+func TestRepeatedRecordsTakeLittleRoomInTheBucket(t *testing.T) {
+	n := (&tieredNode{t: t, model: &model{}}).startLeased(&tierstore.Mem{})
+	open(t, n.store, forever, 1)
+	const batches = 200
+	value := strings.Repeat("a column ", 100)
+	for range batches {
+		put(t, n.store, 1, newBatch(t, 1, value))
+	}
+	n.endRun()
+
+	sizes, err := n.bucket.List(t.Context())
+	n.must(err)
+	var total int64
+	for _, size := range sizes {
+		total += size
+	}
+	if total > int64(batches*len(value)/10) {
+		t.Errorf("%d records of %d bytes take %d", batches, len(value), total)
+	}
+
+	n = n.startLeased(n.bucket)
+	if got := values(t, n.store, 1, batches-1)[0]; got != fmt.Sprint(batches-1, "=", value) {
+		t.Errorf("the last record is %.30q", got)
+	}
+}
+
+// The first archive has no compressed packs.
+const plainLeasedGoldenFile, leasedGoldenFile = "testdata/leased-v2.zip", "testdata/leased-v2-compressed.zip"
 
 // Record another archive only for a new version of the format, and keep this one.
 func TestTheGoldenStateOfAKilledRunIsRead(t *testing.T) {
 	if _, err := os.Stat(leasedGoldenFile); err != nil && *update {
 		writeLeasedGolden(t)
 	}
-	archive, err := zip.OpenReader(leasedGoldenFile)
+	readLeasedGolden(t, plainLeasedGoldenFile)
+	readLeasedGolden(t, leasedGoldenFile)
+}
+
+func readLeasedGolden(t *testing.T, file string) {
+	archive, err := zip.OpenReader(file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -141,7 +141,7 @@ func (l *listing) before(id objectID) objectID {
 }
 
 // has reports whether the object of a pack is there, and not too short.
-func (l *listing) has(p *pack) bool { return l.sizes[p.object] >= p.size()+footerSize }
+func (l *listing) has(p *pack) bool { return l.sizes[p.object] >= p.storedSize()+footerSize }
 
 // readCommit returns the commit of an object of a size, which is 0 if it is missing.
 func (b bucket) readCommit(ctx context.Context, id objectID, size int64) (*commit, error) {
@@ -206,6 +206,11 @@ const checkBufferBytes = 12 << 20
 
 // check downloads and checks all of a pack, and returns its outline.
 func (b bucket) check(ctx context.Context, p *pack, buffer []byte) (commitlog.Outline, error) {
+	if p.compressedSize > 0 { // it needs no locator, since a store with a lease evicts nothing
+		stretch, err := b.readStretch(ctx, p)
+		return stretch.Outline, err
+	}
+
 	if err := b.readData(ctx, p, buffer); err != nil {
 		return commitlog.Outline{}, err
 	}

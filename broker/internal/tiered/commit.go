@@ -44,6 +44,8 @@ const (
 	fieldComplete = 7
 	fieldFinal    = 8
 	fieldTime     = 9
+
+	fieldCompressed = 10 // it follows fieldAdded
 )
 
 // An object ends with the size of its commit, the checksum of the commit, and objectMagic.
@@ -54,9 +56,12 @@ const (
 
 // encode returns the commit with the footer.
 func (c *commit) encode() []byte {
-	var added, removed []byte
-	for _, p := range c.added {
+	var added, compressed, removed []byte
+	for i, p := range c.added {
 		added = p.appendTo(added)
+		if p.compressedSize > 0 {
+			compressed = appendNumbers(compressed, int64(i), p.compressedSize)
+		}
 	}
 	for _, id := range c.removed {
 		removed = id.appendTo(removed)
@@ -73,6 +78,9 @@ func (c *commit) encode() []byte {
 	b = statemachine.AppendBool(b, fieldComplete, c.isComplete)
 	b = statemachine.AppendBool(b, fieldFinal, c.isFinal)
 	b = statemachine.AppendNumber(b, fieldTime, uint64(c.time.UnixMilli()))
+	if compressed != nil {
+		b = statemachine.AppendBytes(b, fieldCompressed, compressed)
+	}
 
 	size, checksum := len(b), crc32.Checksum(b, castagnoli)
 	b = binary.BigEndian.AppendUint32(b, uint32(size))
@@ -123,6 +131,14 @@ func (c *commit) decodeField(f statemachine.Field) error {
 	case fieldAdded:
 		for len(r.rest) > 0 && !r.isInvalid {
 			c.added = append(c.added, r.pack())
+		}
+	case fieldCompressed:
+		for len(r.rest) > 0 && !r.isInvalid {
+			i := r.next(math.MaxInt32)
+			r.isInvalid = r.isInvalid || i >= int64(len(c.added))
+			if !r.isInvalid {
+				c.added[i].compressedSize = r.next(c.added[i].size())
+			}
 		}
 	case fieldRemoved:
 		for len(r.rest) > 0 && !r.isInvalid {

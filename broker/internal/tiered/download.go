@@ -152,9 +152,13 @@ func (b bucket) readStretches(ctx context.Context, packs packSet) iter.Seq2[comm
 
 // readStretch downloads and checks a pack with one request.
 func (b bucket) readStretch(ctx context.Context, p *pack) (commitlog.Stretch, error) {
-	content := make([]byte, p.size())
-	if err := b.readAt(ctx, p.object.name(), content, 0); err != nil {
+	stored := make([]byte, p.storedSize())
+	if err := b.readAt(ctx, p.object.name(), stored, 0); err != nil {
 		return commitlog.Stretch{}, err
+	}
+	content, ok := p.decompress(stored)
+	if !ok {
+		return commitlog.Stretch{}, b.wrongChecksum(p)
 	}
 
 	index, data := content[:p.indexSize()], content[p.indexSize():]

@@ -49,6 +49,8 @@ type pack struct {
 	blocks                               int64
 	indexCRC                             uint32 // of the directory and the outline
 	dataCRC                              uint32
+
+	compressedSize int64 // of those three parts together, or 0 if they are stored as they are; see compress.go
 }
 
 // maxPartSize bounds each part of an object, so that a damaged size can't take all memory.
@@ -59,6 +61,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func (p *pack) span() int64      { return p.to - p.from }
 func (p *pack) indexSize() int64 { return p.directorySize + p.outlineSize }
 func (p *pack) size() int64      { return p.indexSize() + p.dataSize }
+
+// storedSize returns the bytes that the pack takes in its object.
+func (p *pack) storedSize() int64 { return cmp.Or(p.compressedSize, p.size()) }
 
 func comparePacks(a, b *pack) int {
 	return cmp.Or(cmp.Compare(a.segment.store, b.segment.store), cmp.Compare(a.from, b.from))

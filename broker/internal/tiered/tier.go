@@ -266,7 +266,7 @@ func (t *Tier) apply(c *commit, size int64, lastFull objectID) {
 
 	if c.isFull || len(c.removed) > 0 {
 		for _, p := range before.with(nil, t.packs.objects()) {
-			t.garbage.add(p.object, p.size())
+			t.garbage.add(p.object, p.storedSize())
 			delete(t.lost, p.object)
 			delete(t.progress.damaged, p.object)
 		}

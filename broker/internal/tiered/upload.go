@@ -137,6 +137,9 @@ func (u *uploader) readPack(s stretch) (*pack, [][]byte, error) {
 
 	p, content := newPack(outline, frames)
 	p.object, p.segment, p.segmentEpoch = u.next, s.segment, log.EpochAt(s.from)
+	if u.tier.options.Lease != nil {
+		content = p.compress(content, len(frames))
+	}
 	return p, content, nil
 }
 
