@@ -154,8 +154,9 @@ func (h *Herder) Run(ctx context.Context) {
 
 	h.loop.run()
 
-	if h.cfg.HasRemoteState { // until the next run, the status comes from a copy that runs no task
-		h.statusWriter.keepTables()
+	if h.cfg.HasRemoteState && !h.cfg.OnlyPlans {
+		h.statusWriter.keepTables() // until the next run, the status comes from a copy that runs no task
+		h.TrimTopics(context.WithoutCancel(ctx))
 	}
 	h.stopRunners()
 	if h.cfg.Buses != nil {

@@ -133,6 +133,12 @@ func Pace(p Pacing, f Flow, b Backlogs, now time.Time) (_ Pacing, deleteBefore m
 	return next, deleteBefore
 }
 
+// Consumed returns the offsets before which all targets have the records of some topics. Unlike [Pace], it gives nothing up, and
+// includes small topics.
+func Consumed(f Flow, b Backlogs) (deleteBefore map[string]int64) {
+	return newNeeds(f, b, nil).deletions()
+}
+
 // holdBackTooMuch reports whether the changes that some target holds back to save commits have come halfway to a limit.
 func (b Backlogs) holdBackTooMuch(f Flow, usage Usage) bool {
 	const halfway = 50

@@ -156,6 +156,10 @@ func (s *flowSet) pace(ctx context.Context, f *flow, flow pipeline.Flow, backlog
 	}
 	s.trend.Note(time.Now(), s.waitingBytes())
 	s.mu.Unlock()
+	return s.deleteRecords(ctx, deleteBefore)
+}
+
+func (s *flowSet) deleteRecords(ctx context.Context, deleteBefore map[string]int64) error {
 	if len(deleteBefore) == 0 {
 		return nil
 	}

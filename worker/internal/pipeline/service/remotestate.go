@@ -1,8 +1,10 @@
 package service
 
 import (
+	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -38,4 +40,29 @@ func (e *editor) newSecretFor(file api.Pipeline) string {
 		return ""
 	}
 	return pipeline.NewSecret()
+}
+
+// TrimTopics deletes the records that all targets have. It is called before the tasks of a run stop. Small topics are otherwise
+// trimmed once a minute, so the state of shorter runs would grow for ever.
+func (s *Service) TrimTopics(ctx context.Context) {
+	const timeout = 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	flows := s.editor.flows
+	all, _ := flows.findFlows() // a later run trims those that are missing
+	for _, m := range all {
+		if p, exists := flows.configs.Pipeline(m.pipeline); !exists || p.IsPaused || p.IsDeleting || flows.lease() != nil {
+			continue
+		}
+
+		flow := flows.observe(m)
+		backlogs, err := flows.measureBacklogs(ctx, flow)
+		if err == nil {
+			err = flows.deleteRecords(ctx, pipeline.Consumed(flow, backlogs))
+		}
+		if err != nil {
+			flows.log.Warn("old records stay in the object store until the next run", "pipeline", m.pipeline, "error", err)
+		}
+	}
 }
