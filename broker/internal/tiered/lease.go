@@ -31,7 +31,7 @@ type term time.Duration
 func (t term) renewalInterval() time.Duration { return time.Duration(t) / 6 }
 func (t term) renewalTimeout() time.Duration  { return time.Duration(t) / 6 }
 func (t term) retryInterval() time.Duration   { return time.Duration(t) / 30 }
-func (t term) standbyInterval() time.Duration { return time.Duration(t) / 10 }
+func (t term) standbyInterval() time.Duration { return time.Duration(t) * 2 / 15 }
 
 // validity is the time for which [Lease.Check] succeeds. The holder has the rest of the term to stop its work.
 func (t term) validity() time.Duration { return time.Duration(t) / 3 }
