@@ -46,7 +46,7 @@ machine() {
 }
 
 declare -A smoke_flags=(
-  [path]="-rows 100000 -rounds 1 -length 2m"
+  [path]="-rows 100000 -rounds 1 -length 2m -runs 2"
   [registry]="-schemas 1000 -starts 1"
   [pluginwire]="-records 10000 -rounds 1"
   [broker]="-rounds 1 -window 300ms -queues 10,1000"
@@ -98,6 +98,7 @@ part sftp-sink "the SFTP sink, beside a bare loop" program path -only sftp-sink 
 part sync-lakes "loads into Delta Lake and Hudi, beside one into Iceberg" program path -only sync-lakes -rows 3000000 -rounds 3
 part sync-queries "queries, freshness and cost of a busy Iceberg table in MinIO" program path -only sync-queries -rows 30000000 -minutes 20
 part sync-bucket "the bill, lag and files of many tables or partitions in a slow bucket" program path -only sync-bucket -drop
+part sync-state "the state in a slow bucket, beside a local data directory" program path -only sync-state -rows 3000000 -rounds 3
 part sync-flink "a table that turns over twice, beside Iceberg's sink for Flink" program path -only sync-flink
 part sync-copy "penstock copy, beside the first load of sync and beside dlt" program path -only sync-copy -rows 3000000 -rounds 9
 part sync-poll "what a round of polling costs, with and without a cursor" program path -only sync-poll -rows 30000000

@@ -18,7 +18,7 @@ import (
 )
 
 var binFolder = flag.String("bin", "", "a folder with penstock and its plugins, which the sections sync-bucket, "+
-	"sync-compare and sync-flink measure in the place of a new build")
+	"sync-compare, sync-flink and sync-state measure in the place of a new build")
 
 // bucketPipeline is a pipeline of penstock sync from MySQL into a bucket.
 type bucketPipeline struct {

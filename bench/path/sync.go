@@ -36,6 +36,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-lakes":        loadIntoOtherLakes,
 	"sync-queries":      lakeQueriesSection,
 	"sync-bucket":       bucketSection,
+	"sync-state":        stateSection,
 	"sync-flink":        flinkSection,
 	"sync-copy":         copySection,
 	"sync-poll":         pollingSection,

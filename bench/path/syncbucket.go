@@ -68,6 +68,14 @@ func bucketSection(rows, _ int) error {
 
 // prepareLakeSection installs the readers, and makes a signal stop the servers and remove their files.
 func prepareLakeSection() error {
+	stopAllOnSignal()
+	if output, err := exec.Command(filepath.Join(testenv.Root(), "tools/deps.sh"), "lake-readers").CombinedOutput(); err != nil {
+		return fmt.Errorf("installing the reader for Delta Lake: %w: %s", err, output)
+	}
+	return os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+}
+
+func stopAllOnSignal() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
@@ -75,11 +83,6 @@ func prepareLakeSection() error {
 		testenv.StopAll()
 		os.Exit(1)
 	}()
-
-	if output, err := exec.Command(filepath.Join(testenv.Root(), "tools/deps.sh"), "lake-readers").CombinedOutput(); err != nil {
-		return fmt.Errorf("installing the reader for Delta Lake: %w: %s", err, output)
-	}
-	return os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 }
 
 func chooseBucketRuns(settings bucketSettings) (runs []*bucketRun, _ error) {
