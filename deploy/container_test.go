@@ -21,10 +21,10 @@ const imageUser = 65532
 // image is the image as umoci has unpacked it.
 type image struct{ bundle string }
 
-func unpackImage(t *testing.T) image {
+func unpackImage(t *testing.T, plugins ...string) image {
 	t.Helper()
 	dir := t.TempDir()
-	run(t, "tar", "-x", "-f", buildPackage(t, "image.sh", "022"), "-C", dir)
+	run(t, "tar", "-x", "-f", buildPackage(t, "image.sh", "022", plugins...), "-C", dir)
 	run(t, "umoci", "unpack", "--image", dir+":v1.2.3", dir+"/bundle")
 	return image{dir + "/bundle"}
 }
@@ -34,7 +34,7 @@ type container struct {
 	args    []string          // nil: those of the image
 	env     []string          // besides those of the image
 	volumes map[string]string // folders and files of the host, by their paths in the container
-	sharing *container        // whose network it uses; nil: one of its own
+	netns   string            // the path of its network namespace; "": one of its own
 
 	dir  string
 	cmd  *exec.Cmd
@@ -72,8 +72,8 @@ func (c *container) spec(t *testing.T, i image) map[string]any {
 		mounts = append(mounts, object{"destination": path, "type": "bind", "source": source, "options": []string{"bind"}})
 	}
 	network := object{"type": "network"}
-	if c.sharing != nil {
-		network["path"] = "/proc/" + readFile(t, c.sharing.dir+"/pid") + "/ns/net"
+	if c.netns != "" {
+		network["path"] = c.netns
 	}
 
 	return object{
@@ -84,7 +84,7 @@ func (c *container) spec(t *testing.T, i image) map[string]any {
 		"process": object{
 			"user":            process.User,
 			"args":            process.Args,
-			"env":             slices.Concat(process.Env, c.env),
+			"env":             (&exec.Cmd{Env: slices.Concat(process.Env, c.env)}).Environ(), // the last of a name counts
 			"cwd":             process.Cwd,
 			"noNewPrivileges": true,
 		},
@@ -108,7 +108,7 @@ func (c *container) start(t *testing.T, i image) {
 	check(t, err)
 	defer log.Close()
 
-	c.cmd = c.crun("run", "--bundle", c.dir, "--pid-file", c.dir+"/pid", "penstock")
+	c.cmd = c.crun("run", "--bundle", c.dir, "penstock")
 	c.cmd.Stdout, c.cmd.Stderr = log, log
 	check(t, c.cmd.Start())
 	go func() {
@@ -131,7 +131,7 @@ func (c *container) stop() int {
 	return c.cmd.ProcessState.ExitCode()
 }
 
-// await runs a command of penstock in the container until it prints a text.
+// await runs a command of penstock in the container until it prints a text. If that is empty, the command has to succeed.
 func (c *container) await(t *testing.T, command, text string) {
 	t.Helper()
 	var spec struct{ Process map[string]any }
@@ -143,15 +143,20 @@ func (c *container) await(t *testing.T, command, text string) {
 
 	var output []byte
 	defer func() { t.Logf("$ penstock %s\n%s", command, output) }()
-	testenv.Eventually(t, 20*time.Second, fmt.Sprintf("it prints %q", text), func() bool {
-		output, _ = c.crun("exec", "--process", c.dir+"/process.json", "penstock").CombinedOutput()
-		select {
-		case <-c.done:
-			t.Fatal("the container has ended")
-		default:
-		}
-		return strings.Contains(string(output), text)
+	testenv.Eventually(t, 2*time.Minute, fmt.Sprintf("it prints %q", text), func() bool {
+		output, err = c.crun("exec", "--process", c.dir+"/process.json", "penstock").CombinedOutput()
+		c.expectRunning(t)
+		return strings.Contains(string(output), text) && (text != "" || err == nil)
 	})
+}
+
+func (c *container) expectRunning(t *testing.T) {
+	t.Helper()
+	select {
+	case <-c.done:
+		t.Fatal("the container has ended")
+	default:
+	}
 }
 
 // copyingConnectors copy the file /tmp/in into the topic lines.

@@ -17,16 +17,18 @@ func skipUnlessRoot(t *testing.T) {
 	}
 }
 
-// buildPackage runs image.sh or deb.sh on new copies of the server and one plugin, and returns the file that it has written.
-func buildPackage(t *testing.T, script, umask string) string {
+// buildPackage runs image.sh or deb.sh on new copies of the server, the plugin for files and further plugins.
+// It returns the file that the script has written.
+func buildPackage(t *testing.T, script, umask string, plugins ...string) string {
 	t.Helper()
-	built, err := testenv.Build("file")
+	built, err := testenv.Build(append(plugins, "file")...)
 	check(t, err)
 
 	bin := t.TempDir()
 	run(t, "sh", "-ec", `umask $1; mkdir $3/plugins
-		for f in penstock plugins/penstock-connector-file; do strip -o $3/$f $2/$f; done
-		SOURCE_DATE_EPOCH=1790000000 ./$4 $3 v1.2.3 $3/package`, "sh", umask, built, bin, script)
+		strip -o $3/penstock $2/penstock
+		for name in file $5; do f=plugins/penstock-connector-$name; strip -o $3/$f $2/$f; done
+		SOURCE_DATE_EPOCH=1790000000 ./$4 $3 v1.2.3 $3/package`, "sh", umask, built, bin, script, strings.Join(plugins, " "))
 	return filepath.Join(bin, "package")
 }
 

@@ -222,6 +222,13 @@ need_packages() { # what checks the Debian package, the container image and the 
   install_conda helm kubernetes-helm=4.2.0
 }
 
+need_kubernetes() { # an API server for the Helm chart, and what its pods talk to
+  need_packages
+  install_conda kube-apiserver kubernetes-server=1.34.3
+  install_conda kubectl kubernetes-client=1.34.3
+  install_conda etcd etcd=3.4.16
+}
+
 need_qemu() { install_commands qemu-aarch64:qemu-user; }
 
 need_chdb() { install_python chdb --no-deps chdb==4.6.0 chdb-core==26.11.1; } # the others are for data frames

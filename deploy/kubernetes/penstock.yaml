@@ -104,13 +104,6 @@ spec:
         - name: penstock
           image: "penstock:dev"
           args: [worker, --config, /etc/penstock/config/worker.properties]
-          env:
-            - name: PENSTOCK_REST_ADVERTISED_HOST_NAME
-              valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - name: ADMIN_PASSWORD
-              valueFrom: {secretKeyRef: {name: "penstock", key: password}}
-            - name: PENSTOCK_SASL_JAAS_CONFIG
-              value: org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="$(ADMIN_PASSWORD)";
           ports:
             - {name: rest, containerPort: 8083}
           # Nothing answers while the broker builds its index again, which reads the whole log.
@@ -125,6 +118,13 @@ spec:
           readinessProbe:
             httpGet: {path: /health/ready, port: rest}
             timeoutSeconds: 10
+          env:
+            - name: PENSTOCK_REST_ADVERTISED_HOST_NAME
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: ADMIN_PASSWORD
+              valueFrom: {secretKeyRef: {name: "penstock", key: password}}
+            - name: PENSTOCK_SASL_JAAS_CONFIG
+              value: org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="$(ADMIN_PASSWORD)";
           resources:
             limits:
               memory: 2Gi
@@ -187,9 +187,6 @@ spec:
         - name: penstock
           image: "penstock:dev"
           args: [server, --config, /etc/penstock/config/server.properties]
-          env:
-            - name: PENSTOCK_REST_ADVERTISED_HOST_NAME
-              valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: rest, containerPort: 8083}
             - {name: kafka, containerPort: 9092}
@@ -205,6 +202,9 @@ spec:
           readinessProbe:
             httpGet: {path: /health/ready, port: rest}
             timeoutSeconds: 10
+          env:
+            - name: PENSTOCK_REST_ADVERTISED_HOST_NAME
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
           resources:
             limits:
               memory: 2Gi

@@ -1,8 +1,11 @@
+# A release runs one pipeline if pipeline.file is set, workers alone if kafka.bootstrapServers is set, and otherwise a server.
+# docs/operation/kubernetes.md explains the three forms.
+
 # No image is published. Build one with make image, push it, and name it here.
 image: penstock:dev
 imagePullSecrets: []
 
-# A Secret that you create. Without users a server listens only on loopback, so the chart can't do without it.
+# A Secret that you create for a server or for workers, since they listen only on loopback without users. A pipeline needs none.
 #   password      of the first super user; without quotes, backslashes or a line break
 #   secrets.key   the key that seals the secrets of connectors
 secretName: penstock
@@ -13,14 +16,43 @@ serviceAccountName: ""
 # Whether pods get the account's token for Kubernetes' API. Vault's Kubernetes authentication needs it.
 automountServiceAccountToken: false
 
-# Keys for the server and the workers. Give numbers in quotes. See docs/operation/configuration.md.
+# Settings for all pods. Give numbers in quotes. See docs/operation/configuration.md.
 config: {}
 # Further variables, volumes and mounts of all pods, as for tracing, certificates or plugins.
 env: []
+envFrom: [] # such as [{secretRef: {name: shop}}], for the passwords that a pipeline refers to
 volumes: []
 volumeMounts: []
 
-# The broker with a worker. There is always one.
+# A volume for Iceberg's index of keys, such as 200Gi. Without one, the index shares the server's volume, or lies in an emptyDir.
+# A server or a pipeline keeps its volume across restarts. Each worker gets a new one with its pod.
+keyIndex:
+  storage: ""
+  storageClassName: ""
+
+# One pipeline, which penstock sync runs without a server.
+pipeline:
+  # The pipeline file, as text or as a map. Give passwords as ${env:NAME}, since the file is stored in a ConfigMap.
+  file: null
+  # Where it keeps its state, such as s3://state/shop.
+  state: ""
+  # With a schedule such as "0 * * * *", a CronJob runs the pipeline until it has caught up. Otherwise a Deployment runs it.
+  schedule: ""
+  # Further flags of penstock sync, such as --adopt.
+  args: []
+  resources:
+    requests: {cpu: "1", memory: 2Gi}
+    limits: {memory: 2Gi}
+  nodeSelector: {}
+  tolerations: []
+
+# An existing Kafka cluster, on which the workers run without a server. Put its security.protocol under config.
+kafka:
+  bootstrapServers: ""
+  # A Secret with a username and a password for SASL, without quotes or backslashes. Empty: the workers do not log in with those.
+  secretName: ""
+
+# The broker with a worker.
 server:
   config: {}
   storage: 20Gi
@@ -33,7 +65,7 @@ server:
   nodeSelector: {}
   tolerations: []
 
-# Further workers, which share the connectors with the server.
+# Workers, which share the connectors with the server, or run on Kafka.
 workers:
   replicas: 0
   config: {}
@@ -44,6 +76,7 @@ workers:
   tolerations: []
 
 # For the Prometheus operator. The Secret has the username and password of a user who may describe the cluster.
+# The metrics of a pipeline need no login, and a CronJob has none.
 serviceMonitor:
   enabled: false
   secretName: penstock-metrics

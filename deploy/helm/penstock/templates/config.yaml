@@ -1,14 +1,17 @@
+{{- $form := include "penstock.form" . -}}
+{{- if ne $form "pipeline" -}}
 {{- $host := include "penstock.host" . -}}
 {{- $hosts := list .Release.Name (printf "%s.%s" .Release.Name .Release.Namespace) $host (printf "%s.cluster.local" $host) -}}
 {{- $common := dict
   "listeners" "http://0.0.0.0:8083"
   "rest.allowed.hosts" (join "," $hosts)
   "secrets.key.file" "/etc/penstock/admin/secrets.key" -}}
-{{- $server := dict
-  "broker.listeners" "SASL_PLAINTEXT://0.0.0.0:9092"
-  "broker.advertised.listeners" (printf "SASL_PLAINTEXT://%s:9092" $host)
+{{- $firstUser := dict
   "bootstrap.user" .Values.adminUser
   "bootstrap.password.file" "/etc/penstock/admin/password" -}}
+{{- $server := dict
+  "broker.listeners" "SASL_PLAINTEXT://0.0.0.0:9092"
+  "broker.advertised.listeners" (printf "SASL_PLAINTEXT://%s:9092" $host) -}}
 {{- if .Values.server.backupClaimName }}
 {{- $_ := set $server "broker.backup.dirs" "/var/backups/penstock" }}
 {{- end }}
@@ -17,13 +20,19 @@
   "security.protocol" "SASL_PLAINTEXT"
   "sasl.mechanism" "SCRAM-SHA-512"
   "rest.authentication" "basic" -}}
+{{- if eq $form "kafka" }}
+{{- $worker = merge (dict "bootstrap.servers" .Values.kafka.bootstrapServers) $firstUser }}
+{{- end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "penstock.labels" . | nindent 4 }}
 data:
+  {{- if eq $form "server" }}
   server.properties: |
-    {{- include "penstock.properties" (mergeOverwrite dict $common $server .Values.config .Values.server.config) | trim | nindent 4 }}
+    {{- include "penstock.properties" (mergeOverwrite dict $common $firstUser $server .Values.config .Values.server.config) | trim | nindent 4 }}
+  {{- end }}
   worker.properties: |
     {{- include "penstock.properties" (mergeOverwrite dict $common $worker .Values.config .Values.workers.config) | trim | nindent 4 }}
+{{- end }}

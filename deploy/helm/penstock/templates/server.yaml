@@ -1,3 +1,4 @@
+{{- if eq (include "penstock.form" .) "server" -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -42,3 +43,4 @@ spec:
         {{- with .Values.server.storageClassName }}
         storageClassName: {{ . | quote }}
         {{- end }}
+{{- end }}
