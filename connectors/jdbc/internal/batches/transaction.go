@@ -65,6 +65,15 @@ func (tx *Transaction) ExecAll(ctx context.Context, statements ...string) error 
 	return nil
 }
 
+// ExecCounting runs a statement, and returns the number of rows that it has found.
+func (tx *Transaction) ExecCounting(ctx context.Context, statement string, args ...any) (int64, error) {
+	result, err := tx.ExecContext(ctx, statement, args...)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
+}
+
 // Transact calls work in a transaction, and commits unless it fails.
 func (b *Batch) Transact(ctx context.Context, work func(*Transaction) error) error {
 	conn, err := b.db.Conn(ctx)

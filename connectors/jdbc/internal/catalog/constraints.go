@@ -51,24 +51,3 @@ func UniqueIndexes(ctx context.Context, q sqldb.Querier, d sqldb.Dialect, name s
 	}
 	return indexes, nil
 }
-
-const collationsOfMySQL = `
-SELECT column_name, collation_name FROM information_schema.columns
-WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND collation_name IS NOT NULL`
-
-// Collations returns those of a table's columns in MySQL, where they also name the character sets. It returns none for other databases.
-func Collations(ctx context.Context, q sqldb.Querier, d sqldb.Dialect, name sqldb.TableName) (map[string]string, error) {
-	if !d.IsMySQL() {
-		return nil, nil
-	}
-
-	rows, err := sqldb.Texts(ctx, q, collationsOfMySQL, name.Catalog, name.Table)
-	if err != nil {
-		return nil, fmt.Errorf("reading the collations of table %s: %w", name, err)
-	}
-	collations := map[string]string{}
-	for _, row := range rows {
-		collations[row[0]] = row[1]
-	}
-	return collations, nil
-}

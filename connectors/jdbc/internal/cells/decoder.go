@@ -49,7 +49,7 @@ func Literal(d sqldb.Dialect, t *table.Type, text string) string {
 // Decoder appends the canonical text for what a replica's column has, which is not null. It undoes the work of an [Encoder].
 type Decoder func(dst, stored []byte) []byte
 
-// NewDecoder returns the decoder for a column with a type from ReplicaType.
+// NewDecoder returns the decoder for a column with a type that a dialect has chosen.
 func NewDecoder(d sqldb.Dialect, native string, t *table.Type) Decoder {
 	switch isPostgreSQL := d == sqldb.PostgreSQL; {
 	case t.Kind == table.String, t.Kind.IsInteger():

@@ -72,7 +72,7 @@ func NewEncoder(db *sqldb.DB, f Field, c *Column) *Encoder {
 		} else if c.HasRawCells { // for an array in JSON
 			e.element = NewEncoder(db, NewField(f.Name, jsonType.Schema), element)
 		}
-	case isDocument(f.Kind):
+	case IsDocument(f.Kind):
 		e.json = table.NewJSONEncoder(f.Type, table.JSONOptions{Override: table.LikeJSONConverter})
 	}
 	return e
@@ -181,7 +181,7 @@ func (e *Encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 		return appendHstore(dst, v)
 	case c.isHstore() && c.HasFullSchema && k == table.JSON:
 		return appendHstoreOfJSON(dst, v.Encoded())
-	case isDocument(k):
+	case IsDocument(k):
 		return e.json.Append(dst, v)
 	}
 	return e.appendBytesOrText(dst, v.Encoded())

@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// A column that a user has prepared for a replica may have another type than ReplicaType returns. It fits if it holds the same
+// A column that a user has prepared for a replica may have another type than a dialect chooses. It fits if it holds the same
 // kind of values, or if those can be converted. It may be narrower, since each value that it would change is refused.
 
 var (
@@ -60,7 +60,7 @@ func Fits(d sqldb.Dialect, t *table.Type, native string, c *Column) bool {
 		return c.Kind == own.Kind || c.isOfPostGIS(d)
 	case c.Kind == table.Array:
 		return own.Kind == table.Array && Fits(d, t.Elem, strings.TrimSuffix(native, "[]"), c.element(d))
-	case k == table.JSON, isDocument(k):
+	case k == table.JSON, IsDocument(k):
 		return isTextOr(table.JSON)
 	case own.Kind == table.String:
 		return c.Kind == table.String && c.Type != "money"

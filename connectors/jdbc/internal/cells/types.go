@@ -73,7 +73,8 @@ func isTimeOfDay(k table.Kind) bool { return k == table.Time || k == table.Zoned
 // IsTemporal reports whether a kind is a date, a time of day or both.
 func IsTemporal(k table.Kind) bool { return k.HasDate() || isTimeOfDay(k) }
 
-func isDocument(k table.Kind) bool { return k == table.Array || k == table.Map || k == table.Struct }
+// IsDocument reports whether the values of a kind consist of others.
+func IsDocument(k table.Kind) bool { return k == table.Array || k == table.Map || k == table.Struct }
 
 // nativeTypes are the types of a new column in PostgreSQL, MySQL, SQLite, SQL Server and Oracle.
 type nativeTypes [5]string
@@ -117,7 +118,7 @@ const exactSQLiteDigits = 15
 // usualTypes returns the types for a field without regard to its size.
 func usualTypes(d sqldb.Dialect, f Field) nativeTypes {
 	switch {
-	case isDocument(f.Kind), f.isStructured(), f.Kind == table.JSON && f.IsJSONText():
+	case IsDocument(f.Kind), f.isStructured(), f.Kind == table.JSON && f.IsJSONText():
 		return documentTypes
 	case f.IsPoint:
 		return pointTypes

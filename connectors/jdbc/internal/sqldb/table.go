@@ -242,3 +242,31 @@ func Texts(ctx context.Context, q Querier, query string, args ...any) (all [][]s
 	}
 	return all, errors.Join(err, rows.Err())
 }
+
+// TextsOfAll is like Texts for several queries with the same arguments.
+func TextsOfAll(ctx context.Context, q Querier, queries []string, args ...any) (all [][]string, _ error) {
+	for _, query := range queries {
+		rows, err := Texts(ctx, q, query, args...)
+		if all = append(all, rows...); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// List is like Texts for a query with one column.
+func List(ctx context.Context, q Querier, query string, args ...any) ([]string, error) {
+	rows, err := Texts(ctx, q, query, args...)
+	return slices.Concat(rows...), err
+}
+
+// FindsRow reports whether a query of texts returns a row.
+func FindsRow(ctx context.Context, q Querier, query string, args ...any) (bool, error) {
+	rows, err := Texts(ctx, q, query, args...)
+	return len(rows) > 0, err
+}
+
+// HasRows reports whether the clauses of a query select any row.
+func HasRows(ctx context.Context, q Querier, clauses string) (bool, error) {
+	return FindsRow(ctx, q, "SELECT 'found' "+clauses+" LIMIT 1")
+}

@@ -17,7 +17,7 @@ import (
 // table with the column types of the user's table, so a value that does not fit is refused while it is loaded. The user's
 // tables are only written at the end, in one transaction (addrows.go).
 //
-// A staging table has its state under a name of its own. So whatever a killed copy leaves, nothing claims the user's table.
+// A staging table has its state under a name of its own. So whatever a killed copy leaves, no state names the user's table.
 type appender struct {
 	unchanged
 	target *Target
@@ -85,7 +85,7 @@ func (a *appender) Create(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 	create, err := m.createStaging(ctx)
-	if err := cmp.Or(err, r.PrepareNamespaceOnce(ctx, s.Table.Name)); err != nil {
+	if err := cmp.Or(err, r.Dialect.PrepareNamespaceOnce(ctx, s.Table.Name)); err != nil {
 		return err
 	}
 
@@ -102,7 +102,7 @@ func (a *appender) Create(ctx context.Context, s *replica.Step) error {
 				return err
 			}
 		}
-		return r.HideFromDataAPI(ctx, tx, r.Quoted(step.Table))
+		return r.Dialect.HideOwnTable(ctx, tx, r.Quoted(step.Table))
 	})
 }
 
@@ -110,7 +110,7 @@ func (a *appender) Stage(ctx context.Context, s *replica.Step) error { return a.
 func (a *appender) Swap(ctx context.Context, s *replica.Step) error  { return a.Write(ctx, s, nil) }
 
 func (a *appender) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
-	return a.target.write(ctx, stagingStep(s), all)
+	return a.target.WriteOnce(ctx, stagingStep(s), all)
 }
 
 func (a *appender) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {

@@ -5,17 +5,14 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 var _ replica.Remover = sessionTarget{}
 
-// RemoveRows implements [replica.Remover]. Each write of the task updates the table's state, so a lock on that keeps
-// it out.
+// RemoveRows implements [replica.Remover]. The task could write a removed key again between the recheck and the delete.
+// Each write of the task updates the table's state, so a lock on that state keeps the task out meanwhile.
 func (t sessionTarget) RemoveRows(ctx context.Context, r *replica.Removal) error {
-	if t.DB.Dialect == sqldb.SQLite { // the recheck reads beside the transaction
-		t.DB.SetMaxOpenConns(2)
-	}
+	t.Dialect.AllowReadsBesideWrites() // for the recheck
 
 	return t.InTransaction(ctx, func(tx *batches.Transaction) error {
 		lock := "UPDATE " + t.StateTable(r.Table.Name) + " SET revision = revision WHERE name = " + t.DB.Dialect.Param(1)
@@ -27,6 +24,6 @@ func (t sessionTarget) RemoveRows(ctx context.Context, r *replica.Removal) error
 		if err != nil || len(keys.Rows) == 0 {
 			return err
 		}
-		return t.writeBatch(ctx, tx, r.Table, keys)
+		return t.WriteBatch(ctx, tx, r.Table, keys)
 	})
 }

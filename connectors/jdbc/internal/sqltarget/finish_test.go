@@ -10,10 +10,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/postgresql"
 )
 
 // family is a table of parents and one of their children, with the full schema.
@@ -29,7 +28,9 @@ func newFamily(t *testing.T, db *database, turnsOffKeys bool) family {
 	t.Cleanup(func() { must(t, f.target.Close(t.Context())) })
 	f.target.HasFullSchema = true
 	must(t, f.target.ReadServer(t.Context()))
-	f.target.Features.Load().TurnsOffForeignKeys = turnsOffKeys
+	if d, ok := f.target.Dialect.(*postgresql.Dialect); ok {
+		d.Features.Load().TurnsOffForeignKeys = turnsOffKeys
+	}
 
 	column := func(name string) replica.Column {
 		c := replica.Column{ID: name, Name: name, Source: name, Type: table.TypeOf(integer), IsKey: name == "id"}
@@ -60,7 +61,7 @@ func newFamily(t *testing.T, db *database, turnsOffKeys bool) family {
 
 func (f family) expectOrphan(t *testing.T) {
 	t.Helper()
-	_, err := f.target.full.FinishConstraints(t.Context(), f.tables)
+	_, err := f.target.Full.FinishConstraints(t.Context(), f.tables)
 	if err == nil || !strings.Contains(err.Error(), "table children violate the foreign key has_parent") {
 		t.Fatalf("the error is %v", err)
 	}
@@ -68,7 +69,7 @@ func (f family) expectOrphan(t *testing.T) {
 
 func (f family) finish(t *testing.T) {
 	t.Helper()
-	if gaps, err := f.target.full.FinishConstraints(t.Context(), f.tables); err != nil || len(gaps) > 0 {
+	if gaps, err := f.target.Full.FinishConstraints(t.Context(), f.tables); err != nil || len(gaps) > 0 {
 		t.Fatalf("the tables lack %v: %v", gaps, err)
 	}
 }
@@ -108,8 +109,8 @@ func TestSequencesGetTheValuesOfTheSource(t *testing.T) {
 		f := newFamily(t, db, true)
 		values := []tablescan.Sequence{{Table: replica.Name{Table: "parents"}, Column: "id", Next: "50"}}
 
-		must(t, f.target.full.SetSequences(t.Context(), f.tables, values))
-		must(t, f.target.full.SetSequences(t.Context(), f.tables, values))
+		must(t, f.target.Full.SetSequences(t.Context(), f.tables, values))
+		must(t, f.target.Full.SetSequences(t.Context(), f.tables, values))
 
 		db.MustExec("INSERT INTO parents (parent) VALUES (0)")
 		db.Expect("SELECT max(id) FROM parents", "50")
@@ -119,7 +120,9 @@ func TestSequencesGetTheValuesOfTheSource(t *testing.T) {
 func TestSQLiteKeepsConstraintsWhenColumnsAreDropped(t *testing.T) {
 	f := newFamily(t, newDatabase(t, sqldb.SQLite), true)
 
-	must(t, f.target.full.DropColumnsInSQLite(t.Context(), f.tables[0], []string{"id"}))
+	f.tables[0].Columns[0].Role = replica.RoleID
+
+	must(t, f.target.Dialect.DropOwnObjects(t.Context(), f.tables[0]))
 
 	f.Expect("SELECT * FROM children", "7")
 	f.Expect(`SELECT "table" FROM pragma_foreign_key_list('children')`, "parents")
@@ -132,7 +135,7 @@ func TestAJobThatFailsBesideOthersRunsAgainAlone(t *testing.T) {
 
 	// Two jobs fail in the group, and one of them also beside the other.
 	hasOverlapped := false
-	err := target.EachGrouped(t.Context(), 20, func(ctx context.Context, i int) error {
+	err := target.Dialect.EachGrouped(t.Context(), 20, func(ctx context.Context, i int) error {
 		divisor := 1
 		if lockstep.IsMember(ctx) && (i == 7 || i == 8) {
 			divisor = 0
@@ -146,26 +149,4 @@ func TestAJobThatFailsBesideOthersRunsAgainAlone(t *testing.T) {
 
 	must(t, err)
 	db.Expect("SELECT count(*) || '/' || count(DISTINCT n) FROM done", "20/20")
-}
-
-func TestOnlyTheRefusedOfManyChangesAreUndone(t *testing.T) {
-	db := newDatabase(t, sqldb.PostgreSQL)
-	db.MustExec("CREATE TABLE done (n int)")
-	var changes [][]string
-	for i := range 7 {
-		changes = append(changes, []string{fmt.Sprintf("INSERT INTO done VALUES (%d)", i), fmt.Sprint("SELECT 1 / ", i%4)})
-	}
-
-	var causes []error
-	must(t, newFirstLoad(db).newTask(t).InTransaction(t.Context(), func(tx *batches.Transaction) (err error) {
-		causes, err = store.TryEach(t.Context(), tx, changes)
-		return err
-	}))
-
-	db.Expect("SELECT string_agg(n::text, '' ORDER BY n) FROM done", "12356")
-	for i := range changes {
-		if (causes[i] != nil) != (i%4 == 0) {
-			t.Errorf("change %d has the cause %v", i, causes[i])
-		}
-	}
 }

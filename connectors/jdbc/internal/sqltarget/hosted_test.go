@@ -18,7 +18,7 @@ func TestThePrintedGrantAllowsForeignKeys(t *testing.T) {
 	db.MustExec("CREATE USER " + user)
 	db.Keys["connection.user"] = user
 	target := db.replicaTarget(t).(*Target)
-	db.MustExec(target.GrantStatement())
+	db.MustExec(target.Dialect.GrantStatement())
 	must(t, target.Close(t.Context()))
 
 	f := newFamily(t, db, true)
@@ -42,8 +42,8 @@ func TestForeignKeysAreTurnedOffWhereOnlyASetStatementMayDoSo(t *testing.T) {
 
 	var role string
 	must(t, target.DB.QueryRow("SHOW session_replication_role").Scan(&role))
-	if !target.SchemaServer().TurnsOffForeignKeys || role != "origin" {
-		t.Errorf("the server is %+v, and the session has the role %s", target.SchemaServer(), role)
+	if !target.Dialect.SchemaServer().TurnsOffForeignKeys || role != "origin" {
+		t.Errorf("the server is %+v, and the session has the role %s", target.Dialect.SchemaServer(), role)
 	}
 }
 

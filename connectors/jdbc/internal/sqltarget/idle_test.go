@@ -17,7 +17,7 @@ func TestTheServerEndsASilentTransactionButNotALoadThatWaitsForRows(t *testing.T
 		l := beginRangeLoad(t, db)
 		loader, frozen := l.newTask(t), l.newTask(t)
 		loader.MaxIdle, frozen.MaxIdle = 5*time.Second, 8*time.Second
-		spool, err := loader.newSpool(t.Context(), l.table)
+		spool, err := loader.OpenSpool(t.Context(), l.table)
 		must(t, err)
 		defer spool.Close()
 		must(t, spool.Add(t.Context(), l.batches(replica.Append, 1)[0]))

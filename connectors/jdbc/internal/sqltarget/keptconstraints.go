@@ -3,20 +3,15 @@ package sqltarget
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 )
 
 // A file or a query can't declare a primary key or NOT NULL, so a table that a copy replaces keeps its own. The staging table gets
@@ -58,7 +53,7 @@ func (r *Target) getsSourceSchema(ctx context.Context, name replica.Name) (bool,
 	if !r.HasFullSchema {
 		return false, nil
 	}
-	record, err := r.full.ReadRecord(ctx, r.DB, name)
+	record, err := r.Full.ReadRecord(ctx, r.DB, name)
 	return err == nil && record.Structure != nil && len(record.Structure.Columns) > 0, err
 }
 
@@ -73,13 +68,19 @@ func (k constraintKeeper) run(ctx context.Context) error {
 		return err
 	}
 
-	if k.DB.Dialect == sqldb.SQLite {
-		err = k.rebuild(ctx, key, required)
-	} else {
-		err = k.alter(ctx, key, required)
+	c := dialect.Constraints{Staged: k.withKey(k.table, key), Present: k.present, Required: required}
+	if len(key) > 0 {
+		if id := k.table.ColumnWith(replica.RoleID); k.staged.Description.Column(id.Name) != nil {
+			c.KeyClauses = append(c.KeyClauses, "DROP COLUMN "+k.Quote(id.Name))
+		}
+		c.KeyClauses = append(c.KeyClauses, "ADD "+k.PrimaryKey(c.Staged))
 	}
+
+	err = k.Dialect.AddConstraints(ctx, k.tx, c)
 	if class := sqldb.Classify(err); len(key) > 0 && (class == sqldb.Constraint || class == sqldb.BadValue) {
-		return k.refusal("its primary key ("+strings.Join(key, ", ")+")", describeViolation(err))
+		message, detail := k.Dialect.WordsOf(err)
+		cause := cmp.Or(strings.TrimSuffix(detail, "."), message, "two of them have the same key")
+		return k.refusal("its primary key ("+strings.Join(key, ", ")+")", cause)
 	}
 	return err
 }
@@ -87,17 +88,6 @@ func (k constraintKeeper) run(ctx context.Context) error {
 func (k constraintKeeper) refusal(constraint, cause string) error {
 	return &replica.BlockedError{Err: fmt.Errorf("table %s keeps %s, which the new rows break: %.500s. Correct the rows, or "+
 		"drop that constraint in the target", k.table.Name, constraint, cause)}
-}
-
-// describeViolation returns the words of the database, which name the key in PostgreSQL and MySQL.
-func describeViolation(err error) string {
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return strings.TrimSuffix(cmp.Or(e.Detail, e.Message), ".")
-	}
-	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return e.Message
-	}
-	return "two of them have the same key"
 }
 
 // missingKey returns the table's primary key if the source has no key but all its columns, and the staging table lacks it.
@@ -127,7 +117,7 @@ func (k constraintKeeper) missingNotNull(ctx context.Context, key []string) (req
 
 		// A table of a database declares whether its columns allow null, and so it has the last word.
 		isDeclared := k.table.ColumnWith(replica.RoleID) == nil && c.Type.SourceType() != ""
-		switch hasNull, err := store.HasRows(ctx, k.tx, "FROM "+k.Quoted(k.table)+" WHERE "+k.DB.Dialect.Quote(c.Name)+" IS NULL"); {
+		switch hasNull, err := sqldb.HasRows(ctx, k.tx, "FROM "+k.Quoted(k.table)+" WHERE "+k.Quote(c.Name)+" IS NULL"); {
 		case err != nil:
 			return nil, err
 		case !hasNull:
@@ -137,74 +127,6 @@ func (k constraintKeeper) missingNotNull(ctx context.Context, key []string) (req
 		}
 	}
 	return required, nil
-}
-
-// alter adds the constraints in PostgreSQL or MySQL. A key takes the place of the row numbers.
-func (k constraintKeeper) alter(ctx context.Context, key, required []string) error {
-	d, keyed := k.DB.Dialect, k.withKey(k.table, key)
-	collations, err := catalog.Collations(ctx, k.tx, d, k.present.Name)
-	if err != nil {
-		return err
-	}
-
-	var clauses []string
-	for i, c := range keyed.Columns {
-		if !slices.Contains(required, c.Name) {
-			continue
-		}
-
-		clause := "ALTER COLUMN " + d.Quote(c.Name) + " SET NOT NULL"
-		if was := k.present.Columns[k.present.Description.Column(c.Name).Name]; d.IsMySQL() && c.IsKey && staysInKey(was, c) {
-			clause = "MODIFY " + d.Quote(c.Name) + " " + k.typeLike(was, collations) + " NOT NULL"
-		} else if d.IsMySQL() {
-			clause = "MODIFY " + d.Quote(c.Name) + " " + k.NativeType(keyed, &keyed.Columns[i]) + " NOT NULL"
-		}
-		clauses = append(clauses, clause)
-	}
-
-	if len(key) > 0 {
-		if id := k.table.ColumnWith(replica.RoleID); k.staged.Description.Column(id.Name) != nil {
-			clauses = append(clauses, "DROP COLUMN "+d.Quote(id.Name))
-		}
-		clauses = append(clauses, "ADD "+k.PrimaryKey(keyed))
-	}
-	return k.tx.ExecAll(ctx, "ALTER TABLE "+k.Quoted(k.table)+" "+strings.Join(clauses, ", "))
-}
-
-// staysInKey reports whether a column of a kept key in MySQL also keeps its type. The collation of a text decides which keys are
-// equal, and a foreign key allows no other integer type.
-func staysInKey(was *cells.Column, c replica.Column) bool {
-	isText := was.Type == "varchar" || was.Type == "char"
-	return isText && c.Native == cells.KeyText || strings.Contains(was.Type, "int") && c.Type.Kind.IsInteger()
-}
-
-// rebuild adds the constraints in SQLite, which needs a new table for that. It leaves the row numbers out.
-func (k constraintKeeper) rebuild(ctx context.Context, key, required []string) error {
-	d, keyed := k.DB.Dialect, k.withKey(k.table, key)
-	var names, parts []string
-	for _, c := range keyed.Columns {
-		if c.Role == replica.RoleID {
-			continue
-		}
-		part := d.Quote(c.Name) + " " + c.Native
-		if c.IsKey || slices.Contains(required, c.Name) {
-			part += " NOT NULL"
-		}
-		names, parts = append(names, c.Name), append(parts, part)
-	}
-	if keyed.ColumnWith(replica.RoleID) == nil {
-		parts = append(parts, k.PrimaryKey(keyed))
-	}
-
-	staged, rebuilt := k.Quoted(k.table), d.QuoteTable(k.OwnName("old", k.table.Name))
-	err := k.tx.ExecAll(ctx,
-		"DROP TABLE IF EXISTS "+rebuilt,
-		"CREATE TABLE "+rebuilt+" ("+strings.Join(parts, ", ")+")",
-		"INSERT INTO "+rebuilt+" SELECT "+k.ListOf("", names)+" FROM "+staged)
-	if err != nil {
-		return err
-	}
-	return replaceInSQLite(ctx, k.tx, staged, rebuilt)
 }
 
 // withKey returns a copy of a table in which some columns are the key instead of its row numbers. With none, the key stays.
@@ -222,16 +144,16 @@ func (r *Target) withKey(t *replica.Table, key []string) *replica.Table {
 		if place := slices.Index(key, c.Name); place >= 0 {
 			c.IsKey, keyed.Key[place] = true, i
 		}
-		if c.IsKey && r.DB.Dialect.IsMySQL() && c.Conversion.To == "" {
-			c.Native, _ = r.ColumnType(*c)
+		if c.IsKey && c.Conversion.To == "" {
+			c.Native = r.Dialect.KeyType(*c)
 		}
 	}
 	return &keyed
 }
 
 // takeKeptConstraints makes the table of a swap describe the staging table as KeepConstraints has left it.
-func (s *swap) takeKeptConstraints(ctx context.Context) error {
-	staged, err := s.Describe(ctx, s.tx, s.OwnName("new", s.Table.Name))
+func (r *Target) takeKeptConstraints(ctx context.Context, s *dialect.Swap) error {
+	staged, err := r.DescribeStaged(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -241,21 +163,15 @@ func (s *swap) takeKeptConstraints(ctx context.Context) error {
 		key = staged.Description.Key
 	}
 	step := *s.Step
-	step.Table = s.withKey(s.Table, key)
+	step.Table = r.withKey(s.Table, key)
 	s.Step = &step
-	if len(key) == 0 && s.OmitsRowNumbers(s.Table) {
+	if len(key) == 0 && r.OmitsRowNumbers(s.Table) {
 		s.Table.Columns, s.Table.Key = s.Table.Columns[:len(s.Table.Columns)-1], nil
 	}
 
-	for i := range step.Table.Columns {
-		c := &step.Table.Columns[i]
-		if is := staged.Description.Column(c.Name); c.IsKey || is == nil || is.IsNullable {
-			continue
-		}
-
-		s.keptNotNull = append(s.keptNotNull, c.Name)
-		if s.DB.Dialect.IsMySQL() {
-			c.Native += " NOT NULL" // a column that gets another type is defined again
+	for _, c := range s.Table.Columns {
+		if is := staged.Description.Column(c.Name); !c.IsKey && is != nil && !is.IsNullable {
+			s.KeptNotNull = append(s.KeptNotNull, c.Name)
 		}
 	}
 	return nil

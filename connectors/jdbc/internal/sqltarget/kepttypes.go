@@ -4,12 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"regexp"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
@@ -53,7 +51,7 @@ func (k *constraintKeeper) otherTypes() (others []keptType) {
 	d := k.DB.Dialect
 	for i, c := range k.table.Columns {
 		old, is := k.present.Description.Column(c.Name), k.staged.Columns[c.Name]
-		if c.Role != "" || isConverted(c) || old == nil || is == nil || strings.EqualFold(old.Declaration, is.Declaration) {
+		if c.Role != "" || store.IsConverted(c) || old == nil || is == nil || strings.EqualFold(old.Declaration, is.Declaration) {
 			continue
 		}
 
@@ -61,7 +59,7 @@ func (k *constraintKeeper) otherTypes() (others []keptType) {
 		was.IsPrepared, was.HasRawCells, was.MoneyScale = true, true, k.present.Columns[old.Name].MoneyScale
 		isText := c.Type.Kind == table.String
 		isOfFloats := c.Type.Kind.IsNumber() && was.Kind == table.Float64
-		if isText && !was.IsBinary(d) && was.Kind != table.Bits || isOfFloats || kindOf(d, was) != copies.TextColumn && k.holds(was, c) {
+		if isText && !was.IsBinary(d) && was.Kind != table.Bits || isOfFloats || kindOf(was) != copies.TextColumn && k.Holds(was, c) {
 			others = append(others, keptType{i, was, is})
 		}
 	}
@@ -77,7 +75,7 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 	var selected []string
 	var encoders []*cells.Encoder
 	for _, c := range candidates {
-		selected = append(selected, k.asText(k.DB.Dialect.Quote(c.is.Name)))
+		selected = append(selected, k.Dialect.AsText(k.Quote(c.is.Name)))
 		encoders = append(encoders, cells.NewEncoder(k.DB, cells.NewField(c.is.Name, connectapi.StringSchema), c.was))
 	}
 
@@ -88,7 +86,7 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 		}
 		var misfit error
 		cell, misfit = encoders[i].Append(cell[:0], connectapi.NewValue(connectapi.StringSchema, text))
-		if misfit != nil || k.losesOffset(candidates[i].was, text) {
+		if misfit != nil || k.Dialect.LosesOffset(candidates[i].was, text) {
 			encoders[i] = nil
 		}
 	})
@@ -99,23 +97,6 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 		}
 	}
 	return fitting, err
-}
-
-// nonzeroOffset matches a time of day that is not in UTC.
-var nonzeroOffset = regexp.MustCompile(`\d[Tt ]\d[\d:.,]*\s*[+-][0:]*[1-9]`)
-
-// losesOffset reports whether PostgreSQL's cast to a column's type would ignore the offset in a text.
-func (k *constraintKeeper) losesOffset(c *cells.Column, text []byte) bool {
-	lacksZone := c.Kind == table.Timestamp || c.Kind == table.Date
-	return lacksZone && k.DB.Dialect == sqldb.PostgreSQL && nonzeroOffset.Match(text)
-}
-
-// asText returns an expression for the text of another.
-func (r *Target) asText(expression string) string {
-	if r.DB.Dialect.IsMySQL() {
-		return "CONCAT(" + expression + ")"
-	}
-	return "CAST(" + expression + " AS TEXT)"
 }
 
 // eachText calls use with each value of a query's result that is not null.
@@ -145,59 +126,23 @@ func eachText(ctx context.Context, q sqldb.Querier, query string, use func(colum
 
 // retype gives some columns their old types, unless the server refuses that.
 func (k *constraintKeeper) retype(ctx context.Context, kept []keptType) (isRefused bool, _ error) {
-	d, retyped := k.DB.Dialect, *k
-	retyped.table = k.withKey(k.table, nil)
-	collations, err := catalog.Collations(ctx, k.tx, d, k.present.Name)
+	retyped, old := k.withKey(k.table, nil), make([]*cells.Column, len(k.table.Columns))
+	collations, err := k.Dialect.Collations(ctx, k.tx, k.present.Name)
 	if err != nil {
 		return false, err
 	}
 
-	var clauses []string
 	for _, c := range kept {
-		column, name := &retyped.table.Columns[c.index], d.Quote(c.is.Name)
+		column := &retyped.Columns[c.index]
 		if column.Native = c.was.Declaration; collations[c.was.Name] != "" {
 			column.Native += " COLLATE " + collations[c.was.Name]
 		}
-		column.Conversion.To = column.Native
-
-		switch {
-		case d.IsMySQL():
-			clauses = append(clauses, "MODIFY "+k.DefineColumn(retyped.table, column))
-		case c.was.Kind == table.Bool: // there is no cast from bigint
-			clauses = append(clauses, "ALTER "+name+" TYPE boolean USING "+name+"::text::boolean")
-		default: // a cast to the whole declaration would cut the texts in an array
-			clauses = append(clauses, "ALTER "+name+" TYPE "+column.Native+" USING "+name+"::"+unlimitedType(c.was))
-		}
+		column.Conversion.To, old[c.index] = column.Native, c.was
 	}
 
-	var refusal error
-	alter := func() error {
-		return k.tx.ExecAll(ctx, "ALTER TABLE "+k.Quoted(k.table)+" "+strings.Join(clauses, ", "))
-	}
-	switch {
-	case d == sqldb.SQLite:
-		err = retyped.rebuild(ctx, nil, nil)
-	case d == sqldb.PostgreSQL:
-		refusal, err = store.TrySavepoint(ctx, k.tx, alter)
-	default:
-		if refusal = alter(); refusal != nil && store.IsTransient(ctx, refusal) {
-			err = refusal
-		}
-	}
-
+	refusal, err := k.Dialect.RetypeColumns(ctx, k.tx, retyped, old)
 	if refusal == nil {
-		k.table = retyped.table
+		k.table = retyped
 	}
 	return refusal != nil, err
-}
-
-// unlimitedType returns the type of a column in PostgreSQL, without a limit on the length of its texts.
-func unlimitedType(c *cells.Column) string {
-	switch {
-	case !strings.HasPrefix(c.Type, "character"):
-		return c.Declaration
-	case c.Kind == table.Array:
-		return "text[]"
-	}
-	return "text"
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
@@ -25,10 +25,7 @@ import (
 // matching says how the rows of a copy go into a table of the user.
 type matching struct {
 	*Target
-	table   *replica.Table // as the source has it
-	present *sqldb.Table
-	columns []*cells.Column // for each of the table's; nil for those that Penstock has added
-	key     []int           // the indexes of the columns by which an upsert finds rows
+	dialect.Matching
 }
 
 // typeWithSyntax matches the types without a kind of their own in which a word such as NULL is no value. Any other may be an enum.
@@ -36,9 +33,9 @@ var typeWithSyntax = regexp.MustCompile(`^(uuid|inet[46]?|cidr|macaddr8?|(int[48
 	`line|lseg|box|path|polygon|circle|oid|xid8?|pg_lsn|(.*\.)?(hstore|vector|halfvec|sparsevec|cube))$`)
 
 // kindOf returns the [copies.ColumnKind] of a column, or "" if it takes any value.
-func kindOf(d sqldb.Dialect, c *cells.Column) copies.ColumnKind {
+func kindOf(c *cells.Column) copies.ColumnKind {
 	switch {
-	case c.Type == "", d == sqldb.SQLite && c.Type == "any":
+	case c.Type == "", c.Type == "any":
 		return ""
 	case c.Kind == table.Bool, c.Declaration == "tinyint(1)", c.Declaration == "bit(1)":
 		return copies.BooleanColumn
@@ -79,10 +76,10 @@ func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (copies.Mat
 		if found != nil && c.Role == "" && (!found.IsNullable || slices.Contains(present.Key, found.Name)) {
 			matched.RefusesNull = true
 		}
-		if found == nil || isConverted(c) {
+		if found == nil || store.IsConverted(c) {
 			continue
 		}
-		if kind := kindOf(d, cells.NewColumn(d, *found)); kind == copies.TextColumn || kind == copies.BytesColumn {
+		if kind := kindOf(cells.NewColumn(d, *found)); kind == copies.TextColumn || kind == copies.BytesColumn {
 			matched.Kinds[c.Source] = kind
 		}
 	}
@@ -93,13 +90,13 @@ func (r *Target) MatchColumns(ctx context.Context, t *replica.Table) (copies.Mat
 func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (copies.MatchedColumns, error) {
 	m, err := a.match(ctx, t)
 	kinds := map[string]string{}
-	for i, c := range m.columns {
+	for i, c := range m.Columns {
 		if c == nil {
 			continue
 		}
 
-		kind := kindOf(m.DB.Dialect, c)
-		if m.DB.Dialect == sqldb.SQLite && c.Kind == table.Timestamp && !m.hasUsualTimes(ctx, i) {
+		kind := kindOf(c)
+		if c.Kind == table.Timestamp && m.Dialect.KeepsTimeSpellings(ctx, &m.Matching, i) {
 			kind = copies.TimeTextColumn
 		}
 		kinds[t.Columns[i].Source] = kind
@@ -107,20 +104,10 @@ func (a *appender) MatchColumns(ctx context.Context, t *replica.Table) (copies.M
 	return copies.MatchedColumns{Kinds: kinds}, err
 }
 
-// usualTime matches a timestamp as Penstock writes it into SQLite.
-var usualTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d*[1-9])?$`)
-
-// hasUsualTimes reports whether a column of SQLite has timestamps, and the first of them are spelled as Penstock would. SQLite
-// compares them as texts, so new ones then get that spelling too. Otherwise they keep the spelling of their file.
-func (m *matching) hasUsualTimes(ctx context.Context, i int) bool {
-	query := fmt.Sprintf("SELECT %s FROM %s WHERE %s IS NOT NULL LIMIT 100", m.asText(m.oldValue(i)), m.oldRows(), m.oldValue(i))
-	rows, _ := sqldb.Texts(ctx, m.DB, query) // the load reports a table that can't be read
-	return len(rows) > 0 && !slices.ContainsFunc(rows, func(row []string) bool { return !usualTime.MatchString(row[0]) })
-}
-
 // match returns a *replica.BlockedError unless the user's table can take the rows. The matching is never nil.
 func (a *appender) match(ctx context.Context, t *replica.Table) (*matching, error) {
-	m := &matching{Target: a.target, table: t}
+	r := a.target
+	m := &matching{r, dialect.Matching{Table: t, Live: r.QuoteTable(r.SQLName(t.Name)), Staged: r.Quoted(stagingFor(t)), Quote: r.Quote}}
 	for _, step := range []func(context.Context) error{m.findTable, m.findColumns, m.findKey} {
 		if err := step(ctx); err != nil {
 			return m, err
@@ -130,29 +117,29 @@ func (a *appender) match(ctx context.Context, t *replica.Table) (*matching, erro
 }
 
 func (m *matching) refuse(format string, args ...any) error {
-	return &replica.BlockedError{Err: fmt.Errorf("table %s %s", m.table.Name, fmt.Sprintf(format, args...))}
+	return &replica.BlockedError{Err: fmt.Errorf("table %s %s", m.Table.Name, fmt.Sprintf(format, args...))}
 }
 
 func (m *matching) findTable(ctx context.Context) error {
-	_, stored, err := m.Inspect(ctx, m.table.Name)
+	_, stored, err := m.Inspect(ctx, m.Table.Name)
 	if err != nil {
 		return err
 	}
 	var state struct{ Owner, Copy string }
 	_ = json.Unmarshal(stored.Data, &state) // most tables have none
 
-	switch m.present, err = m.DB.Describe(ctx, m.DB, m.SQLName(m.table.Name)); {
+	switch m.Present, err = m.DB.Describe(ctx, m.DB, m.SQLName(m.Table.Name)); {
 	case err != nil:
 		return m.Explain(err)
-	case m.present == nil:
+	case m.Present == nil:
 		return m.refuse("does not exist.%s Name the table with --as, or leave out --%s to create it", m.nearestTable(ctx), m.Existing)
 	case stored.Revision > 0 && state.Copy == "":
 		return m.refuse("belongs to a pipeline (%.200s), which would not keep the rows. Add them to its source", state.Owner)
 	case state.Copy == "creating":
 		return m.refuse("is incomplete, since the copy that creates it has not ended. Run that copy again")
-	case m.present.IsView:
+	case m.Present.IsView:
 		return m.refuse("is a view. Name its table with --as")
-	case !m.present.HasTransactions:
+	case !m.Present.HasTransactions:
 		return m.refuse("has no transactions, so a failure would leave some of the rows. Alter it to ENGINE=InnoDB")
 	}
 	return nil
@@ -160,25 +147,17 @@ func (m *matching) findTable(ctx context.Context) error {
 
 // nearestTable returns a sentence with the table whose name is most alike, or "".
 func (m *matching) nearestTable(ctx context.Context) string {
-	query := "SELECT table_schema, table_name FROM information_schema.tables " +
-		"WHERE table_schema NOT IN ('pg_catalog', 'information_schema', 'mysql', 'performance_schema', 'sys')"
-	if m.DB.Dialect == sqldb.SQLite {
-		query = "SELECT '', name FROM sqlite_schema WHERE type = 'table'"
-	} else if m.table.Name.Namespace == "" {
-		query = "SELECT '', table_name FROM information_schema.tables WHERE table_schema = DATABASE()"
-	}
-
-	rows, _ := sqldb.Texts(ctx, m.DB, query) // the message can do without
+	rows, _ := m.Dialect.TablesNear(ctx, m.Table.Name) // the message can do without
 	byName := map[string]replica.Name{}
 	for _, row := range rows {
-		if _, isKnown := byName[row[1]]; !strings.HasPrefix(row[1], store.OwnPrefix) && (!isKnown || row[0] == m.table.Name.Namespace) {
+		if _, isKnown := byName[row[1]]; !strings.HasPrefix(row[1], store.OwnPrefix) && (!isKnown || row[0] == m.Table.Name.Namespace) {
 			byName[row[1]] = replica.Name{Namespace: row[0], Table: row[1]}
 		}
 	}
 	if len(byName) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" The nearest is %s.", byName[nearestName(m.table.Name.Table, slices.Sorted(maps.Keys(byName)))])
+	return fmt.Sprintf(" The nearest is %s.", byName[nearestName(m.Table.Name.Table, slices.Sorted(maps.Keys(byName)))])
 }
 
 // nearestName returns one of some names, which must not be empty.
@@ -189,33 +168,22 @@ func nearestName(name string, names []string) string {
 
 func (m *matching) errNoColumn(name, remedy string) error {
 	var names []string
-	for _, c := range m.present.Columns {
+	for _, c := range m.Present.Columns {
 		names = append(names, c.Name)
 	}
 	return m.refuse("has no column %q. The nearest is %q. %s", name, nearestName(name, names), remedy)
 }
 
-// jsonChecks returns the checks of a table in MariaDB. Its type JSON is a LONGTEXT with the check json_valid.
-func (m *matching) jsonChecks(ctx context.Context) ([]string, error) {
-	if !m.MySQL.IsMariaDB {
-		return nil, nil
-	}
-	const query = "SELECT check_clause FROM information_schema.check_constraints " +
-		"WHERE constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?"
-	rows, err := sqldb.Texts(ctx, m.DB, query, m.present.Name.Catalog, m.present.Name.Table)
-	return slices.Concat(rows...), m.Explain(err)
-}
-
 func (m *matching) findColumns(ctx context.Context) (problem error) {
-	checks, err := m.jsonChecks(ctx)
+	ofJSON, err := m.Dialect.JSONColumns(ctx, m.Present)
 	if err != nil {
-		return err
+		return m.Explain(err)
 	}
 
 	d := m.DB.Dialect
-	m.columns = make([]*cells.Column, len(m.table.Columns))
-	for i, c := range m.table.Columns {
-		found := m.present.Column(c.Name)
+	m.Columns = make([]*cells.Column, len(m.Table.Columns))
+	for i, c := range m.Table.Columns {
+		found := m.Present.Column(c.Name)
 		switch {
 		case c.Role != "", found == nil && c.Name == tablestream.ShardColumn:
 			continue
@@ -226,10 +194,10 @@ func (m *matching) findColumns(ctx context.Context) (problem error) {
 		}
 
 		column := cells.NewColumn(d, *found)
-		if slices.Contains(checks, "json_valid("+d.Quote(column.Name)+")") {
+		if slices.Contains(ofJSON, column.Name) {
 			column.Kind = table.JSON
 		}
-		if m.columns[i] = column; problem == nil && !m.takes(column, c) {
+		if m.Columns[i] = column; problem == nil && !m.takes(column, c) {
 			problem = m.refuse("has the type %s in column %s, which can't take the source's %s. Convert the values in the source",
 				column.Declaration, column.Name, c.Type)
 		}
@@ -239,13 +207,13 @@ func (m *matching) findColumns(ctx context.Context) (problem error) {
 
 // takes reports whether a column can take the source's kind of values. Each of them is checked later.
 func (m *matching) takes(present *cells.Column, c replica.Column) bool {
-	isNumber := (c.Type.Kind.IsNumber() || c.Type.Kind == table.Bool) && kindOf(m.DB.Dialect, present) == copies.NumberColumn
-	return isNumber || cells.TakesRaw(m.DB.Dialect, c.Type, present) || columntypes.IsDeclaredAs(c.Type, present.Type) || m.holds(present, c)
+	isNumber := (c.Type.Kind.IsNumber() || c.Type.Kind == table.Bool) && kindOf(present) == copies.NumberColumn
+	return isNumber || cells.TakesRaw(m.DB.Dialect, c.Type, present) || columntypes.IsDeclaredAs(c.Type, present.Type) || m.Holds(present, c)
 }
 
 // indexOf returns the index of the source's column that goes into one of the table, or -1.
 func (m *matching) indexOf(name string) int {
-	return slices.IndexFunc(m.columns, func(c *cells.Column) bool { return c != nil && c.Name == name })
+	return slices.IndexFunc(m.Columns, func(c *cells.Column) bool { return c != nil && c.Name == name })
 }
 
 func (m *matching) findKey(ctx context.Context) error {
@@ -253,31 +221,31 @@ func (m *matching) findKey(ctx context.Context) error {
 		return nil
 	}
 
-	key := m.present.Key
+	key := m.Present.Key
 	if len(m.upsertKey) > 0 {
 		key = nil
 	}
 	for _, name := range m.upsertKey {
-		if m.present.Column(name) == nil {
+		if m.Present.Column(name) == nil {
 			return m.errNoColumn(name, "Correct --key")
 		}
-		key = append(key, m.present.Column(name).Name)
+		key = append(key, m.Present.Column(name).Name)
 	}
 	if len(key) == 0 {
 		return m.refuse("has no primary key. Name the columns of a unique index with --key")
 	}
 
 	for _, name := range key {
-		if m.key = append(m.key, m.indexOf(name)); m.indexOf(name) < 0 {
+		if m.Key = append(m.Key, m.indexOf(name)); m.indexOf(name) < 0 {
 			return m.refuse("has the key column %s, which the source lacks. Choose other columns with --key, or use --append", name)
 		}
 	}
 
-	indexes, err := catalog.UniqueIndexes(ctx, m.DB, m.DB.Dialect, m.present.Name)
+	indexes, err := catalog.UniqueIndexes(ctx, m.DB, m.DB.Dialect, m.Present.Name)
 	isWithinKey := func(index []string) bool {
 		return len(index) > 0 && !slices.ContainsFunc(index, func(name string) bool { return !slices.Contains(key, name) })
 	}
-	if err != nil || slices.ContainsFunc(append(slices.Collect(maps.Values(indexes)), m.present.Key), isWithinKey) {
+	if err != nil || slices.ContainsFunc(append(slices.Collect(maps.Values(indexes)), m.Present.Key), isWithinKey) {
 		return m.Explain(err)
 	}
 	return m.refuse("has no unique index on (%s). Create one, or correct --key", strings.Join(key, ", "))
@@ -285,25 +253,12 @@ func (m *matching) findKey(ctx context.Context) error {
 
 // createStaging returns the statements that create the staging table. It has a key only where its writers need one.
 func (m *matching) createStaging(ctx context.Context) ([]string, error) {
-	d, staged := m.DB.Dialect, stagingFor(m.table)
-	collations, err := catalog.Collations(ctx, m.DB, d, m.present.Name)
+	staged := stagingFor(m.Table)
+	collations, err := m.Dialect.Collations(ctx, m.DB, m.Present.Name)
+	staged.Columns = withTypesOf(m.Dialect, staged.Columns, m.Columns, collations)
 
-	var parts []string
-	staged.Columns = slices.Clone(staged.Columns)
-	for i, present := range m.columns {
-		if present != nil {
-			staged.Columns[i].Native = m.typeLike(present, collations)
-		}
-		parts = append(parts, m.DefineColumn(staged, &staged.Columns[i]))
+	if m.HasServers {
+		return m.Dialect.CreateTable(staged), m.Explain(err)
 	}
-
-	create := "CREATE TABLE " + m.Quoted(staged) + " (" + strings.Join(parts, ", ")
-	switch {
-	case d == sqldb.SQLite, m.HasServers, d.IsMySQL() && staged.ColumnWith(replica.RoleID) != nil:
-		return m.CreateTable(staged), m.Explain(err)
-	case d.IsMySQL(): // some servers require a key, and the user's types may not allow that of the source
-		const key = store.OwnPrefix + "row BIGINT AUTO_INCREMENT PRIMARY KEY"
-		return []string{create + ", " + key + ")" + store.MySQLTableOptions}, m.Explain(err)
-	}
-	return []string{create + ")"}, nil
+	return m.Dialect.CreateStaging(staged), m.Explain(err)
 }

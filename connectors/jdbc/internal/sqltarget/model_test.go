@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/dbtest"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/postgresql"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -48,8 +49,15 @@ func (db *database) replicaTargetWith(t *testing.T, consistency string) replica.
 		URL: db.Keys["connection.url"], User: db.Keys["connection.user"], Password: connectapi.Password(db.Keys["connection.password"]),
 	}})
 	must(t, err)
-	target.minRenamedBytes = 0
+	renameAnySize(target)
 	return target
+}
+
+// renameAnySize lets a swap in PostgreSQL rename even the small tables of a test.
+func renameAnySize(target *Target) {
+	if d, ok := target.Dialect.(*postgresql.Dialect); ok {
+		d.MinRenamedBytes = 0
+	}
 }
 
 func (db *database) readReplica(t *testing.T, table string) (all []replicatest.Row) {

@@ -2,13 +2,12 @@ package sqltarget
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connectors/internal/dbidentity"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
@@ -20,90 +19,82 @@ func (r *Target) HandOver(ctx context.Context, tables []*replica.Table) error {
 	return r.Finisher.HandOver(ctx, tables)
 }
 
-// IdentifyDatabase implements [replica.DatabaseIdentifier]. The command itself compares the files of SQLite.
-func (r *Target) IdentifyDatabase(ctx context.Context, namespace string) (identity string, _ error) {
-	query := dbidentity.PostgreSQL
-	if r.DB.Dialect.IsMySQL() {
-		query = dbidentity.MySQL(namespace)
-	} else if r.DB.Dialect != sqldb.PostgreSQL {
-		return "", nil
-	}
-
-	// A server that refuses the query is not the source, which has answered it.
-	if err := r.DB.QueryRowContext(ctx, query).Scan(&identity); err != nil && store.IsTransient(ctx, err) {
-		return "", r.Explain(fmt.Errorf("asking the server for its identity: %w", err))
-	}
-
-	ask := func(_ int, statement string) [][]string {
-		rows, _ := sqldb.Texts(ctx, r.DB, statement) // the server may lack the statement, or the user its privilege
-		return rows
-	}
-	if r.DB.Dialect.IsMySQL() {
-		return dbidentity.MySQLPrimary(identity, ask), nil
-	}
-	for _, row := range ask(1, dbidentity.PostgreSQLPrimary) {
-		identity += "\n" + row[0]
-	}
-	return identity, nil
-}
-
-// A copy leaves no record of what it has created, so the next one would take all of that for the user's, and keep it.
-
-// clearForCopy prepares the swap of a one-off copy. The table loses the columns that the source no longer has.
-func (s *swap) clearForCopy(ctx context.Context, present *catalog.Table) error {
-	if err := s.takeKeptConstraints(ctx); err != nil {
+// clearForCopy prepares the swap of a one-off copy. The table loses the columns that the source no longer has. A copy
+// leaves no record of the columns that it has created, so the swap would otherwise take them for the user's, and keep them.
+func (r *Target) clearForCopy(ctx context.Context, s *dialect.Swap) error {
+	if err := r.takeKeptConstraints(ctx, s); err != nil {
 		return err
 	}
 
-	for _, old := range present.Description.Columns {
-		isKept := func(c replica.Column) bool {
-			return present.Description.Column(c.Name) == present.Description.Column(old.Name)
-		}
+	present := s.Present.Description
+	for _, old := range present.Columns {
+		isKept := func(c replica.Column) bool { return present.Column(c.Name) == present.Column(old.Name) }
 		if s.From == nil && old.Name != store.KeyHashColumn && !slices.ContainsFunc(s.Table.Columns, isKept) {
-			s.alterations = append(s.alterations, replica.Alteration{From: &replica.Column{Name: old.Name}})
+			s.Altered = append(s.Altered, replica.Alteration{From: &replica.Column{Name: old.Name}})
 		}
 	}
 
-	if !s.HasFullSchema || s.DB.Dialect == sqldb.SQLite {
+	if !r.HasFullSchema {
 		return nil
 	}
-	return s.dropReplacedForeignKeys(ctx)
+	return r.Dialect.DropReplacedForeignKeys(ctx, s) // no order of the swaps would satisfy them
 }
 
-// These select the namespace and the table of each foreign key from or to a table, and its name.
-const (
-	postgreSQLLinksQuery = `
-SELECT nspname, relname, conname FROM pg_constraint JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace
-WHERE contype = 'f' AND conparentid = 0 AND $1::regclass IN (conrelid, confrelid)`
+// A copy lists the parts of a table before and after its swap, and names the differences. The swap has several ways, and the
+// database drops some objects by itself, so no forecast would be as exact.
 
-	mySQLLinksQuery = `
-SELECT ?, table_name, constraint_name FROM information_schema.referential_constraints
-WHERE constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND ? IN (table_name, referenced_table_name)`
-)
-
-// dropReplacedForeignKeys drops the foreign keys from and to the table that belong to a table which still waits for its
-// swap. No order of the swaps would satisfy them. The full schema then adds those of the source.
-func (s *swap) dropReplacedForeignKeys(ctx context.Context) error {
-	d, name := s.DB.Dialect, s.Table.Name
-	query, args, clause := postgreSQLLinksQuery, []any{s.live}, " DROP CONSTRAINT IF EXISTS "
-	if d.IsMySQL() {
-		query, args, clause = mySQLLinksQuery, []any{name.Namespace, name.Namespace, name.Table}, " DROP FOREIGN KEY "
+// ListParts returns the columns, constraints and other parts of a table, with their definitions. If the table gets the schema of
+// its source after its swap, it returns only the names of the columns, and the key.
+func (r *Target) ListParts(ctx context.Context, name replica.Name) (map[string]string, error) {
+	description, err := r.DB.Describe(ctx, r.DB, r.SQLName(name))
+	if description == nil {
+		return nil, r.Explain(err)
 	}
-
-	links, err := sqldb.Texts(ctx, s.tx, query, args...)
+	isDeclared, err := r.getsSourceSchema(ctx, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	for _, link := range links {
-		child := replica.Name{Namespace: link[0], Table: link[1]}
-		staged, err := s.DB.Describe(ctx, s.tx, s.OwnName("new", child))
-		if staged != nil {
-			err = s.tx.ExecAll(ctx, "ALTER TABLE "+d.QuoteTable(s.SQLName(child))+clause+d.Quote(link[2]))
-		}
-		if err != nil {
-			return err
+	parts := map[string]string{}
+	if key := description.Key; len(key) > 0 && !slices.ContainsFunc(key, isOwnColumn) {
+		parts["the primary key"] = "(" + strings.Join(key, ", ") + ")"
+	}
+	for _, c := range description.Columns {
+		switch {
+		case isOwnColumn(c.Name):
+		case isDeclared:
+			parts["column "+c.Name] = ""
+		default:
+			addColumnParts(parts, c)
 		}
 	}
-	return nil
+	if isDeclared {
+		return parts, nil
+	}
+
+	others, err := r.Dialect.ReadParts(ctx, description.Name)
+	for _, row := range others {
+		if !strings.Contains(row[0], store.OwnPrefix) {
+			parts[row[0]] = row[1]
+		}
+	}
+	return parts, r.Explain(err)
+}
+
+func isOwnColumn(name string) bool {
+	return name == store.RowNumberColumn || name == store.KeyHashColumn
+}
+
+func addColumnParts(parts map[string]string, c sqldb.Column) {
+	parts["column "+c.Name] = c.Declaration
+	for part, exists := range map[string]bool{
+		"NOT NULL":       !c.IsNullable,
+		"default":        c.HasDefault,
+		"auto-increment": c.IsAutoIncrement,
+		"expression":     c.IsGenerated,
+	} {
+		if exists {
+			parts["the "+part+" of column "+c.Name] = ""
+		}
+	}
 }

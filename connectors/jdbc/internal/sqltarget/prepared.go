@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
@@ -29,7 +30,7 @@ func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	for _, c := range description.Columns {
 		found.Columns = append(found.Columns, c.Name)
 	}
-	found.HasRows, err = store.HasRows(ctx, r.DB, "FROM "+r.DB.Dialect.QuoteTable(description.Name))
+	found.HasRows, err = sqldb.HasRows(ctx, r.DB, "FROM "+r.QuoteTable(description.Name))
 	return found, r.Explain(err)
 }
 
@@ -63,7 +64,7 @@ func (r *Target) fit(ctx context.Context, tx *batches.Transaction, s *replica.St
 
 // matchColumns goes by former names first, then by exact names, and then by names in another case.
 func (f *fitting) matchColumns(s *replica.Step) {
-	claim := func(i int, c *sqldb.Column) bool {
+	take := func(i int, c *sqldb.Column) bool {
 		isFree := c != nil && f.columns[i] == nil && !slices.Contains(f.columns, f.present.Columns[c.Name])
 		if isFree {
 			f.columns[i] = f.present.Columns[c.Name]
@@ -77,18 +78,18 @@ func (f *fitting) matchColumns(s *replica.Step) {
 				continue
 			}
 			i := slices.IndexFunc(f.table.Columns, func(c replica.Column) bool { return c.ID == a.To.ID })
-			if claim(i, f.present.Description.Column(a.From.Name)) && f.columns[i].Name != a.To.Name {
+			if take(i, f.present.Description.Column(a.From.Name)) && f.columns[i].Name != a.To.Name {
 				f.renames = append(f.renames, replica.Alteration{From: &replica.Column{Name: f.columns[i].Name}, To: a.To})
 			}
 		}
 	}
 	for i, c := range f.table.Columns {
 		if exact := f.present.Columns[c.Name]; exact != nil {
-			claim(i, &exact.Column)
+			take(i, &exact.Column)
 		}
 	}
 	for i, c := range f.table.Columns {
-		claim(i, f.present.Description.Column(c.Name))
+		take(i, f.present.Description.Column(c.Name))
 	}
 }
 
@@ -102,7 +103,7 @@ func (f *fitting) checkColumns() (problems []string) {
 		case present == nil && c.Role == "" && f.table.IsFallback:
 			problems = append(problems, "it lacks the column "+c.Name)
 		case present == nil:
-		case !f.target.holdsIn(f.table, present, c):
+		case !f.target.HoldsIn(f.table, present, c):
 			problems = append(problems, fmt.Sprintf("column %s has the type %s, and the source has %s", present.Name, present.Declaration, c.Type))
 		case c.IsKey && present.IsGenerated:
 			problems = append(problems, fmt.Sprintf("column %s of the key is generated", present.Name))
@@ -153,71 +154,41 @@ func (f *fitting) checkKey(uniqueKeys map[string][]string) (problems []string) {
 
 // statements returns those that rename columns, and add the missing ones.
 func (f *fitting) statements() []string {
-	r, quote := f.target, f.target.DB.Dialect.Quote
-	var clauses, indexes []string
-	for i := range f.table.Columns {
-		c := &f.table.Columns[i]
-		if f.columns[i] != nil || lacksColumn(f.table, *c) {
-			continue
-		}
-
-		clauses = append(clauses, "ADD COLUMN "+quote(c.Name)+" "+c.Native)
-		kind, isIndexed := map[replica.Role]string{replica.RoleID: "UNIQUE INDEX ", replica.RoleHash: "INDEX "}[c.Role]
-		switch {
-		case isIndexed && r.DB.Dialect.IsMySQL():
-			clauses = append(clauses, "ADD "+kind+store.NewIndexName()+" ("+quote(c.Name)+")")
-		case isIndexed:
-			indexes = append(indexes, "CREATE "+kind+store.NewIndexName()+" ON "+r.Quoted(f.table)+" ("+quote(c.Name)+")")
+	var added []replica.Column
+	for i, c := range f.table.Columns {
+		if f.columns[i] == nil && !store.LacksColumn(f.table, c) {
+			added = append(added, c)
 		}
 	}
+	return f.target.Dialect.AlterPrepared(f.table, f.renames, added)
+}
 
-	alter := "ALTER TABLE " + r.Quoted(f.table) + " "
-	if !r.DB.Dialect.IsMySQL() {
-		for i := range clauses {
-			clauses[i] = alter + clauses[i]
-		}
-		return slices.Concat(r.renameColumns(f.table, f.renames), clauses, indexes)
+// addMissingColumns gives a prepared table the columns of a step, before its swap.
+func (r *Target) addMissingColumns(ctx context.Context, tx *batches.Transaction, s *replica.Step) error {
+	f, err := r.fit(ctx, tx, s)
+	if err != nil {
+		return err
 	}
-
-	for _, a := range f.renames {
-		clauses = append(clauses, "RENAME COLUMN "+quote(a.From.Name)+" TO "+quote(a.To.Name))
-	}
-	if len(clauses) == 0 {
-		return nil
-	}
-	return []string{alter + strings.Join(clauses, ", ")}
+	return tx.ExecAll(ctx, f.statements()...)
 }
 
 // stagingTable returns a staging table whose columns have the types of the prepared ones.
 func (f *fitting) stagingTable(ctx context.Context, tx *batches.Transaction) (*replica.Table, error) {
-	collations, err := catalog.Collations(ctx, tx, f.target.DB.Dialect, f.present.Name)
+	collations, err := f.target.Dialect.Collations(ctx, tx, f.present.Name)
 	staged := *f.table
-	staged.IsStaged, staged.Columns = true, slices.Clone(staged.Columns)
-
-	for i, present := range f.columns {
-		if present != nil {
-			staged.Columns[i].Native = f.target.typeLike(present, collations)
-		}
-	}
+	staged.IsStaged, staged.Columns = true, withTypesOf(f.target.Dialect, staged.Columns, f.columns, collations)
 	return &staged, err
 }
 
-// typeLike returns the type for a column that holds the values of a prepared one.
-func (r *Target) typeLike(c *cells.Column, collations map[string]string) string {
-	mayLackLabels := r.DB.Dialect.IsMySQL() && strings.Contains(c.Declaration, "?") // the catalog prints that for an emoji
-	switch {
-	case mayLackLabels && c.Type == "enum":
-		return "VARCHAR(255) COLLATE " + collations[c.Name]
-	case mayLackLabels && c.Type == "set":
-		return "TEXT COLLATE " + collations[c.Name]
-	case collations[c.Name] != "":
-		return c.Declaration + " COLLATE " + collations[c.Name]
-	case r.IsMySQLTimestamp(c) && !c.IsNullable:
-		return c.Declaration + " NOT NULL DEFAULT '2000-01-01'" // the default is never used, but some servers need one
-	case r.IsMySQLTimestamp(c):
-		return c.Declaration + " NULL"
+// withTypesOf returns a copy of some columns. Each gets the type of the user's column at the same index, if there is one.
+func withTypesOf(d dialect.Types, columns []replica.Column, present []*cells.Column, collations map[string]string) []replica.Column {
+	columns = slices.Clone(columns)
+	for i, c := range present {
+		if c != nil {
+			columns[i].Native = d.TypeLike(c, collations)
+		}
 	}
-	return c.Declaration
+	return columns
 }
 
 // alterPrepared follows a schema change. A column that the source has dropped stays, since its constraints would go with it.
@@ -227,10 +198,9 @@ func (r *Target) alterPrepared(ctx context.Context, tx *batches.Transaction, s *
 		return err
 	}
 
-	isMirror := s.Table.ColumnWith(replica.RoleOp) == nil && s.Table.ColumnWith(replica.RoleDeleted) == nil
 	for i, c := range s.Table.Columns {
 		isNew := !slices.ContainsFunc(s.From.Columns, func(was replica.Column) bool { return was.ID == c.ID })
-		if !isMirror || !isNew || f.columns[i] == nil {
+		if store.KeepsPastRows(s.Table) || !isNew || f.columns[i] == nil {
 			continue
 		}
 		if s.Table.IsFallback {
@@ -240,7 +210,7 @@ func (r *Target) alterPrepared(ctx context.Context, tx *batches.Transaction, s *
 			continue
 		}
 
-		hasValues, err := store.HasRows(ctx, tx, "FROM "+r.Quoted(s.Table)+" WHERE "+r.DB.Dialect.Quote(f.columns[i].Name)+" IS NOT NULL")
+		hasValues, err := sqldb.HasRows(ctx, tx, "FROM "+r.Quoted(s.Table)+" WHERE "+r.Quote(f.columns[i].Name)+" IS NOT NULL")
 		if hasValues {
 			err = fmt.Errorf("%w: it has other values in the new column %s", replica.ErrNeedsLoad, c.Name)
 		}
@@ -249,21 +219,4 @@ func (r *Target) alterPrepared(ctx context.Context, tx *batches.Transaction, s *
 		}
 	}
 	return tx.ExecAll(ctx, f.statements()...)
-}
-
-// swapPrepared gives a prepared table the rows of its staging table.
-func (s swap) swapPrepared(ctx context.Context) error {
-	f, err := s.fit(ctx, s.tx, s.Step)
-	if err != nil {
-		return err
-	}
-	if err := s.tx.ExecAll(ctx, f.statements()...); err != nil {
-		return err
-	}
-
-	references, err := s.findReferences(ctx, s.tx, s.Table)
-	if err != nil {
-		return err
-	}
-	return s.copyRows(ctx, references)
 }

@@ -98,7 +98,8 @@ func (s *script) begin(title string, cfg Config) {
 	}
 	s.t.Cleanup(func() { target.DB.Close() })
 
-	s.target, target.minRenamedBytes = target, 0
+	s.target = target
+	renameAnySize(target)
 	s.report("read the server", target.ReadServer(s.ctx))
 }
 

@@ -2,48 +2,27 @@ package sqltarget
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/go-sql-driver/mysql"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 )
 
-// freeName renames the index of a replica's primary key in PostgreSQL if it has the name that a table needs, such as orders_pkey.
-func (r *Target) freeName(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
-	if r.DB.Dialect != sqldb.PostgreSQL {
-		return nil
-	}
-
-	quoted := r.DB.Dialect.QuoteTable(r.SQLName(name))
-	query := "SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid WHERE indexrelid = to_regclass($1) " +
-		"AND indisprimary AND relname IN (SELECT name FROM " + r.StateTable(name) + " WHERE state NOT LIKE '%\"prepared\":true%')"
-	indexes, err := sqldb.Texts(ctx, tx, query, quoted)
-	if err != nil || len(indexes) == 0 {
-		return err
-	}
-	return tx.ExecAll(ctx, "ALTER INDEX "+quoted+" RENAME TO "+store.NewIndexName())
-}
-
+// Create implements [replica.Target].
 func (r *Target) Create(ctx context.Context, s *replica.Step) error {
 	if err := r.ReadServer(ctx); err != nil {
 		return err
 	}
-	if err := r.PrepareNamespaceOnce(ctx, s.Table.Name); err != nil {
+	if err := r.Dialect.PrepareNamespaceOnce(ctx, s.Table.Name); err != nil {
 		return err
 	}
 
-	if err := r.full.PrepareTypesFor(ctx, s); err != nil {
+	if err := r.Full.PrepareTypesFor(ctx, s); err != nil {
 		return err
 	}
 
@@ -57,31 +36,34 @@ func (r *Target) Create(ctx context.Context, s *replica.Step) error {
 		if err := r.StoreState(ctx, tx, s); err != nil {
 			return err
 		}
-		if err := r.full.TakeNameOfPartition(ctx, tx, s.Table.Name); err != nil {
+		if err := r.Full.TakeNameOfPartition(ctx, tx, s.Table.Name); err != nil {
 			return err
 		}
-		if err := r.freeName(ctx, tx, s.Table.Name); err != nil {
+		if err := r.Dialect.FreeName(ctx, tx, s.Table.Name); err != nil {
 			return err
 		}
-		return r.AllowingWidth(ctx, tx, s.Table, func() error { return r.full.CreateFor(ctx, tx, s, s.Table) })
+		return r.Dialect.AllowingWidth(ctx, tx, s.Table, func() error { return r.Full.CreateFor(ctx, tx, s, s.Table) })
 	})
 }
 
+// Stage implements [replica.Target].
 func (r *Target) Stage(ctx context.Context, s *replica.Step) error {
 	if err := r.ReadServer(ctx); err != nil {
 		return err
 	}
 	if s.State.Revision == 1 {
-		if err := r.PrepareNamespaceOnce(ctx, s.Table.Name); err != nil {
+		if err := r.Dialect.PrepareNamespaceOnce(ctx, s.Table.Name); err != nil {
 			return err
 		}
 	}
 
-	if err := r.full.PrepareTypesFor(ctx, s); err != nil {
+	if err := r.Full.PrepareTypesFor(ctx, s); err != nil {
 		return err
 	}
-	if err := r.full.FollowComposites(ctx, s); err != nil {
-		return err
+	if types := r.Dialect.UserTypes(); types != nil {
+		if err := types.FollowComposites(ctx, s); err != nil {
+			return err
+		}
 	}
 
 	return r.Define(ctx, s, func(tx *batches.Transaction) error {
@@ -99,10 +81,11 @@ func (r *Target) Stage(ctx context.Context, s *replica.Step) error {
 		if err := tx.ExecAll(ctx, "DROP TABLE IF EXISTS "+r.Quoted(s.Table)); err != nil {
 			return err
 		}
-		return r.full.CreateFor(ctx, tx, s, staged)
+		return r.Full.CreateFor(ctx, tx, s, staged)
 	})
 }
 
+// Alter implements [replica.Target].
 func (r *Target) Alter(ctx context.Context, s *replica.Step) error {
 	if err := r.ReadServer(ctx); err != nil {
 		return err
@@ -113,42 +96,18 @@ func (r *Target) Alter(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	alterations, err := r.full.ClearForAlter(ctx, s)
+	alterations, err := r.Full.ClearForAlter(ctx, s)
 	if err != nil {
 		return err
 	}
 
-	d := r.DB.Dialect
 	err = r.Define(ctx, s, func(tx *batches.Transaction) error {
-		switch {
-		case s.Table.IsPrepared:
+		if s.Table.IsPrepared {
 			return r.alterPrepared(ctx, tx, s)
-		case d.IsMySQL() && len(alterations) > 0:
-			return r.alterInMySQL(ctx, tx, s, alterations, defaults)
 		}
-
-		alter := "ALTER TABLE " + r.Quoted(s.Table) + " "
-		var drops, others []string
-		for _, a := range alterations {
-			switch {
-			case a.To == nil:
-				drops = append(drops, alter+"DROP COLUMN "+d.Quote(a.From.Name))
-			case a.From == nil:
-				others = append(others, alter+"ADD COLUMN "+r.DefineColumn(s.Table, a.To)+defaults[a.To.ID])
-				if defaults[a.To.ID] != "" && d == sqldb.PostgreSQL {
-					// Older rows keep the value, and the default can't block a later change of the type.
-					others = append(others, alter+"ALTER COLUMN "+d.Quote(a.To.Name)+" DROP DEFAULT")
-				}
-			case a.From.Native != a.To.Native && d == sqldb.SQLite:
-				return fmt.Errorf("%w: SQLite can't change the type of column %s", replica.ErrNeedsLoad, a.To.Name)
-			case s.Retypes(a):
-				name := d.Quote(a.To.Name)
-				others = append(others, alter+"ALTER COLUMN "+name+" TYPE "+a.To.Native+" USING "+name+"::"+a.To.Native)
-			}
-		}
-		return tx.ExecAll(ctx, slices.Concat(drops, r.renameColumns(s.Table, alterations), others)...)
+		return r.Dialect.AlterTable(ctx, tx, s, alterations, defaults)
 	})
-	return fullschema.UnlessTypeIsInTheWay(ctx, s, err)
+	return r.Full.UnlessTypeIsInTheWay(ctx, s, err)
 }
 
 // defaultsFor returns the clauses that give older rows the values of a step's fills, by the IDs of their columns.
@@ -164,129 +123,20 @@ func (r *Target) defaultsFor(s *replica.Step) (map[string]string, error) {
 	return clauses, nil
 }
 
-func (r *Target) alterInMySQL(
-	ctx context.Context, tx *batches.Transaction, s *replica.Step, alterations []replica.Alteration, defaults map[string]string,
-) error {
-	t := s.Table
-	if slices.ContainsFunc(alterations, func(a replica.Alteration) bool { return a.From != nil && a.From.IsKey }) {
-		if present, err := r.Describe(ctx, tx, r.NameOf(t)); err != nil {
-			return err
-		} else if present.Columns[store.KeyHashColumn] != nil {
-			return fmt.Errorf("%w: the hash of its key depends on the altered column", replica.ErrNeedsLoad)
-		}
-	}
-
-	err := tx.ExecAll(ctx, r.alterMySQL(t, alterations, defaults))
-	if err != nil && r.isAlteredAlready(ctx, tx, s) {
-		return nil
-	}
-
-	mayNotFit := t.Columns[0].IsCompact || len(defaults) > 0
-	if mayNotFit && store.IsBadValue(err) || len(defaults) > 0 && refusesDefault(err) {
-		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
-	}
-	return err
-}
-
-// isAlteredAlready reports whether a table with past rows has the new names of a step's columns, and none of the old
-// ones. MySQL finishes an ALTER TABLE even if the task has stopped, and the next task then repeats the step. A mirror
-// is loaded again instead.
-//
-// The names could also come from a user who has added a column by hand. So it reports false for a step that also
-// changes a type, and unless the new columns have the types and the defaults that the step would give them.
-func (r *Target) isAlteredAlready(ctx context.Context, tx *batches.Transaction, s *replica.Step) bool {
-	if s.Table.ColumnWith(replica.RoleOp) == nil && s.Table.ColumnWith(replica.RoleDeleted) == nil {
-		return false
-	}
-	if s.Table.IsFull || slices.ContainsFunc(s.Alterations(), s.Retypes) {
-		return false
-	}
-
-	present, err := r.DB.Describe(ctx, tx, r.NameOf(s.Table))
-	if err != nil || present == nil || r.compareColumns(present, s.Table, s.Table.Columns) != nil {
-		return false
-	}
-	for c := range s.Fills() {
-		if !present.Column(c.Name).HasDefault {
-			return false
-		}
-	}
-
-	has := func(t *replica.Table, name string) bool {
-		return slices.ContainsFunc(t.Columns, func(c replica.Column) bool { return strings.EqualFold(c.Name, name) })
-	}
-	changesNames := false
-	for _, c := range slices.Concat(s.From.Columns, s.Table.Columns) {
-		if has(s.Table, c.Name) != (present.Column(c.Name) != nil) {
-			return false
-		}
-		changesNames = changesNames || has(s.From, c.Name) != has(s.Table, c.Name)
-	}
-	return changesNames
-}
-
-// refusesDefault reports whether a server may not allow a column's default, as MySQL before 8.0.13 does for texts.
-func refusesDefault(err error) bool {
-	const syntax, invalidDefault, textWithDefault, notSupported, unsafeToLog = 1064, 1067, 1101, 1235, 1674
-	e, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
-	return isOfMySQL && slices.Contains([]uint16{syntax, invalidDefault, textWithDefault, notSupported, unsafeToLog}, e.Number)
-}
-
-// alterMySQL returns one statement for all alterations, in which columns may swap their names.
-func (r *Target) alterMySQL(t *replica.Table, alterations []replica.Alteration, defaults map[string]string) string {
-	var clauses []string
-	for _, a := range alterations {
-		switch {
-		case a.To == nil:
-			clauses = append(clauses, "DROP COLUMN "+r.DB.Dialect.Quote(a.From.Name))
-		case a.From == nil:
-			clauses = append(clauses, "ADD COLUMN "+r.DefineColumn(t, a.To)+defaults[a.To.ID])
-		default:
-			clauses = append(clauses, "CHANGE COLUMN "+r.DB.Dialect.Quote(a.From.Name)+" "+r.DefineColumn(t, a.To))
-		}
-	}
-	return "ALTER TABLE " + r.Quoted(t) + " " + strings.Join(clauses, ", ")
-}
-
-// renameColumns returns statements for PostgreSQL or SQLite. Each column first gets a name that is free.
-func (r *Target) renameColumns(t *replica.Table, alterations []replica.Alteration) []string {
-	quote, rename := r.DB.Dialect.Quote, "ALTER TABLE "+r.Quoted(t)+" RENAME COLUMN "
-	var away, back []string
-	for _, a := range alterations {
-		if a.From != nil && a.To != nil && a.From.Name != a.To.Name {
-			free := quote(store.OwnPrefix + a.To.ID)
-			away, back = append(away, rename+quote(a.From.Name)+" TO "+free), append(back, rename+free+" TO "+quote(a.To.Name))
-		}
-	}
-	return append(away, back...)
-}
-
+// Rename implements [replica.Target].
 func (r *Target) Rename(ctx context.Context, s *replica.Step) error {
-	d, from, to := r.DB.Dialect, s.From.Name, s.Table.Name
-	statements := []string{"DROP TABLE IF EXISTS " + d.QuoteTable(r.OwnName("new", from))}
-	switch {
-	case d.IsMySQL():
-		statements = append(statements, "RENAME TABLE "+r.Quoted(s.From)+" TO "+r.Quoted(s.Table))
-	case from.Namespace == to.Namespace:
-		statements = append(statements, "ALTER TABLE "+r.Quoted(s.From)+" RENAME TO "+d.Quote(to.Table))
-	default: // either name may be taken in the other schema
-		free := r.OwnName("old", from)
-		moved := sqldb.TableName{Schema: to.Namespace, Table: free.Table}
-		statements = append(statements,
-			"ALTER TABLE "+r.Quoted(s.From)+" RENAME TO "+d.Quote(free.Table),
-			"ALTER TABLE "+d.QuoteTable(free)+" SET SCHEMA "+d.Quote(to.Namespace),
-			"ALTER TABLE "+d.QuoteTable(moved)+" RENAME TO "+d.Quote(to.Table))
-	}
+	from, to := s.From.Name, s.Table.Name
+	statements := slices.Insert(r.Dialect.RenameTable(s.From, s.Table), 0, "DROP TABLE IF EXISTS "+r.QuoteTable(r.OwnName("new", from)))
 
 	r.Cache.Layouts.Clear()
 	r.Cache.HasKey.Set(r.NameOf(s.Table), false)
 	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		for _, step := range []func() error{
 			func() error { return r.PrepareNamespace(ctx, tx, to) },
-			func() error { return r.freeName(ctx, tx, to) },
+			func() error { return r.Dialect.FreeName(ctx, tx, to) },
 			func() error { return r.CheckRevision(ctx, tx, from, s.State) },
 			func() error { return r.ForgetRanges(ctx, tx, from) },
-			func() error { return r.full.MoveRecord(ctx, tx, from, to) },
+			func() error { return r.Full.MoveRecord(ctx, tx, from, to) },
 			func() error { return r.DeleteState(ctx, tx, to) },
 			func() error { return r.InsertState(ctx, tx, to, s.State) },
 			func() error { return tx.ExecAll(ctx, statements...) },
@@ -297,4 +147,62 @@ func (r *Target) Rename(ctx context.Context, s *replica.Step) error {
 		}
 		return r.DeleteState(ctx, tx, from)
 	})
+}
+
+// Truncate implements [replica.Target].
+func (r *Target) Truncate(ctx context.Context, s *replica.Step) error {
+	return r.Define(ctx, s, func(tx *batches.Transaction) error { return r.Dialect.TruncateTable(ctx, tx, s.Table) })
+}
+
+// Swap implements [replica.Target]. The swaps themselves are in the file swap.go of each dialect.
+func (r *Target) Swap(ctx context.Context, step *replica.Step) error {
+	if step.Scope != nil {
+		return r.Full.UnlessViolation(step.Table, r.Dialect.SwapScope(ctx, r.NewSwap(nil, step)))
+	}
+	if r.IsCopy { // two swaps at once could drop the same foreign key
+		r.swapping.Lock()
+		defer r.swapping.Unlock()
+	}
+
+	record, err := r.Full.ClearForSwap(ctx, step)
+	if err != nil {
+		return err
+	}
+
+	err = r.Define(ctx, step, func(tx *batches.Transaction) error {
+		s := r.NewSwap(tx, step)
+		s.Record = record
+		if err := r.swap(ctx, s); err != nil {
+			return err
+		}
+		return r.Full.UpdateRecord(ctx, s)
+	})
+	return r.Full.UnlessViolation(step.Table, err)
+}
+
+func (r *Target) swap(ctx context.Context, s *dialect.Swap) (err error) {
+	if s.Present, err = r.Describe(ctx, s.Tx, r.NameOf(s.Table)); err != nil {
+		return err
+	}
+	if s.Present.Description.IsView {
+		return &replica.BlockedError{Err: fmt.Errorf("%s is a view, which can't be adopted. Drop it", s.Present.Name)}
+	}
+
+	if s.From != nil {
+		isGone := func(a replica.Alteration) bool { return a.From == nil || s.Present.Columns[a.From.Name] == nil }
+		s.Altered = slices.DeleteFunc(s.Alterations(), isGone)
+	}
+	if r.IsCopy {
+		if err := r.clearForCopy(ctx, s); err != nil {
+			return err
+		}
+	}
+
+	if !s.Table.IsPrepared {
+		return r.Dialect.SwapTable(ctx, s)
+	}
+	if err := r.addMissingColumns(ctx, s.Tx, s.Step); err != nil {
+		return err
+	}
+	return r.Dialect.SwapPrepared(ctx, s)
 }

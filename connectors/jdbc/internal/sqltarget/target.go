@@ -1,23 +1,17 @@
 package sqltarget
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"strings"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/cutover"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/rowwriter"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
@@ -29,18 +23,12 @@ type Target struct {
 	*store.Store
 	*store.Transactor
 	*cutover.Finisher
-	replica.Furnisher // the methods of full that package replica calls
+	*rowwriter.Writer
+	replica.Furnisher // the methods of Full that package replica calls
+	dialect.Direct
 
-	full    *fullschema.Manager
-	batches sync.Pool // of *batches.Batch, which only encode and write rows
-
-	typeRules         []tablestream.TypeRule
-	upsertKey         []string
-	keepsTransactions bool
-	swapping          sync.Mutex // held by the swaps of a one-off copy
-	hasSpool          atomic.Bool
-	lastLoad          loadLayout // of a session with SQLite
-	minRenamedBytes   int        // see the constant
+	upsertKey []string
+	swapping  sync.Mutex // held by the swaps of a one-off copy
 }
 
 // Package replica finds these interfaces by type assertions. Those would fail silently if two embedded parts had the
@@ -56,6 +44,12 @@ var _ interface {
 	replica.CaseFolder
 	replica.Identifier
 	replica.Replacer
+	replica.Indexer
+	replica.Converter
+	replica.Customizer
+	replica.Auditor
+	replica.OriginalKeeper
+	replica.Attacher
 } = (*Target)(nil)
 
 // New returns a target. It does not connect yet.
@@ -69,28 +63,25 @@ func New(cfg Config) (*Target, error) {
 		return nil, err
 	}
 
-	full := fullschema.NewManager(s)
-	r := &Target{
-		Store:             s,
-		Transactor:        &store.Transactor{Store: s},
-		Finisher:          cutover.NewFinisher(s, full),
-		Furnisher:         full,
-		full:              full,
-		typeRules:         typeRules,
-		upsertKey:         cfg.UpsertKey,
-		keepsTransactions: cfg.Consistency == tablestream.Transactional,
-		minRenamedBytes:   minRenamedBytes,
+	w := rowwriter.New(s, typeRules, cfg.HidesValues)
+	if s.Dialect, err = newDialect(cfg, w); err != nil {
+		return nil, errors.Join(err, s.DB.Close())
 	}
-	r.batches.New = func() any {
-		reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
-		return batches.New(s.DB, batches.Options{Reader: reader, HidesValues: cfg.HidesValues})
-	}
-	return r, nil
+
+	return &Target{
+		Store:      s,
+		Transactor: &store.Transactor{Store: s},
+		Finisher:   cutover.NewFinisher(s, w.Full),
+		Writer:     w,
+		Furnisher:  w.Full,
+		Direct:     s.Dialect,
+		upsertKey:  cfg.UpsertKey,
+	}, nil
 }
 
-// Close closes the target of a task, and leaves all rows of SQLite in its one file.
+// Close closes the target of a task, after a checkpoint.
 func (r *Target) Close(ctx context.Context) error {
-	return errors.Join(r.Checkpoint(context.WithoutCancel(ctx)), r.Store.Close(ctx))
+	return errors.Join(r.Dialect.Checkpoint(context.WithoutCancel(ctx)), r.Store.Close(ctx))
 }
 
 // Close makes no checkpoint, since sessions come and go while a task writes.
@@ -127,81 +118,83 @@ func Validate(ctx context.Context, cfg Config) error {
 	if s.DB.IsMissingFile() {
 		return s.DB.CheckFolder()
 	}
-	if err = s.DB.Check(ctx); store.LacksPrivilege(err) {
+	if err = s.DB.Check(ctx); s.LacksPrivilege(err) {
 		err = connectapi.ConfigErrorf(sqldb.URLKey, "%w. Create the database if it is missing, and run %s",
-			err, s.GrantStatement())
+			err, s.Dialect.GrantStatement())
 	} else if err == nil {
-		err = errors.Join(s.WarnOfDataAPI(ctx), checkTypesExist(ctx, s.DB, s.typeRules))
+		err = s.Dialect.CheckSettings(ctx, s.TypeRules)
 	}
 	return errors.Join(s.DB.Warnings(), err)
 }
 
-// takeBatch returns a batch, which the caller may put back into the pool.
-func (r *Target) takeBatch() *batches.Batch {
-	b, _ := r.batches.Get().(*batches.Batch) // the pool has nothing else
-	return b
-}
-
+// Traits implements [replica.Target].
 func (r *Target) Traits() replica.Traits {
-	traits := replica.Traits{
-		HasAtomicWrites:   true,
-		FillsColumns:      true,
-		ErasesColumns:     true,
-		HasScopes:         true,
-		KeepsTransactions: r.keepsTransactions,
-		Stamping:          replica.StampsNulls,
-		CopiesPlainly:     true,
-	}
-	switch d := r.DB.Dialect; {
-	case d == sqldb.PostgreSQL:
-		traits.MaxNameBytes, traits.HasAtomicDDL, traits.Linger = 63, true, 20*time.Millisecond
-	case d.IsMySQL():
-		traits.MaxNameBytes, traits.IgnoresCase = 64, true
-	default:
-		traits.IgnoresCase, traits.HasAtomicDDL = true, true
-	}
-
-	traits.PrefersKeyOrder = r.DB.Dialect != sqldb.PostgreSQL
-	if r.DB.Dialect != sqldb.SQLite {
-		traits.Concurrency = store.ConcurrencyOf(r.DB.Dialect)
-	}
+	traits := r.Dialect.Traits()
+	traits.HasAtomicWrites, traits.HasScopes, traits.CopiesPlainly = true, true, true
+	traits.FillsColumns, traits.ErasesColumns = true, true
+	traits.Stamping, traits.KeepsTransactions = replica.StampsNulls, r.KeepsTransactions
 	return traits
 }
 
-func (r *Target) ColumnType(c replica.Column) (string, table.Limits) {
-	d := r.DB.Dialect
-	switch {
-	case c.Role == replica.RoleHash && r.DB.IsOceanBase(): // some editions lack that character set
-		return "CHAR(32)", table.Limits{}
-	case c.Role == replica.RoleHash && d.IsMySQL():
-		return "CHAR(32) CHARACTER SET ascii", table.Limits{}
-	case r.Pgvector.TypeOf(c) != "":
-		return r.Pgvector.TypeOf(c), table.Limits{}
-	}
-
-	if r.MySQL.IsMariaDB {
-		d = sqldb.MariaDB
-	}
-	native := cells.ReplicaType(d, c.Type, c.IsKey)
-	if c.IsCompact && native != cells.KeyText && native != cells.KeyBytes {
-		native = cmp.Or(cells.CompactType(c.Type), native)
-	}
-
-	limits := cells.ReplicaLimits(d, c.Type, native)
-	if c.Type.Kind == table.JSON && native == "JSON" {
-		limits.JSON = r.MySQL.JSON
-	}
-	if server := r.SchemaServer(); r.HasFullSchema {
-		native = server.Native(c, native)
-		limits.NoReferenceSystems = limits.NoReferenceSystems && !server.HoldsInPostGIS(c.Type)
-	}
-	limits.MisreadsJSONNumbers = limits.RoundsJSONNumbers && r.MySQL.MisreadsNumbers
-	return native, limits
+// RunGroup implements [replica.Grouper].
+func (r *Target) RunGroup(ctx context.Context, calls []*replica.Call) error {
+	return r.Dialect.RunCalls(ctx, calls, r)
 }
 
-// keepingJournalMode returns a configuration that does not switch a file of SQLite to WAL mode, which is stored in the file.
-// Only a task does that, so that a validation and a plan leave the file as it is.
-func keepingJournalMode(cfg Config) Config {
-	cfg.Connection.URL = strings.Replace(cfg.Connection.URL, "?journal_mode=wal&", "?", 1)
-	return cfg
+// InspectGroup implements [replica.Grouper]. It takes a few queries for each namespace.
+func (r *Target) InspectGroup(ctx context.Context, names []replica.Name) ([]replica.Inspection, error) {
+	byNamespace := map[string][]string{}
+	for _, name := range names {
+		byNamespace[name.Namespace] = append(byNamespace[name.Namespace], name.Table)
+	}
+
+	surveys := map[string]store.Survey{}
+	for namespace, tables := range byNamespace {
+		var err error
+		if surveys[namespace], err = r.SurveyNamespace(ctx, namespace, tables); err != nil {
+			return nil, err
+		}
+	}
+
+	all := make([]replica.Inspection, len(names))
+	for i, name := range names {
+		survey := surveys[name.Namespace]
+		all[i] = survey.Tables[name.Table]
+		all[i].IsRelaxed = r.Full.IsRelaxed(name)
+
+		var err error
+		if survey.MayHaveMark[name.Table] {
+			if all[i].CutoverMark, err = r.FindCutoverMark(ctx, name); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
+
+// sessionTarget is the target of a session, which only works on tables that a task has created.
+type sessionTarget struct{ *Target }
+
+// Inspect does not connect to a file of SQLite that is missing, since that would create it.
+func (t sessionTarget) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
+	if t.DB.IsMissingFile() {
+		return false, replica.State{}, nil
+	}
+	return t.Target.Inspect(ctx, name)
+}
+
+// InspectGroup does not connect to a missing file either.
+func (t sessionTarget) InspectGroup(ctx context.Context, names []replica.Name) ([]replica.Inspection, error) {
+	if t.DB.IsMissingFile() {
+		return make([]replica.Inspection, len(names)), nil
+	}
+	return t.Target.InspectGroup(ctx, names)
+}
+
+// FindCutoverMark does not connect to a missing file either.
+func (t sessionTarget) FindCutoverMark(ctx context.Context, name replica.Name) (*replica.CutoverMark, error) {
+	if t.DB.IsMissingFile() {
+		return nil, nil
+	}
+	return t.Target.FindCutoverMark(ctx, name)
 }

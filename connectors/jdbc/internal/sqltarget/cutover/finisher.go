@@ -4,6 +4,7 @@ package cutover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,54 +15,39 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/objects"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/wholedb"
 )
 
 // Finisher implements [replica.Finisher] and [replica.CutoverMarker].
 type Finisher struct {
 	*store.Store
-	*objects.Keeper
+	*wholedb.Keeper
 	full *fullschema.Manager
 }
 
 // NewFinisher returns the finisher for a store.
 func NewFinisher(s *store.Store, full *fullschema.Manager) *Finisher {
 	f := &Finisher{Store: s, full: full}
-	f.Keeper = objects.NewKeeper(s, full, f)
+	f.Keeper = wholedb.NewKeeper(s, f)
 	return f
 }
 
 // ListTables implements [replica.Finisher].
 func (f *Finisher) ListTables(ctx context.Context) (all []replica.Name, _ error) {
-	namespaces, err := f.namespacesWithStates(ctx)
+	namespaces, err := f.Dialect.NamespacesWith(ctx, store.OwnPrefix+"tables")
 	if err != nil {
 		return nil, f.Explain(fmt.Errorf("looking for the tables of pipelines: %w", err))
 	}
 
 	for _, namespace := range namespaces {
 		names, err := f.namesWithStates(ctx, f.DB, namespace)
-		if err != nil && !store.LacksPrivilege(err) { // that is the namespace of another user's pipeline
+		if err != nil && !f.LacksPrivilege(err) { // that is the namespace of another user's pipeline
 			return nil, f.Explain(err)
 		}
 		all = append(all, names...)
 	}
 	return all, nil
-}
-
-// namespacesWithStates returns the namespaces that have a table of states. They are empty where names of tables have none.
-func (f *Finisher) namespacesWithStates(ctx context.Context) ([]string, error) {
-	const tables = " FROM information_schema.tables WHERE table_name = '" + store.OwnPrefix + "tables'"
-	query := "SELECT table_schema" + tables
-	switch d := f.DB.Dialect; {
-	case d == sqldb.SQLite:
-		query = "SELECT '' FROM sqlite_schema WHERE name = '" + store.OwnPrefix + "tables'"
-	case d.IsMySQL() && f.DB.Database() != "":
-		query = "SELECT ''" + tables + " AND table_schema = DATABASE()"
-	}
-
-	rows, err := sqldb.Texts(ctx, f.DB, query)
-	return slices.Concat(rows...), err
 }
 
 // namesWithStates returns the tables that have a state in a namespace. The other rows of the table of states have the revision 0.
@@ -80,7 +66,13 @@ func (f *Finisher) Validate(ctx context.Context, tables []*replica.Table) ([]tab
 	if err != nil {
 		return nil, err
 	}
-	return gaps, f.checkKeptKeys(ctx, tables)
+
+	for _, t := range tables {
+		if err := f.Dialect.CheckHandOver(ctx, t); err != nil {
+			return gaps, err
+		}
+	}
+	return gaps, nil
 }
 
 // SetSequences implements [replica.Finisher].
@@ -120,8 +112,8 @@ func (f *Finisher) inEachNamespace(ctx context.Context, tables []*replica.Table,
 
 // release removes the columns, staging tables and states that the pipeline has added for some tables.
 func (f *Finisher) release(ctx context.Context, tables []*replica.Table) error {
-	err := f.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) error {
-		if err := f.dropOwnObjects(ctx, tables[i]); err != nil {
+	err := f.Dialect.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) error {
+		if err := f.Dialect.DropOwnObjects(ctx, tables[i]); err != nil {
 			return fmt.Errorf("removing Penstock's columns from table %s: %w", tables[i].Name, err)
 		}
 		return nil
@@ -136,64 +128,11 @@ func (f *Finisher) release(ctx context.Context, tables []*replica.Table) error {
 	return nil
 }
 
-// dropOwnObjects removes the columns that the sink has added to a table, and the tables that an interrupted step has left.
-func (f *Finisher) dropOwnObjects(ctx context.Context, t *replica.Table) error {
-	d := f.DB.Dialect
-	var own []string
-	for _, c := range t.Columns {
-		if c.Role != "" {
-			own = append(own, c.Name)
-		}
-	}
-	if len(own) > 0 && d == sqldb.SQLite {
-		if err := f.full.DropColumnsInSQLite(ctx, t, own); err != nil {
-			return err
-		}
-	}
-
-	return f.InTransaction(ctx, func(tx *batches.Transaction) error {
-		for _, purpose := range []string{"new", "old", "ref"} {
-			if err := tx.ExecAll(ctx, "DROP TABLE IF EXISTS "+d.QuoteTable(f.OwnName(purpose, t.Name))); err != nil {
-				return err
-			}
-		}
-		if len(own) == 0 || d == sqldb.SQLite {
-			return nil
-		}
-
-		present, err := f.Describe(ctx, tx, f.NameOf(t))
-		if err != nil {
-			return err
-		}
-		key, err := f.findKeptKey(ctx, tx, t)
-		if err != nil {
-			return err
-		}
-
-		var clauses []string
-		for _, name := range own {
-			switch {
-			case present.Columns[name] == nil:
-			case key == nil || name != key.column:
-				clauses = append(clauses, "DROP COLUMN "+d.Quote(name))
-			case key.counter == "": // otherwise Validate has refused the table, unless the source has dropped it
-				clauses = append(clauses, "MODIFY "+key.definition(d))
-			}
-		}
-		if len(clauses) == 0 {
-			return nil
-		}
-		return tx.ExecAll(ctx, "ALTER TABLE "+f.Quoted(t)+" "+strings.Join(clauses, ", "))
-	})
-}
-
 // dropStates removes the states of some tables in a namespace. If no other table has one, it drops the table of states.
 func (f *Finisher) dropStates(ctx context.Context, tx *batches.Transaction, namespace string, names []replica.Name) error {
 	states := f.StateTable(replica.Name{Namespace: namespace})
-	if f.DB.Dialect == sqldb.PostgreSQL { // another pipeline may be about to add one
-		if err := tx.ExecAll(ctx, "LOCK TABLE "+states); err != nil {
-			return err
-		}
+	if err := f.Dialect.LockStates(ctx, tx, states); err != nil {
+		return err
 	}
 
 	all, err := f.namesWithStates(ctx, tx, namespace)
@@ -216,4 +155,68 @@ func (f *Finisher) dropStates(ctx context.Context, tx *batches.Transaction, name
 		}
 	}
 	return nil
+}
+
+// EndCopy is like HandOver for the tables of a one-off copy. They get no marks, so that nothing of Penstock's stays.
+func (f *Finisher) EndCopy(ctx context.Context, tables []*replica.Table) error {
+	if err := f.release(ctx, tables); err != nil {
+		return err
+	}
+	return f.Dialect.Checkpoint(ctx)
+}
+
+var _ replica.Tidier = (*Finisher)(nil)
+
+// Tidy implements [replica.Tidier].
+func (f *Finisher) Tidy(ctx context.Context, tables replica.OwnTables) ([]tablescan.SchemaGap, error) {
+	if !f.HasFullSchema {
+		return nil, nil
+	}
+
+	gaps, err := f.Dialect.RestoreNames(ctx, tables)
+	if err != nil {
+		return nil, err
+	}
+
+	command, size := f.Dialect.Analyzing(len(tables.Current))
+	groups := slices.Collect(slices.Chunk(tables.Current, size))
+	refused := make([][]tablescan.SchemaGap, len(groups))
+	err = f.EachOverlapped(ctx, len(groups), func(ctx context.Context, i int) (err error) {
+		refused[i], err = f.analyze(ctx, command, groups[i])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return append(gaps, slices.Concat(refused...)...), nil
+}
+
+// analyze gathers the statistics of some tables with one statement, or of each alone if that fails. It returns the refusals.
+func (f *Finisher) analyze(ctx context.Context, command string, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
+	attempt := func(names ...string) (cause, err error) {
+		return store.Attempt(ctx, f.InTransaction, func(tx *batches.Transaction) error {
+			return tx.ExecAll(ctx, command+strings.Join(names, ", "))
+		})
+	}
+
+	names := make([]string, len(tables))
+	for i, t := range tables {
+		names[i] = f.Quoted(t)
+	}
+	if len(tables) > 1 && errors.Join(attempt(names...)) == nil {
+		return nil, nil
+	}
+
+	for i, t := range tables {
+		cause, err := attempt(names[i])
+		if err != nil {
+			return nil, fmt.Errorf("analyzing table %s: %w", t.Name, err)
+		}
+		if cause != nil {
+			gap := tablescan.SchemaGap{Table: t.Name}
+			gap.Object, gap.Reason = "its statistics", "the server has refused ANALYZE"
+			gaps = append(gaps, gap)
+		}
+	}
+	return gaps, nil
 }

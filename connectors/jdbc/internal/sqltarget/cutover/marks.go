@@ -13,7 +13,6 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
 // cutoverMarks returns the table that has the cutover marks of a namespace. docs/internals/formats/replica-state.md describes it.
@@ -30,13 +29,13 @@ func (f *Finisher) FindCutoverMark(ctx context.Context, name replica.Name) (*rep
 
 	d := f.DB.Dialect
 	marks, condition := d.QuoteTable(f.cutoverMarks(name.Namespace)), "name = "+d.Param(1)
-	if f.FoldsTableNames() {
+	if f.Dialect.FoldsTableNames() {
 		condition = "LOWER(name) = LOWER(" + d.Param(1) + ")"
 	}
 
 	rows, err := sqldb.Texts(ctx, f.DB, "SELECT name, cut_over_at FROM "+marks+" WHERE "+condition, name.Table)
 	switch {
-	case store.LacksPrivilege(err):
+	case f.LacksPrivilege(err):
 		grant := "GRANT SELECT ON " + marks + " TO " + d.Quote(f.User)
 		return nil, &replica.BlockedError{
 			Err:    fmt.Errorf("looking for the mark of a cutover: %w. Run %s", err, grant),
@@ -53,14 +52,8 @@ func (f *Finisher) FindCutoverMark(ctx context.Context, name replica.Name) (*rep
 // markCutover leaves the marks for some tables of a namespace. It can be repeated.
 func (f *Finisher) markCutover(ctx context.Context, tx *batches.Transaction, namespace string, names []replica.Name) error {
 	d := f.DB.Dialect
-	marks, columns := d.QuoteTable(f.cutoverMarks(namespace)), "(name TEXT PRIMARY KEY, cut_over_at TEXT NOT NULL)"
-	if d.IsMySQL() {
-		columns = "(name VARCHAR(64) COLLATE utf8mb4_bin PRIMARY KEY, cut_over_at VARCHAR(40) NOT NULL)" + store.MySQLTableOptions
-	}
-	if err := tx.ExecAll(ctx, "CREATE TABLE IF NOT EXISTS "+marks+" "+columns); err != nil {
-		return err
-	}
-	if err := f.HideFromDataAPI(ctx, tx, marks); err != nil {
+	marks := d.QuoteTable(f.cutoverMarks(namespace))
+	if err := f.CreateOwnTable(ctx, tx, marks, f.Dialect.CutoverColumns()); err != nil {
 		return err
 	}
 
@@ -74,7 +67,7 @@ func (f *Finisher) markCutover(ctx context.Context, tx *batches.Transaction, nam
 			rows = append(rows, "("+d.Param(2*i+1)+", "+d.Param(2*i+2)+")")
 		}
 
-		list, args := f.OneOf(tables)
+		list, args := f.Dialect.OneOf(tables)
 		if _, err := tx.ExecContext(ctx, "DELETE FROM "+marks+" WHERE name "+list, args...); err != nil {
 			return err
 		}

@@ -26,8 +26,8 @@ type Expectation struct {
 	// HasOmissions is set if the cutover lists a part of the table that no replica can have.
 	HasOmissions bool
 
-	// HandOver has statements for PostgreSQL that change the table as the last steps of the cutover will.
-	HandOver []string
+	// Deferred has the other objects that the last steps of the cutover will add.
+	Deferred []ddl.Object
 }
 
 // ExpectationsFor returns the expectations for those of some tables that have the full schema, by their names in the source.
@@ -42,17 +42,14 @@ func (m *Manager) ExpectationsFor(ctx context.Context, tables []*replica.Table) 
 	return all, err
 }
 
-func (m *Manager) expectationFor(t *replica.Table, record *Record) *Expectation {
-	e, d := &Expectation{Table: t, Source: record.Structure}, m.DB.Dialect
-	e.HasOmissions = len(ddl.NewDesign(m.SchemaServer(), t, e.Source, nil).Omitted) > 0 ||
+func (m *Manager) expectationFor(t *replica.Table, record *ddl.Record) *Expectation {
+	e := &Expectation{Table: t, Source: record.Structure}
+	e.HasOmissions = len(ddl.NewDesign(m.Dialect.SchemaServer(), t, e.Source, nil).Omitted) > 0 ||
 		slices.ContainsFunc(e.Source.Omissions, func(o tablestream.Omission) bool { return !o.IsOfDatabase })
 
 	for _, c := range t.Columns {
 		if e.Source.Column(c.Source) == nil || c.Conversion.To != "" {
 			e.OwnColumns = append(e.OwnColumns, c.Name)
-		}
-		if c.Role != "" {
-			e.HandOver = append(e.HandOver, "ALTER TABLE "+m.Quoted(t)+" DROP COLUMN IF EXISTS "+d.Quote(c.Name))
 		}
 	}
 
@@ -66,7 +63,7 @@ func (m *Manager) expectationFor(t *replica.Table, record *Record) *Expectation 
 		case o.Kind == ddl.Generation:
 			e.OwnColumns = append(e.OwnColumns, o.Name)
 		default:
-			e.HandOver = append(e.HandOver, ddl.ChangeInPostgreSQL(ddl.Change{Table: t.Name, Adds: []ddl.Object{o}}, nil, "")...)
+			e.Deferred = append(e.Deferred, o)
 		}
 	}
 	return e

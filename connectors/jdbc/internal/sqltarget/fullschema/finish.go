@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
@@ -12,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
@@ -23,7 +25,7 @@ import (
 func (m *Manager) FinishConstraints(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
 	tables = withFullSchema(tables)
 	all, omissions := make([]*reconciler, len(tables)), make([][]tablestream.Omission, len(tables))
-	err := m.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) (err error) {
+	err := m.Dialect.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) (err error) {
 		all[i], omissions[i], err = m.complete(ctx, tables[i])
 		return err
 	})
@@ -47,7 +49,7 @@ func (m *Manager) FinishConstraints(ctx context.Context, tables []*replica.Table
 			violations = append(violations, fmt.Errorf("rows of table %s violate the %s", r.table.Name, object))
 		}
 		for _, refused := range r.refusals {
-			gap := tablescan.SchemaGap{Table: r.table.Name, Omission: refused.omission(), IsRefused: refused.isAvoidable()}
+			gap := tablescan.SchemaGap{Table: r.table.Name, Omission: m.Omission(refused), IsRefused: m.isAvoidable(refused)}
 			gaps = append(gaps, gap)
 		}
 	}
@@ -80,7 +82,7 @@ func (m *Manager) complete(ctx context.Context, t *replica.Table) (*reconciler, 
 		return nil, nil, fmt.Errorf("completing the schema of table %s: %w", t.Name, err)
 	}
 
-	if !hasOrderOf(t, columnNames(r.present.Description)) {
+	if !HasOrderOf(t, ColumnNames(r.present.Description)) {
 		const reason = "a new column was added at the end. That matters to SELECT *, and to an INSERT that names no columns"
 		design.Omitted = append(design.Omitted, tablestream.Omission{Object: "the source's order of columns", Reason: reason})
 	}
@@ -90,7 +92,7 @@ func (m *Manager) complete(ctx context.Context, t *replica.Table) (*reconciler, 
 // findAllViolated returns the result of findViolated for each table. It first reads their catalogs again, since completing
 // a table may have dropped the foreign keys of others.
 func (m *Manager) findAllViolated(ctx context.Context, all []*reconciler) ([][]string, error) {
-	err := m.EachGrouped(ctx, len(all), func(ctx context.Context, i int) error {
+	err := m.Dialect.EachGrouped(ctx, len(all), func(ctx context.Context, i int) error {
 		if err := all[i].readCatalog(ctx); err != nil {
 			return fmt.Errorf("reading the constraints of table %s: %w", all[i].table.Name, err)
 		}
@@ -113,17 +115,17 @@ func (m *Manager) findAllViolated(ctx context.Context, all []*reconciler) ([][]s
 
 // isAvoidable reports whether the user can remove the cause of the refusal. The user can't if the target's rows differ
 // from the source's, or if an enum has an extra label.
-func (r refusal) isAvoidable() bool {
-	if errors.Is(r.cause, errOtherLabels) {
+func (m *Manager) isAvoidable(r dialect.Refusal) bool {
+	if errors.Is(r.Cause, ErrOtherLabels) {
 		return false
 	}
-	return !r.isOfRows() || r.kind == ddl.Default || r.kind == ddl.Index
+	return !m.isOfRows(r) || r.Kind == ddl.Default || r.Kind == ddl.Index
 }
 
 var errOnlyTried = errors.New("the statement was only tried")
 
-// tryDeferredKeys notes the deferred foreign keys that the server would refuse. It creates each and rolls that back. Only
-// PostgreSQL has deferred keys, and it has transactions for DDL.
+// tryDeferredKeys notes the deferred foreign keys that the server would refuse. It creates each and rolls that back,
+// so only a database with transactions for DDL may defer keys.
 func (r *reconciler) tryDeferredKeys(ctx context.Context) error {
 	for _, key := range ddl.OfKind(r.missingDeferred(), ddl.ForeignKey) {
 		suffix := ""
@@ -138,19 +140,19 @@ func (r *reconciler) tryDeferredKeys(ctx context.Context) error {
 			return err
 		}
 		if !errors.Is(cause, errOnlyTried) {
-			r.refusals = append(r.refusals, refusal{key.String(), key.Kind, cause})
+			r.refusals = append(r.refusals, refusalOf(key, cause))
 		}
 	}
 	return nil
 }
 
 func (r *reconciler) missingDeferred() []ddl.Object {
-	return ddl.Select(r.record.Objects, func(o ddl.Object) bool { return o.IsDeferred && !r.present.has(o) })
+	return ddl.Select(r.record.Objects, func(o ddl.Object) bool { return o.IsDeferred && !r.present.Has(o) })
 }
 
 // addDeferred creates the objects that would have blocked a table's changes, and returns those that the server has refused.
 // The pipeline must have stopped for good: it writes a changed key as a delete and an insert, and the delete would cascade.
-func (m *Manager) addDeferred(ctx context.Context, t *replica.Table) ([]refusal, error) {
+func (m *Manager) addDeferred(ctx context.Context, t *replica.Table) ([]dialect.Refusal, error) {
 	r, err := m.openReconciler(ctx, t)
 	if r == nil {
 		return nil, err
@@ -164,7 +166,7 @@ func (m *Manager) addDeferred(ctx context.Context, t *replica.Table) ([]refusal,
 			_, err = r.linkOne(ctx, o)
 		case o.Kind == ddl.Generation:
 			err = r.addGeneration(ctx, o)
-		case !r.present.has(o):
+		case !r.present.Has(o):
 			err = r.addSeparately(ctx, []ddl.Object{o})
 		}
 		if err != nil {
@@ -199,24 +201,27 @@ func (r *reconciler) findViolated(ctx context.Context) (violated []string, _ err
 		}
 	}
 
-	isSameKind := d != sqldb.SQLite && (d == sqldb.PostgreSQL) == (r.record.Structure.Dialect == tablestream.PostgreSQL)
+	isSameKind := r.Dialect.IsSameKind(r.record.Structure.Dialect)
 	for _, refused := range r.refusals {
-		isExact := refused.kind == ddl.Unique || refused.kind == ddl.ForeignKey || refused.kind == ddl.Check && isSameKind
-		if isExact && refused.isOfRows() {
-			violated = append(violated, refused.object)
+		isExact := refused.Kind == ddl.Unique || refused.Kind == ddl.ForeignKey || refused.Kind == ddl.Check && isSameKind
+		if isExact && r.isOfRows(refused) {
+			violated = append(violated, refused.Object)
 		}
 	}
 
 	for _, key := range ddl.OfKind(r.record.Objects, ddl.ForeignKey) {
-		wasValid, _ := before.of(key)
-		isJustValidated := d == sqldb.PostgreSQL && wasValid != "true"
-		isRefused := slices.ContainsFunc(r.refusals, func(other refusal) bool { return other.object == key.String() })
+		isJustValidated := false
+		if wasValid, _ := before.Of(key); wasValid != "true" && r.Dialect.ForeignKeys() != nil {
+			_, validate := r.Dialect.ForeignKeys().AddForeignKey(r.table, before, key)
+			isJustValidated = len(validate) > 0
+		}
+		isRefused := slices.ContainsFunc(r.refusals, func(other dialect.Refusal) bool { return other.Object == key.String() })
 		if key.IsNotValid || key.IsDeferred || isJustValidated || isRefused {
 			continue
 		}
 
 		err := r.InDDLTransaction(ctx, func(tx *batches.Transaction) error {
-			hasOrphans, err := store.HasRows(ctx, tx, ddl.Orphans(d, r.table.Name, key))
+			hasOrphans, err := sqldb.HasRows(ctx, tx, ddl.Orphans(d, r.table.Name, key))
 			if hasOrphans {
 				violated = append(violated, key.String())
 			}
@@ -229,46 +234,6 @@ func (r *reconciler) findViolated(ctx context.Context) (violated []string, _ err
 	return violated, nil
 }
 
-// DropColumnsInSQLite removes some columns from a table, which SQLite can't do in place for those of the primary key or
-// of an index. The table keeps its constraints, and the indexes and triggers that do not need those columns.
-func (m *Manager) DropColumnsInSQLite(ctx context.Context, t *replica.Table, columns []string) error {
-	const indexesQuery = "SELECT l.name, i.name FROM pragma_index_list(?1) l, pragma_index_info(l.name) i " +
-		"WHERE l.origin = 'c' AND i.name IS NOT NULL"
-	defer m.Cache.Layouts.Clear()
-
-	return m.InDDLTransaction(ctx, func(tx *batches.Transaction) error {
-		present, err := m.Describe(ctx, tx, m.NameOf(t))
-		if err != nil {
-			return err
-		}
-		record, err := m.ReadRecord(ctx, tx, t.Name)
-		if err != nil {
-			return err
-		}
-		parts, err := sqldb.Texts(ctx, tx, indexesQuery, t.Name.Table)
-		if err != nil {
-			return err
-		}
-
-		isDropped := func(name string) bool { return slices.Contains(columns, name) }
-		rest := *present.Description
-		rest.Columns = slices.DeleteFunc(slices.Clone(rest.Columns), func(c sqldb.Column) bool { return isDropped(c.Name) })
-		rest.Key = slices.DeleteFunc(slices.Clone(rest.Key), isDropped)
-		if len(rest.Columns) == len(present.Description.Columns) {
-			return nil
-		}
-
-		for _, part := range parts {
-			if isDropped(part[1]) {
-				if err := tx.ExecAll(ctx, "DROP INDEX IF EXISTS "+m.DB.Dialect.Quote(part[0])); err != nil {
-					return err
-				}
-			}
-		}
-		return m.rebuildInSQLite(ctx, tx, &rest, ddl.Select(record.Objects, func(o ddl.Object) bool { return o.IsDone }))
-	})
-}
-
 // AddDeferred creates the objects that have waited for the cutover, and returns those that the server has refused.
 func (m *Manager) AddDeferred(ctx context.Context, tables []*replica.Table) (gaps []tablescan.SchemaGap, _ error) {
 	tables = withFullSchema(tables)
@@ -277,7 +242,7 @@ func (m *Manager) AddDeferred(ctx context.Context, tables []*replica.Table) (gap
 		return nil, err
 	}
 
-	refusals := make([][]refusal, len(tables))
+	refusals := make([][]dialect.Refusal, len(tables))
 	err = m.EachOverlapped(ctx, len(tables), func(ctx context.Context, i int) (err error) {
 		if !slices.ContainsFunc(records[i].Objects, func(o ddl.Object) bool { return o.IsDeferred }) {
 			return nil
@@ -293,8 +258,62 @@ func (m *Manager) AddDeferred(ctx context.Context, tables []*replica.Table) (gap
 
 	for i, t := range tables {
 		for _, refused := range refusals[i] {
-			gaps = append(gaps, tablescan.SchemaGap{Table: t.Name, Omission: refused.omission(), IsRefused: true})
+			gaps = append(gaps, tablescan.SchemaGap{Table: t.Name, Omission: m.Omission(refused), IsRefused: true})
 		}
 	}
 	return gaps, nil
+}
+
+// HasOrderOf reports whether a list of names has the source's columns in the same order as the table.
+func HasOrderOf(t *replica.Table, names []string) bool {
+	var places []int
+	for _, c := range t.Columns {
+		if at := slices.Index(names, c.Name); at >= 0 && c.Role == "" {
+			places = append(places, at)
+		}
+	}
+	return slices.IsSorted(places)
+}
+
+// ColumnNames returns the names of a table's columns, in their order.
+func ColumnNames(t *sqldb.Table) (names []string) {
+	for _, c := range t.Columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// SetSequences sets the sequences and counters of some tables to their values in the source. It finds them in the
+// target's catalog, so it also covers tables that a user has prepared.
+func (m *Manager) SetSequences(ctx context.Context, tables []*replica.Table, values []tablescan.Sequence) error {
+	byTable := map[replica.Name][]tablescan.Sequence{}
+	for _, value := range values {
+		byTable[value.Table] = append(byTable[value.Table], value)
+	}
+
+	tables = slices.DeleteFunc(slices.Clone(tables), func(t *replica.Table) bool { return byTable[t.Source] == nil })
+	return m.Dialect.EachGrouped(ctx, len(tables), func(ctx context.Context, i int) error {
+		t := tables[i]
+		for _, value := range byTable[t.Source] {
+			err := m.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return m.setSequence(ctx, tx, t, value) })
+			if err != nil {
+				return fmt.Errorf("setting the sequence of column %s of table %s: %w", value.Column, t.Name, err)
+			}
+		}
+		return nil
+	})
+}
+
+func (m *Manager) setSequence(ctx context.Context, tx *batches.Transaction, t *replica.Table, value tablescan.Sequence) error {
+	next, isNumber := new(big.Int).SetString(value.Next, 10)
+	last, _ := new(big.Int).SetString(value.Last, 10) // it is nil if the source does not know it
+	if !isNumber {
+		return fmt.Errorf("its value %.40q is no number", value.Next)
+	}
+
+	at := slices.IndexFunc(t.Columns, func(c replica.Column) bool { return c.Source == value.Column })
+	if at < 0 {
+		return nil
+	}
+	return m.Dialect.SetCounter(ctx, tx, t, dialect.Counter{Column: t.Columns[at].Name, Sequence: value.Name, Next: next, Last: last})
 }

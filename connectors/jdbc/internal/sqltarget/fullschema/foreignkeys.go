@@ -8,20 +8,16 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
 // A foreign key needs two tables that are ready, which different tasks may write. Each task first records that its
-// table is ready, and then looks at the other one. So the later of the two creates the key. In SQLite a key needs no
-// parent, and is part of its table.
-//
-// The two tables may be at different points of the log. So PostgreSQL gets the key as NOT VALID, and is then asked to validate
-// it. If the rows do not agree yet, that is tried again with the next structure, and at the latest by the cutover.
+// table is ready, and then looks at the other one. So the later of the two creates the key. Where a foreign key is part
+// of its table, as in SQLite, it needs no parent, and nothing here applies.
 
 // link creates the table's foreign keys that are missing and not deferred, or only those to one parent. It reports whether some
 // have to wait.
 func (r *reconciler) link(ctx context.Context, parent *replica.Name) (hasWaiting bool, err error) {
-	if r.DB.Dialect == sqldb.SQLite {
+	if r.Dialect.ForeignKeys() == nil {
 		return false, nil
 	}
 
@@ -42,9 +38,7 @@ func (r *reconciler) link(ctx context.Context, parent *replica.Name) (hasWaiting
 // linkOne creates and validates a foreign key. It reports false if the key has to wait for its parent or for rows. If
 // the server refuses the key for another reason, linkOne records the refusal and reports true.
 func (r *reconciler) linkOne(ctx context.Context, key ddl.Object) (isLinked bool, err error) {
-	const firstWithUnvalidatedPartitions = 18
-	d := r.DB.Dialect
-	isValid, exists := r.present.of(key)
+	isValid, exists := r.present.Of(key)
 	if isValid == "true" || exists && key.IsNotValid {
 		return true, nil
 	}
@@ -52,29 +46,20 @@ func (r *reconciler) linkOne(ctx context.Context, key ddl.Object) (isLinked bool
 		return false, err
 	}
 
-	suffix, isPartitioned := "", r.present.facts[fact{kind: factPartition}] != ""
-	if d == sqldb.PostgreSQL && (!isPartitioned || key.IsNotValid || r.SchemaServer().Version >= firstWithUnvalidatedPartitions) {
-		suffix = " NOT VALID"
-	}
-
+	add, validate := r.Dialect.ForeignKeys().AddForeignKey(r.table, r.present, key)
 	if !exists {
 		unlock := r.lockLinks(ctx)
-		cause, err := store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) error {
-			return tx.ExecAll(ctx, ddl.AddForeignKey(d, r.table.Name, key, suffix)...)
-		})
+		cause, err := r.TryStatements(ctx, add...)
 		unlock()
 		if cause != nil || err != nil {
 			return r.noteUnlinked(ctx, key, cause, err)
 		}
 	}
-	if d != sqldb.PostgreSQL || key.IsNotValid {
+	if len(validate) == 0 {
 		return true, nil
 	}
 
-	cause, err := store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) error {
-		return tx.ExecAll(ctx, "ALTER TABLE "+ddl.TableOf(d, r.table.Name, key)+" VALIDATE CONSTRAINT "+d.Quote(key.Name))
-	})
-	if cause != nil || err != nil {
+	if cause, err := r.TryStatements(ctx, validate...); cause != nil || err != nil {
 		return r.noteUnlinked(ctx, key, cause, err)
 	}
 	return true, nil
@@ -85,15 +70,15 @@ func (r *reconciler) noteUnlinked(ctx context.Context, key ddl.Object, cause, er
 	if err != nil {
 		return false, err
 	}
-	refused := refusal{key.String(), key.Kind, cause}
-	if refused.isOfRows() && sqldb.Classify(cause) == sqldb.Constraint && !r.isFinal {
+	refused := refusalOf(key, cause)
+	if r.isOfRows(refused) && sqldb.Classify(cause) == sqldb.Constraint && !r.isFinal {
 		return false, nil
 	}
 
 	if err := r.readCatalog(ctx); err != nil {
 		return false, err
 	}
-	if _, exists := r.present.of(key); !exists || refused.isOfRows() { // else the other table's task was faster
+	if _, exists := r.present.Of(key); !exists || r.isOfRows(refused) { // else the other table's task was faster
 		r.refusals = append(r.refusals, refused)
 	}
 	return true, nil
@@ -102,7 +87,7 @@ func (r *reconciler) noteUnlinked(ctx context.Context, key ddl.Object, cause, er
 // linkChildren creates the foreign keys to the table that have waited for it. Their own tables report those that are refused.
 func (r *reconciler) linkChildren(ctx context.Context, children []replica.Name) error {
 	for _, name := range children {
-		if name == r.table.Name || r.DB.Dialect == sqldb.SQLite {
+		if name == r.table.Name || r.Dialect.ForeignKeys() == nil {
 			continue
 		}
 
@@ -129,29 +114,15 @@ func (r *reconciler) linkChildren(ctx context.Context, children []replica.Name) 
 	return nil
 }
 
-// These select the namespace and the name of each table with a foreign key to a table.
-const (
-	postgreSQLChildrenQuery = `
-SELECT DISTINCT nspname, relname FROM pg_constraint JOIN pg_class c ON c.oid = COALESCE(pg_partition_root(conrelid), conrelid)
-JOIN pg_namespace n ON n.oid = relnamespace WHERE contype = 'f' AND confrelid = to_regclass($1)`
-
-	mySQLChildrenQuery = `
-SELECT DISTINCT IF(? = '', '', constraint_schema), table_name FROM information_schema.referential_constraints
-WHERE unique_constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND referenced_table_name = ?`
-)
-
 // unlinkChildren drops the sink's own foreign keys that refer to one of some columns of the table, or with nil to any. They stay
 // in their records, so they are created again when the table is next reconciled.
 func (r *reconciler) unlinkChildren(ctx context.Context, columns []string) error {
-	d, name := r.DB.Dialect, r.table.Name
-	query, args := mySQLChildrenQuery, []any{name.Namespace, name.Namespace, name.Table}
-	if d == sqldb.SQLite {
+	if r.Dialect.ForeignKeys() == nil {
 		return nil
-	} else if d == sqldb.PostgreSQL {
-		query, args = postgreSQLChildrenQuery, []any{d.QuoteTable(r.SQLName(name))}
 	}
 
-	children, err := sqldb.Texts(ctx, r.ReaderFor(ctx), query, args...)
+	name := r.table.Name
+	children, err := r.Dialect.ForeignKeys().ReadChildren(ctx, name)
 	if err != nil {
 		return r.Explain(err)
 	}
@@ -184,42 +155,35 @@ func (r *reconciler) unlink(ctx context.Context, keys []ddl.Object) error {
 
 	return r.InDDLTransaction(ctx, func(tx *batches.Transaction) (err error) {
 		name := r.SQLName(r.table.Name)
-		if r.present, err = r.readPresent(ctx, tx, name); err != nil {
+		if r.present, err = r.ReadPresent(ctx, tx, name); err != nil {
 			return err
 		}
 
-		c := ddl.Change{Table: r.table.Name, Drops: ddl.Select(keys, r.present.mayHave)}
-		statements := ddl.ChangeInPostgreSQL(c, nil, "")
-		if d := r.DB.Dialect; d.IsMySQL() {
-			statements = ddl.ChangeInMySQL(d, c, nil, nil)
-		}
-		if err := tx.ExecAll(ctx, statements...); err != nil {
+		c := ddl.Change{Table: r.table.Name, Drops: ddl.Select(keys, r.present.MayHave)}
+		if err := tx.ExecAll(ctx, r.Dialect.ForeignKeys().DropForeignKeys(c)...); err != nil {
 			return err
 		}
-		r.present, err = r.readPresent(ctx, tx, name)
+		r.present, err = r.ReadPresent(ctx, tx, name)
 		return err
 	})
 }
 
-// unlinkDependents drops the foreign keys that would be in the way of a change. A key needs a unique index in its parent. MySQL
-// also needs an index in the child, and changes the type of no column that a key has.
-func (r *reconciler) unlinkDependents(ctx context.Context, c *ddl.Change) error {
-	needed := ddl.OfKind(c.Drops, ddl.Unique)
-	if r.DB.Dialect.IsMySQL() {
-		needed = slices.Concat(
-			ddl.OfKind(c.Drops, ddl.Index, ddl.Unique, ddl.Type, ddl.Identity),
-			ddl.OfKind(c.Adds, ddl.Type, ddl.Identity, ddl.NotNull))
-	}
-
-	var columns []string
-	for _, o := range needed {
-		columns = append(columns, o.Columns...)
-	}
-	if len(columns) == 0 || !r.record.IsReady || r.DB.Dialect == sqldb.SQLite {
+// unlinkDependents drops the foreign keys that would be in the way of a change.
+func (r *reconciler) unlinkDependents(ctx context.Context, c ddl.Change) error {
+	if r.Dialect.ForeignKeys() == nil || !r.record.IsReady {
 		return nil
 	}
 
-	if r.DB.Dialect.IsMySQL() {
+	var columns []string
+	blocked, includesOwn := r.Dialect.ForeignKeys().KeysInTheWay(c)
+	for _, o := range blocked {
+		columns = append(columns, o.Columns...)
+	}
+	if len(columns) == 0 {
+		return nil
+	}
+
+	if includesOwn {
 		keys := ddl.OfKind(r.record.Objects, ddl.ForeignKey)
 		if err := r.unlink(ctx, ddl.Select(keys, func(o ddl.Object) bool { return o.Uses(columns) })); err != nil {
 			return err
@@ -234,10 +198,7 @@ func (m *Manager) Release(ctx context.Context, t *replica.Table) error {
 	if r == nil {
 		return err
 	}
-	if m.SchemaServer().Dialect == sqldb.MySQL { // no other table of the database could have a check of the same name
-		return r.drop(ctx, ddl.OfKind(r.record.Objects, ddl.ForeignKey, ddl.Check))
-	}
-	return r.drop(ctx, ddl.OfKind(r.record.Objects, ddl.ForeignKey))
+	return r.drop(ctx, ddl.Select(r.record.Objects, m.Dialect.BlocksRelease))
 }
 
 // openReconciler returns a reconciler that has read the catalog, or nil if the table is gone or has no record.

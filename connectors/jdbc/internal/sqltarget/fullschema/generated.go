@@ -8,12 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-sql-driver/mysql"
-
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
@@ -37,35 +36,23 @@ var (
 
 // tryGeneration reports whether an expression gives the values that its column has. If not, it notes a refusal.
 func (r *reconciler) tryGeneration(ctx context.Context, o ddl.Object) (keepsValues bool, _ error) {
-	differing := "FROM " + r.Quoted(r.table) + " WHERE NOT (" + r.DB.Dialect.Quote(o.Name) + " <=> " + r.asStored(o) + ")"
+	differing := "FROM " + r.Quoted(r.table) + " WHERE " + ddl.DiffersFromExpression(o, r.present.Columns[o.Name])
 	cause, err := store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) error {
-		differs, err := store.HasRows(ctx, tx, differing)
+		differs, err := sqldb.HasRows(ctx, tx, differing)
 		if differs {
 			return errOtherValues
 		}
 		return err
 	})
 	if cause != nil {
-		r.refusals = append(r.refusals, refusal{o.String(), o.Kind, cause})
+		r.refusals = append(r.refusals, refusalOf(o, cause))
 	}
 	return cause == nil && err == nil, err
 }
 
-// asStored returns an expression whose result is rounded as its column would store it.
-func (r *reconciler) asStored(o ddl.Object) string {
-	switch c := r.present.Columns[o.Name]; {
-	case c == nil:
-	case slices.Contains([]string{"date", "time", "datetime", "decimal"}, c.Type):
-		return "CAST((" + o.SQL + ") AS " + c.Declaration + ")"
-	case c.Kind.IsInteger():
-		return "ROUND(" + o.SQL + ")"
-	}
-	return "(" + o.SQL + ")"
-}
-
 // addGeneration makes a column generated, unless that would change a value.
 func (r *reconciler) addGeneration(ctx context.Context, o ddl.Object) error {
-	if r.isGenerated(o.Name) {
+	if r.present.IsGenerated(o.Name) {
 		return nil
 	}
 	if keepsValues, err := r.tryGeneration(ctx, o); !keepsValues {
@@ -78,7 +65,7 @@ func (r *reconciler) addGeneration(ctx context.Context, o ddl.Object) error {
 func (r *reconciler) noteRecomputed(design *ddl.Design) {
 	const reason = "the target computes the column in UTC, and the source may have used another time zone. A resync copies the values"
 	design.Objects = slices.DeleteFunc(design.Objects, func(o ddl.Object) bool {
-		isComputed := o.Kind == ddl.Generation && r.isGenerated(o.Name)
+		isComputed := o.Kind == ddl.Generation && r.present.IsGenerated(o.Name)
 		if isComputed {
 			design.Omitted = append(design.Omitted, tablestream.Omission{Object: "the stored values of column " + o.Name, Reason: reason})
 		}
@@ -86,18 +73,10 @@ func (r *reconciler) noteRecomputed(design *ddl.Design) {
 	})
 }
 
-// mayBeOfExpression reports whether the expression of a generated column may have caused an error of MySQL.
-func mayBeOfExpression(t *replica.Table, err error) bool {
-	// These are about nulls, truncated and invalid values, arguments of functions, and overflows.
-	numbers := []uint16{1048, 1264, 1265, 1292, 1365, 1366, 1406, 1411, 1441, 1690, 1916, 1918, 3020, 3156, 3751, 3752}
-	e, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
-	return t.IsFull && t.Layout != "" && isOfMySQL && slices.Contains(numbers, e.Number)
-}
-
 // UnlessUncomputable returns the error of a step that has written rows. If an expression has caused it, the table needs a
 // load, in which it does without that expression. The server does not always name the column, and then all expressions go.
 func (m *Manager) UnlessUncomputable(ctx context.Context, t *replica.Table, cause error) error {
-	if !mayBeOfExpression(t, cause) {
+	if !t.IsFull || t.Layout == "" || cause == nil || m.Dialect.CauseOf(cause) != dialect.MaybeExpression {
 		return cause
 	}
 	present, err := m.DB.Describe(ctx, m.DB, m.NameOf(t))

@@ -3,16 +3,12 @@ package fullschema
 import (
 	"context"
 	"crypto/sha256"
-	"database/sql"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
-
-	"golang.org/x/sync/singleflight"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -26,7 +22,6 @@ import (
 // from its own steps, also for tables without the full schema.
 type Manager struct {
 	*store.Store
-	typeChanges singleflight.Group
 
 	linking    sync.Mutex // a foreign key locks two tables, so two at once could deadlock
 	violations *violations
@@ -38,27 +33,6 @@ func NewManager(s *store.Store) *Manager { return &Manager{Store: s, violations:
 // WantsFullSchema implements [replica.Furnisher].
 func (m *Manager) WantsFullSchema() bool { return m.HasFullSchema }
 
-// Record is what the sink stores of a table with the full schema. docs/internals/formats/replica-state.md describes it.
-type Record struct {
-	Version   int                    `json:"version"`
-	Structure *tablestream.Structure `json:"structure,omitempty"` // the last one that the table or its staging table has got
-	Layout    string                 `json:"layout,omitempty"`    // of the table
-
-	// Objects are recorded before they are created, since MySQL can't do both at once. So the table may lack some.
-	Objects []ddl.Object `json:"objects,omitempty"`
-
-	// FormerTypes are those of an earlier structure, until the target's types have followed a later one.
-	FormerTypes []tablestream.UserType `json:"former_types,omitempty"`
-
-	// Reverted names the columns whose closer types have refused a value since the table was last reconciled.
-	Reverted []string `json:"reverted,omitempty"`
-
-	// Uncomputed names the generated columns whose expressions have failed for a row. They are ordinary columns since.
-	Uncomputed []string `json:"uncomputed,omitempty"`
-
-	IsReady bool `json:"ready,omitempty"` // the table has its indexes, so that foreign keys may refer to it
-}
-
 const schemaRecordVersion = 1
 
 func schemaRecordName(name replica.Name) string {
@@ -67,19 +41,16 @@ func schemaRecordName(name replica.Name) string {
 }
 
 // ReadRecord returns the record of a table, which has the version 0 if there is none.
-func (m *Manager) ReadRecord(ctx context.Context, q sqldb.Querier, name replica.Name) (*Record, error) {
-	// A query of a missing table would abort the shared transaction.
-	if tx := store.SharedTransactionOf(ctx); tx != nil && m.DB.Dialect == sqldb.PostgreSQL {
-		if exists, err := m.HasStateTable(ctx, tx, name); !exists {
-			return &Record{}, m.Explain(err)
-		}
+func (m *Manager) ReadRecord(ctx context.Context, q sqldb.Querier, name replica.Name) (*ddl.Record, error) {
+	if canQuery, err := m.Dialect.CanQueryStates(ctx, name); !canQuery {
+		return &ddl.Record{}, m.Explain(err)
 	}
 
 	var text []byte
 	query := "SELECT state FROM " + m.StateTable(name) + " WHERE name = " + m.DB.Dialect.Param(1)
 	err := q.QueryRowContext(ctx, query, schemaRecordName(name)).Scan(&text)
-	if errors.Is(err, sql.ErrNoRows) || sqldb.Classify(err) == sqldb.Missing || store.IsUnknownDatabase(err, name) {
-		return &Record{}, nil
+	if m.IsMissing(err, name) {
+		return &ddl.Record{}, nil
 	} else if err != nil {
 		return nil, m.Explain(err)
 	}
@@ -87,21 +58,21 @@ func (m *Manager) ReadRecord(ctx context.Context, q sqldb.Querier, name replica.
 }
 
 // ReadRecords is like ReadRecord for tables that have states. It takes one query for many tables of a namespace.
-func (m *Manager) ReadRecords(ctx context.Context, q sqldb.Querier, tables []*replica.Table) ([]*Record, error) {
+func (m *Manager) ReadRecords(ctx context.Context, q sqldb.Querier, tables []*replica.Table) ([]*ddl.Record, error) {
 	const namesPerQuery = 500
-	records := make([]*Record, len(tables))
+	records := make([]*ddl.Record, len(tables))
 	places := map[string]map[string]int{} // by the table of states, and the name of the record
 	for i, t := range tables {
 		states := m.StateTable(t.Name)
 		if places[states] == nil {
 			places[states] = map[string]int{}
 		}
-		records[i], places[states][schemaRecordName(t.Name)] = &Record{}, i
+		records[i], places[states][schemaRecordName(t.Name)] = &ddl.Record{}, i
 	}
 
 	for states, placeOf := range places {
 		for names := range slices.Chunk(slices.Sorted(maps.Keys(placeOf)), namesPerQuery) {
-			list, args := m.OneOf(names)
+			list, args := m.Dialect.OneOf(names)
 			rows, err := sqldb.Texts(ctx, q, "SELECT name, state FROM "+states+" WHERE name "+list, args...)
 			if err != nil {
 				return nil, m.Explain(err)
@@ -118,8 +89,8 @@ func (m *Manager) ReadRecords(ctx context.Context, q sqldb.Querier, tables []*re
 	return records, nil
 }
 
-func decodeSchemaRecord(name replica.Name, text []byte) (*Record, error) {
-	var record Record
+func decodeSchemaRecord(name replica.Name, text []byte) (*ddl.Record, error) {
+	var record ddl.Record
 	if err := json.Unmarshal(text, &record); err != nil {
 		return nil, fmt.Errorf("the stored schema of table %s is damaged: %w. Drop the table, and it is resynced", name, err)
 	}
@@ -137,7 +108,7 @@ func (m *Manager) DeleteRecord(ctx context.Context, tx *batches.Transaction, nam
 	return err
 }
 
-func (m *Manager) writeRecord(ctx context.Context, tx *batches.Transaction, name replica.Name, record Record) error {
+func (m *Manager) writeRecord(ctx context.Context, tx *batches.Transaction, name replica.Name, record ddl.Record) error {
 	record.Version = schemaRecordVersion
 	text, err := json.Marshal(record)
 	if err != nil {
@@ -146,12 +117,7 @@ func (m *Manager) writeRecord(ctx context.Context, tx *batches.Transaction, name
 
 	d := m.DB.Dialect
 	query := fmt.Sprintf("INSERT INTO %s (name, revision, state) VALUES (%s, 0, %s) ", m.StateTable(name), d.Param(1), d.Param(2))
-	if d.IsMySQL() {
-		query += "ON DUPLICATE KEY UPDATE state = VALUES(state)"
-	} else {
-		query += "ON CONFLICT (name) DO UPDATE SET state = excluded.state"
-	}
-	_, err = tx.ExecContext(ctx, query, schemaRecordName(name), string(text))
+	_, err = tx.ExecContext(ctx, query+m.Dialect.ReplaceState(), schemaRecordName(name), string(text))
 	return err
 }
 
@@ -169,7 +135,7 @@ func (m *Manager) MoveRecord(ctx context.Context, tx *batches.Transaction, from,
 
 // PlanStructure implements [replica.Furnisher].
 func (m *Manager) PlanStructure(t *replica.Table, s *tablestream.Structure) ([]string, []tablestream.Omission) {
-	design := ddl.NewDesign(m.SchemaServer(), t, s, nil)
+	design := ddl.NewDesign(m.Dialect.SchemaServer(), t, s, nil)
 	types := slices.Clone(design.Types)
 	for i, c := range t.Columns {
 		for _, o := range ddl.OfKind(design.Objects, ddl.Type) {

@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
@@ -22,8 +20,8 @@ import (
 // begins their new names.
 const DroppedPrefix = store.OwnPrefix + "dropped_"
 
-// droppedName returns the name for a schema or a table. Later attempts are for names that an earlier cutover has used.
-func droppedName(name string, attempt int) string {
+// DroppedName returns the name for a schema or a table. Later attempts are for names that an earlier cutover has used.
+func DroppedName(name string, attempt int) string {
 	const maxBytes = 40
 	name = DroppedPrefix + strings.ToValidUTF8(name[:min(len(name), maxBytes)], "")
 	if attempt > 1 {
@@ -32,44 +30,20 @@ func droppedName(name string, attempt int) string {
 	return name
 }
 
-// RestoreNames moves the copies of dropped tables away, and gives the others the names that the source has. It returns
-// what the server has refused.
-func (m *Manager) RestoreNames(ctx context.Context, tables replica.OwnTables) (gaps []tablescan.SchemaGap, err error) {
-	if m.DB.Dialect == sqldb.PostgreSQL {
-		err = m.InDDLTransaction(ctx, func(tx *batches.Transaction) (err error) {
-			gaps, err = m.RestoreNamesInPostgreSQL(ctx, tx, tables)
-			return err
-		})
-		return gaps, err
-	}
-
-	for _, t := range tables.Dropped {
-		if err := m.renameDropped(ctx, t); err != nil {
-			return nil, fmt.Errorf("renaming the copy of the dropped table %s: %w", t.Name, err)
+// RenameDropped gives the copies of dropped tables new names in their namespaces. It first drops their objects of some kinds.
+func (m *Manager) RenameDropped(ctx context.Context, dropped []*replica.Table, kinds ...ddl.Kind) error {
+	for _, t := range dropped {
+		if err := m.renameDropped(ctx, t, kinds); err != nil {
+			return fmt.Errorf("renaming the copy of the dropped table %s: %w", t.Name, err)
 		}
 	}
-	if m.DB.Dialect != sqldb.SQLite { // the name of an index in MySQL only has to be unique within its table
-		return nil, nil
-	}
-
-	for _, t := range tables.Current {
-		r, err := m.openReconciler(ctx, t)
-		if r != nil && r.record.Structure != nil && len(m.withSuffixes(t, r.record)) > 0 {
-			_, err = r.reconcile(ctx, r.record.Structure)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("renaming the indexes of table %s: %w", t.Name, err)
-		}
-	}
-	return nil, nil
+	return nil
 }
 
-// renameDropped is for MySQL and SQLite. SQLite can't rename indexes, so the table loses them there.
-func (m *Manager) renameDropped(ctx context.Context, t *replica.Table) error {
-	d := m.DB.Dialect
+func (m *Manager) renameDropped(ctx context.Context, t *replica.Table, kinds []ddl.Kind) error {
 	r, err := m.openReconciler(ctx, t)
-	if r != nil && d == sqldb.SQLite {
-		err = r.drop(ctx, ddl.OfKind(r.record.Objects, ddl.Index, ddl.Unique))
+	if r != nil {
+		err = r.drop(ctx, ddl.OfKind(r.record.Objects, kinds...))
 	}
 	if err != nil {
 		return err
@@ -77,20 +51,34 @@ func (m *Manager) renameDropped(ctx context.Context, t *replica.Table) error {
 
 	return m.InDDLTransaction(ctx, func(tx *batches.Transaction) error {
 		for attempt := 1; ; attempt++ {
-			name := m.SQLName(replica.Name{Namespace: t.Name.Namespace, Table: droppedName(t.Name.Table, attempt)})
+			name := m.SQLName(replica.Name{Namespace: t.Name.Namespace, Table: DroppedName(t.Name.Table, attempt)})
 			if other, err := m.DB.Describe(ctx, tx, name); err != nil {
 				return err
 			} else if other == nil {
-				return tx.ExecAll(ctx, "ALTER TABLE "+m.Quoted(t)+" RENAME TO "+d.QuoteTable(name))
+				return tx.ExecAll(ctx, "ALTER TABLE "+m.Quoted(t)+" RENAME TO "+m.QuoteTable(name))
 			}
 		}
 	})
 }
 
-// withSuffixes returns the objects of a table whose names were taken, each as it is and as it should be.
-func (m *Manager) withSuffixes(t *replica.Table, record *Record) (pairs [][2]ddl.Object) {
-	wanted := ddl.NewDesign(m.SchemaServer(), t, record.Structure, nil)
-	for i, o := range ddl.NewDesign(m.SchemaServer(), t, record.Structure, sharedNames(wanted)).Objects {
+// RecreateWithoutSuffixes creates the indexes whose names have suffixes again, under the source's names.
+func (m *Manager) RecreateWithoutSuffixes(ctx context.Context, tables []*replica.Table) error {
+	for _, t := range tables {
+		r, err := m.openReconciler(ctx, t)
+		if r != nil && r.record.Structure != nil && len(m.WithSuffixes(t, r.record)) > 0 {
+			_, err = r.reconcile(ctx, r.record.Structure)
+		}
+		if err != nil {
+			return fmt.Errorf("renaming the indexes of table %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// WithSuffixes returns the objects of a table whose names were taken, each as it is and as it should be.
+func (m *Manager) WithSuffixes(t *replica.Table, record *ddl.Record) (pairs [][2]ddl.Object) {
+	wanted := ddl.NewDesign(m.Dialect.SchemaServer(), t, record.Structure, nil)
+	for i, o := range ddl.NewDesign(m.Dialect.SchemaServer(), t, record.Structure, sharedNames(wanted)).Objects {
 		hasSharedName := o.Kind.IsIndex() || o.Kind == ddl.KeyName || o.Kind == ddl.Identity
 		if hasSharedName && !o.Is(wanted.Objects[i]) && slices.ContainsFunc(record.Objects, o.Is) {
 			pairs = append(pairs, [2]ddl.Object{o, wanted.Objects[i]})
@@ -99,88 +87,29 @@ func (m *Manager) withSuffixes(t *replica.Table, record *Record) (pairs [][2]ddl
 	return pairs
 }
 
-// nameChange holds the statements that rename, move or reassign one object of a table.
-type nameChange struct {
-	table      replica.Name
-	object     string
-	statements []string
+// takenNames returns the names of indexes and sequences in a design that the table can't have. A table that the source has dropped
+// keeps its own, for example.
+func (m *Manager) takenNames(ctx context.Context, t *replica.Table, design *ddl.Design) ([]string, error) {
+	names := sharedNames(design)
+	if len(names) == 0 {
+		return nil, nil
+	}
+
+	taken, err := m.Dialect.TakenNames(ctx, t, names)
+	return slices.DeleteFunc(names, func(name string) bool {
+		return !slices.ContainsFunc(taken, func(other string) bool { return strings.EqualFold(name, other) })
+	}), m.Explain(err)
 }
 
-// RestoreNamesInPostgreSQL does the work of RestoreNames in a transaction, which a rehearsal rolls back.
-func (m *Manager) RestoreNamesInPostgreSQL(
-	ctx context.Context, tx *batches.Transaction, tables replica.OwnTables,
-) (gaps []tablescan.SchemaGap, _ error) {
-	records, err := m.ReadRecords(ctx, tx, tables.Current)
-	if err != nil {
-		return nil, err
-	}
-
-	var owners, renames []nameChange
-	for i, t := range tables.Current {
-		record := records[i]
-		if !t.IsFull || record.Structure == nil {
-			continue
-		}
-
-		for _, o := range ddl.OfKind(record.Objects, ddl.Sequence) {
-			change := nameChange{t.Name, o.String(), []string{ddl.SetOwnerOfSequence(t.Name, o)}}
-			if o.IsOwned {
-				owners = append(owners, change)
-			} else if len(tables.Dropped) > 0 { // it would move with a dropped table that has owned it
-				owners = slices.Insert(owners, 0, change)
-			}
-		}
-		for _, pair := range m.withSuffixes(t, record) {
-			statement := ddl.RenameInPostgreSQL(t.Name, pair[0], pair[1])
-			renames = append(renames, nameChange{t.Name, "the source's name for " + pair[0].String(), []string{statement}})
+// sharedNames returns the names in a design that must be unique among all tables of a namespace.
+func sharedNames(design *ddl.Design) []string {
+	var names []string
+	for _, o := range design.Objects {
+		if o.Kind.IsIndex() || o.Kind == ddl.KeyName {
+			names = append(names, o.Name)
+		} else if o.Kind == ddl.Identity {
+			names = append(names, o.Sequence.Table)
 		}
 	}
-
-	moves, err := m.planMoves(ctx, tx, tables.Dropped)
-	if err != nil {
-		return nil, err
-	}
-
-	changes := slices.Concat(owners, moves, renames)
-	statements := make([][]string, len(changes))
-	for i, change := range changes {
-		statements[i] = change.statements
-	}
-
-	causes, err := store.TryEach(ctx, tx, statements)
-	for i, cause := range causes {
-		if cause != nil {
-			omission := refusal{object: changes[i].object, cause: cause}.omission()
-			gaps = append(gaps, tablescan.SchemaGap{Table: changes[i].table, Omission: omission, IsRefused: true})
-		}
-	}
-	return gaps, err
-}
-
-// planMoves returns the changes that move some tables with their partitions into new schemas.
-func (m *Manager) planMoves(
-	ctx context.Context, tx *batches.Transaction, dropped []*replica.Table,
-) (moves []nameChange, _ error) {
-	const movesQuery = `SELECT format('ALTER TABLE %s SET SCHEMA %I', oid::regclass, $2::text) FROM pg_class
-		WHERE ` + isInTree
-
-	rows, err := sqldb.Texts(ctx, tx, "SELECT nspname FROM pg_namespace WHERE starts_with(nspname, $1)", DroppedPrefix)
-	if err != nil {
-		return nil, err
-	}
-	taken := slices.Concat(rows...)
-
-	for _, t := range dropped {
-		schema := droppedName(t.Name.Namespace, 1)
-		for attempt := 2; slices.Contains(taken, schema); attempt++ {
-			schema = droppedName(t.Name.Namespace, attempt)
-		}
-
-		if rows, err = sqldb.Texts(ctx, tx, movesQuery, m.Quoted(t), schema); err != nil {
-			return nil, err
-		}
-		statements := append([]string{ddl.CreateSchema(schema)}, slices.Concat(rows...)...)
-		moves = append(moves, nameChange{t.Name, "its move into the schema " + schema, statements})
-	}
-	return moves, nil
+	return names
 }

@@ -7,13 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
@@ -23,60 +22,44 @@ import (
 type reconciler struct {
 	*Manager
 	table   *replica.Table
-	record  *Record
-	present *presentSchema
+	record  *ddl.Record
+	present *dialect.Present
 
 	isFinal  bool // no more changes are expected, so nothing waits for other tables or for rows
-	refusals []refusal
+	refusals []dialect.Refusal
 }
 
-// refusal is an object that the server has not created.
-type refusal struct {
-	object string
-	kind   ddl.Kind // empty if it is no object of the table
-	cause  error
+func refusalOf(o ddl.Object, cause error) dialect.Refusal {
+	return dialect.Refusal{Object: o.String(), Kind: o.Kind, Cause: cause}
 }
 
-// isOfRows reports whether the rows are why the object was refused.
-func (r refusal) isOfRows() bool {
-	const invalidUseOfNull = 1138
-	e, isOfMySQL := errors.AsType[*mysql.MySQLError](r.cause)
-	class := sqldb.Classify(r.cause)
-	return class == sqldb.Constraint || class == sqldb.BadValue && store.IsBadValue(r.cause) ||
-		isOfMySQL && e.Number == invalidUseOfNull || errors.Is(r.cause, batches.ErrNullRefused)
+// isOfRows reports whether the rows are why an object was refused.
+func (m *Manager) isOfRows(r dialect.Refusal) bool {
+	hasNull := m.Dialect.CauseOf(r.Cause) == dialect.NullInRows || errors.Is(r.Cause, batches.ErrNullRefused)
+	return sqldb.Classify(r.Cause) == sqldb.Constraint || m.IsBadValue(r.Cause) || hasNull
 }
 
-// omission describes the refusal. The server's words about rows are left out, since they may repeat a value.
-func (r refusal) omission() tablestream.Omission {
-	reason := "the server has refused it: " + r.cause.Error()
-	if e, isOfPostgreSQL := errors.AsType[*pgconn.PgError](r.cause); isOfPostgreSQL {
-		reason = "the server has refused it: " + e.Message + AdviseSearchPath(e)
-	}
+// These say how an enum in the target differs from that of the source.
+var (
+	ErrOtherLabels = errors.New("PostgreSQL removes no labels")
+	ErrLabelOrder  = errors.New("its labels have another order, so its values sort differently. PostgreSQL can't move a label: " +
+		"create the type again in the target, and convert its columns")
+)
 
+// Omission describes a refusal. The server's words about rows are left out, since they may repeat a value.
+func (m *Manager) Omission(r dialect.Refusal) tablestream.Omission {
+	reason := "the server has refused it: " + m.Dialect.DescribeRefusal(r.Cause)
 	switch {
-	case errors.Is(r.cause, errUncomputable), errors.Is(r.cause, errOtherValues), errors.Is(r.cause, errLabelOrder):
-		reason = r.cause.Error()
-	case r.isOfRows() && r.kind == ddl.NotNull:
+	case errors.Is(r.Cause, errUncomputable), errors.Is(r.Cause, errOtherValues), errors.Is(r.Cause, ErrLabelOrder):
+		reason = r.Cause.Error()
+	case m.isOfRows(r) && r.Kind == ddl.NotNull:
 		reason = "some rows have null there, for example in the place of a value that the target can't hold"
-	case r.isOfRows() && r.kind == ddl.Type:
+	case m.isOfRows(r) && r.Kind == ddl.Type:
 		reason = "some values do not fit it"
-	case r.isOfRows() && r.kind != ddl.Default:
+	case m.isOfRows(r) && r.Kind != ddl.Default:
 		reason = "some rows in the target violate it"
 	}
-	return tablestream.Omission{Object: r.object, Reason: reason}
-}
-
-// AdviseSearchPath returns a sentence to append if PostgreSQL has not found a name within a function, and otherwise "".
-func AdviseSearchPath(err error) string {
-	const undefinedFunction, undefinedTable, undefinedObject = "42883", "42P01", "42704"
-	e, isOfPostgreSQL := errors.AsType[*pgconn.PgError](err)
-	if !isOfPostgreSQL || e.InternalQuery == "" || !slices.Contains([]string{undefinedFunction, undefinedTable, undefinedObject}, e.Code) {
-		return ""
-	}
-
-	place, _, _ := strings.Cut(e.Where, "\n")
-	return ", in " + place + ". If that function relies on the search path, run ALTER FUNCTION name SET search_path = schemas " +
-		"in both databases"
+	return tablestream.Omission{Object: r.Object, Reason: reason}
 }
 
 // newReconciler returns a reconciler for a table that exists. It has not read the catalog yet.
@@ -100,16 +83,16 @@ func (m *Manager) Furnish(ctx context.Context, s *replica.Step) (result replica.
 
 // reconcile creates the objects of a structure in the table, apart from the foreign keys that need another table to be ready.
 func (r *reconciler) reconcile(ctx context.Context, s *tablestream.Structure) (*ddl.Design, error) {
-	design := ddl.NewDesign(r.SchemaServer(), r.table, s, nil)
+	design := ddl.NewDesign(r.Dialect.SchemaServer(), r.table, s, nil)
 	if taken, err := r.takenNames(ctx, r.table, design); err != nil {
 		return nil, err
 	} else if len(taken) > 0 {
-		design = ddl.NewDesign(r.SchemaServer(), r.table, s, taken)
+		design = ddl.NewDesign(r.Dialect.SchemaServer(), r.table, s, taken)
 	}
 
 	var err error
 	r.violations.forgetReverted(r.table)
-	if r.refusals, err = r.prepareTypes(ctx, r.table, design, followTypes); err != nil {
+	if r.refusals, err = r.prepareTypes(ctx, r.table, design, dialect.FollowTypes); err != nil {
 		return nil, err
 	}
 	if haveFollowed := len(r.refusals) == 0 && store.SharedTransactionOf(ctx) == nil; haveFollowed {
@@ -131,9 +114,9 @@ func (r *reconciler) reconcile(ctx context.Context, s *tablestream.Structure) (*
 	if err := r.adopt(ctx, s, r.withoutImpossible(s, design)); err != nil {
 		return nil, err
 	}
-	for _, isInPhase := range r.phases() {
+	for _, isInPhase := range r.Dialect.Phases(r.record.Objects) {
 		missing := ddl.Select(r.record.Objects, func(o ddl.Object) bool {
-			return isInPhase(o) && !r.present.has(o) && !o.IsDeferred
+			return isInPhase(o) && !r.present.Has(o) && !o.IsDeferred
 		})
 		if err := r.addSeparately(ctx, missing); err != nil {
 			return nil, err
@@ -149,7 +132,7 @@ func (r *reconciler) reconcile(ctx context.Context, s *tablestream.Structure) (*
 
 func (r *reconciler) readCatalog(ctx context.Context) error {
 	return r.InDDLTransaction(ctx, func(tx *batches.Transaction) (err error) {
-		r.present, err = r.readPresent(ctx, tx, r.SQLName(r.table.Name))
+		r.present, err = r.ReadPresent(ctx, tx, r.SQLName(r.table.Name))
 		return err
 	})
 }
@@ -158,18 +141,12 @@ func (r *reconciler) saveRecord(ctx context.Context) error {
 	return r.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return r.writeRecord(ctx, tx, r.table.Name, *r.record) })
 }
 
-// isGenerated reports whether the table has a generated column with the given name.
-func (r *reconciler) isGenerated(name string) bool {
-	column := r.present.Columns[name]
-	return column != nil && column.IsGenerated
-}
-
 var errNotAtCreation = errors.New("only a new table can get it, and that has failed. Resync the table to try again")
 
 // withoutImpossible returns the objects of a design that the table can have. It notes the generated columns that it lacks.
 func (r *reconciler) withoutImpossible(s *tablestream.Structure, design *ddl.Design) []ddl.Object {
 	for i, c := range r.table.Columns {
-		if design.Generated[i] != "" && !r.isGenerated(c.Name) {
+		if design.Generated[i] != "" && !r.present.IsGenerated(c.Name) {
 			cause := errNotAtCreation
 			if routines := s.Column(c.Source).Generated.Routines; len(routines) > 0 {
 				cause = fmt.Errorf("it calls %s, which must exist before the table is loaded. Create that in the target, "+
@@ -178,15 +155,15 @@ func (r *reconciler) withoutImpossible(s *tablestream.Structure, design *ddl.Des
 			if slices.Contains(r.record.Uncomputed, c.Name) {
 				cause = errUncomputable
 			}
-			r.refusals = append(r.refusals, refusal{object: "the expression of column " + c.Name, cause: cause})
+			r.refusals = append(r.refusals, dialect.Refusal{Object: "the expression of column " + c.Name, Cause: cause})
 		}
 	}
 
 	r.noteRecomputed(design)
 
-	hasPartitions := r.present.facts[fact{kind: factPartition}] != ""
+	hasPartitions := r.present.PartitionKey() != ""
 	return ddl.Select(design.Objects, func(o ddl.Object) bool {
-		isFixed := o.Kind.IsOfColumn() && r.isGenerated(o.Name) && (r.DB.Dialect.IsMySQL() || o.Kind == ddl.Type)
+		isFixed := o.Kind.IsOfColumn() && r.present.IsGenerated(o.Name) && (r.Dialect.RedefinesColumns() || o.Kind == ddl.Type)
 		return !isFixed && (hasPartitions || o.Partition == replica.Name{})
 	})
 }
@@ -202,7 +179,7 @@ func (m *Manager) LacksExpressions(ctx context.Context, t *replica.Table) (bool,
 		return false, err
 	}
 
-	r.withoutImpossible(r.record.Structure, ddl.NewDesign(m.SchemaServer(), t, r.record.Structure, nil))
+	r.withoutImpossible(r.record.Structure, ddl.NewDesign(m.Dialect.SchemaServer(), t, r.record.Structure, nil))
 	return len(r.refusals) > 0, nil
 }
 
@@ -224,32 +201,6 @@ func (r *reconciler) adopt(ctx context.Context, s *tablestream.Structure, wanted
 	return r.saveRecord(ctx)
 }
 
-// phases returns the groups in which objects are added. Each group shares one pass over the rows. Readers of PostgreSQL only wait
-// for the short ones, since each index has a transaction of its own.
-func (r *reconciler) phases() (phases []func(ddl.Object) bool) {
-	ofKinds := func(kinds ...ddl.Kind) func(ddl.Object) bool {
-		return func(o ddl.Object) bool { return slices.Contains(kinds, o.Kind) }
-	}
-
-	switch d := r.DB.Dialect; {
-	case d.IsMySQL():
-		isFirst := func(o ddl.Object) bool {
-			return o.Kind != ddl.ForeignKey && o.Kind != ddl.Partitioning
-		}
-		return append(phases, isFirst, ofKinds(ddl.Partitioning))
-	case d == sqldb.SQLite:
-		phases = append(phases, func(o ddl.Object) bool { return !o.Kind.IsIndex() })
-	default:
-		phases = append(phases, ofKinds(ddl.Type), ofKinds(ddl.NotNull, ddl.Check, ddl.Sequence,
-			ddl.Default, ddl.Identity, ddl.Always, ddl.KeyName))
-	}
-
-	for _, index := range ddl.OfKind(r.record.Objects, ddl.Index, ddl.Unique) {
-		phases = append(phases, index.Is)
-	}
-	return append(phases, ofKinds(ddl.Remark, ddl.TableRemark))
-}
-
 // addSeparately adds each of the objects that the server accepts. It finds the refused objects by bisection.
 func (r *reconciler) addSeparately(ctx context.Context, objects []ddl.Object) error {
 	if len(objects) == 0 {
@@ -261,7 +212,7 @@ func (r *reconciler) addSeparately(ctx context.Context, objects []ddl.Object) er
 	case cause == nil:
 		return err
 	case len(objects) == 1:
-		r.refusals = append(r.refusals, refusal{objects[0].String(), objects[0].Kind, cause})
+		r.refusals = append(r.refusals, refusalOf(objects[0], cause))
 		return nil
 	}
 
@@ -287,7 +238,7 @@ func (r *reconciler) drop(ctx context.Context, objects []ddl.Object) error {
 
 // change applies a change in one transaction, if the server has transactional DDL. It then reads the catalog again.
 func (r *reconciler) change(ctx context.Context, c ddl.Change) (cause, err error) {
-	if err := r.unlinkDependents(ctx, &c); err != nil {
+	if err := r.unlinkDependents(ctx, c); err != nil {
 		return nil, err
 	}
 
@@ -298,15 +249,15 @@ func (r *reconciler) change(ctx context.Context, c ddl.Change) (cause, err error
 	for i, o := range next.Objects {
 		next.Objects[i].IsDone = o.IsDone || isAdded(o)
 	}
-	c.Table, c.Drops = r.table.Name, ddl.Select(c.Drops, r.present.mayHave)
+	c.Table, c.Drops = r.table.Name, ddl.Select(c.Drops, r.present.MayHave)
 
 	defer r.Cache.Layouts.Clear()
-	var present *presentSchema
+	var present *dialect.Present
 	cause, err = store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) (err error) {
-		if err := r.runChange(ctx, tx, c, kept); err != nil {
+		if err := r.Dialect.ApplyChange(ctx, tx, r.table, r.present, c, kept); err != nil {
 			return err
 		}
-		if present, err = r.readPresent(ctx, tx, r.SQLName(r.table.Name)); err != nil {
+		if present, err = r.ReadPresent(ctx, tx, r.SQLName(r.table.Name)); err != nil {
 			return err
 		}
 		return r.writeRecord(ctx, tx, r.table.Name, next)
@@ -317,114 +268,126 @@ func (r *reconciler) change(ctx context.Context, c ddl.Change) (cause, err error
 	return cause, err
 }
 
-func (r *reconciler) runChange(ctx context.Context, tx *batches.Transaction, c ddl.Change, kept []ddl.Object) error {
-	switch d := r.DB.Dialect; {
-	case d == sqldb.PostgreSQL:
-		keyName := r.present.facts[fact{kind: string(ddl.KeyName)}]
-		return tx.ExecAll(ctx, ddl.ChangeInPostgreSQL(c, r.present.valuesOf(string(ddl.Type)), keyName)...)
-	case d.IsMySQL():
-		return r.changeInMySQL(ctx, tx, c, kept)
-	}
-
-	drops, creations := ddl.ChangeIndexesInSQLite(c)
-	if err := tx.ExecAll(ctx, drops...); err != nil {
-		return err
-	}
-	if len(drops)+len(creations) < len(c.Drops)+len(c.Adds) {
-		if err := r.rebuildInSQLite(ctx, tx, r.present.Description, slices.Concat(kept, c.Adds)); err != nil {
-			return err
-		}
-	}
-	return tx.ExecAll(ctx, creations...)
-}
-
-func (r *reconciler) changeInMySQL(ctx context.Context, tx *batches.Transaction, c ddl.Change, kept []ddl.Object) error {
-	d, collations := r.DB.Dialect, r.present.valuesOf(factCollation)
-
-	// A column that has become generated has lost its objects with the resync, and MODIFY would take its expression away.
-	c.Drops = ddl.Select(c.Drops, func(o ddl.Object) bool { return !o.Kind.IsOfColumn() || !r.isGenerated(o.Name) })
-
-	columns := map[string]ddl.MySQLColumn{}
-	for i, own := range r.table.Columns {
-		column := ddl.MySQLColumn{Type: r.NativeType(r.table, &r.table.Columns[i]), IsKey: own.IsKey}
-		losesType := slices.ContainsFunc(c.Drops, ddl.Object{Kind: ddl.Type, Name: own.Name}.Is)
-		if present := r.present.Columns[own.Name]; present != nil && !losesType {
-			column.Type = present.Declaration
-			if collations[own.Name] != "" {
-				column.Type += " COLLATE " + collations[own.Name]
-			}
-		}
-		columns[own.Name] = column
-	}
-
-	// For these objects, MySQL would replace a null by a value of its own instead of failing.
-	for _, o := range ddl.OfKind(c.Adds, ddl.NotNull, ddl.Identity) {
-		if present := r.present.Columns[o.Name]; present == nil || !r.IsMySQLTimestamp(present) && o.Kind == ddl.NotNull {
-			continue
-		}
-		if hasNull, err := store.HasRows(ctx, tx, "FROM "+r.Quoted(r.table)+" WHERE "+d.Quote(o.Name)+" IS NULL"); err != nil {
-			return err
-		} else if hasNull {
-			return batches.ErrNullRefused
-		}
-	}
-
-	return r.AllowingWidth(ctx, tx, r.table, func() error { return tx.ExecAll(ctx, ddl.ChangeInMySQL(d, c, kept, columns)...) })
-}
-
-// rebuildInSQLite recreates a table with the given objects. The table keeps its rows, indexes and triggers.
-func (m *Manager) rebuildInSQLite(ctx context.Context, tx *batches.Transaction, t *sqldb.Table, objects []ddl.Object) error {
-	d := m.DB.Dialect
-	others, err := sqldb.Texts(ctx, tx, "SELECT sql FROM sqlite_schema WHERE tbl_name = ?1 COLLATE NOCASE "+
-		"AND type IN ('index', 'trigger') AND sql IS NOT NULL", t.Name.Table)
-	if err != nil {
-		return err
-	}
-
-	live, rebuilt := d.QuoteTable(t.Name), d.QuoteTable(m.OwnName("old", replica.Name{Table: t.Name.Table}))
-	err = tx.ExecAll(ctx,
-		"DROP TABLE IF EXISTS "+rebuilt,
-		ddl.CreateInSQLite(rebuilt, t.Columns, t.Key, objects),
-		"INSERT INTO "+rebuilt+" SELECT "+m.ListOf("", columnNames(t))+" FROM "+live,
-		"DROP TABLE "+live,
-		"PRAGMA legacy_alter_table = ON",
-		"ALTER TABLE "+rebuilt+" RENAME TO "+live)
-	if offErr := tx.ExecAll(ctx, "PRAGMA legacy_alter_table = OFF"); err != nil || offErr != nil {
-		return errors.Join(err, offErr)
-	}
-	return tx.ExecAll(ctx, slices.Concat(others...)...)
-}
-
-// unsecuredQuery selects the statements that turn row level security on for the table $1 and its partitions, where it is off.
-const unsecuredQuery = `
-SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', oid::regclass) FROM pg_class
-WHERE NOT relrowsecurity AND ` + isInTree
-
-// secureRows turns row level security on if the source of a table has it. It does not limit the sink, which owns the table. It is
-// never turned off, since a user may have come to rely on it.
-func (m *Manager) secureRows(ctx context.Context, tx *batches.Transaction, t *replica.Table, s *tablestream.Structure) error {
-	if m.DB.Dialect != sqldb.PostgreSQL || !s.HasRowSecurity {
-		return nil
-	}
-
-	statements, err := sqldb.Texts(ctx, tx, unsecuredQuery, m.Quoted(t))
-	if err != nil {
-		return err
-	}
-	return tx.ExecAll(ctx, slices.Concat(statements...)...)
-}
-
-// reconcileRowSecurity calls secureRows for a table that exists, and notes a refusal.
+// reconcileRowSecurity turns row level security on if the source has it, and notes a refusal.
 func (r *reconciler) reconcileRowSecurity(ctx context.Context, s *tablestream.Structure) error {
 	if !s.HasRowSecurity {
 		return nil
 	}
 
 	cause, err := store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) error {
-		return r.secureRows(ctx, tx, r.table, s)
+		return r.Dialect.SecureRows(ctx, tx, r.table)
 	})
 	if cause != nil {
-		r.refusals = append(r.refusals, refusal{object: "the row level security", cause: cause})
+		r.refusals = append(r.refusals, dialect.Refusal{Object: "the row level security", Cause: cause})
 	}
 	return err
+}
+
+// ReadPresent reads what the catalog says about a table and its objects.
+func (m *Manager) ReadPresent(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (*dialect.Present, error) {
+	table, err := m.Describe(ctx, tx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	rows, err := m.Dialect.ReadFacts(ctx, tx, name)
+	p := &dialect.Present{Table: table, Facts: map[dialect.Fact]string{}, HasFactsOf: m.Dialect.HasFactsOf}
+	for _, row := range rows {
+		p.Facts[dialect.Fact{Kind: row[0], Partition: row[1], Name: row[2]}] = row[3]
+	}
+	return p, err
+}
+
+// reconcilePartitions arranges the partitions of a table whose design has some.
+func (r *reconciler) reconcilePartitions(ctx context.Context, design *ddl.Design) error {
+	if design.PartitionKey == "" {
+		return nil
+	}
+	if r.present.PartitionKey() == "" {
+		r.refusals = append(r.refusals, dialect.Refusal{Object: "the partitions", Cause: errNotAtCreation})
+		return nil
+	}
+
+	cause, err := r.Dialect.Partitions().ArrangePartitions(ctx, r.table, design, func() error { return r.unlinkChildren(ctx, nil) })
+	if cause != nil {
+		r.refusals = append(r.refusals, dialect.Refusal{Object: "some of the partitions", Cause: cause})
+	}
+	if err != nil {
+		return err
+	}
+	return r.readCatalog(ctx)
+}
+
+// TryStatements runs DDL in a transaction, and returns the server's refusal as the cause.
+func (m *Manager) TryStatements(ctx context.Context, statements ...string) (cause, err error) {
+	return store.Attempt(ctx, m.InDDLTransaction, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statements...) })
+}
+
+// FurnishInStages returns the work of Furnish. A group commits each stage. A table may only look at the other end of a foreign key when it has
+// committed that it is ready itself. And the two ends take turns, so that they do not both create the key.
+func (m *Manager) FurnishInStages(s *replica.Step, result *replica.Furnishing) []lockstep.Job {
+	var reconciled, linked *reconciler
+	var design *ddl.Design
+
+	reconcile := func(ctx context.Context) (err error) {
+		err = m.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return m.CheckRevision(ctx, tx, s.Table.Name, s.State) })
+		if err != nil {
+			return err
+		}
+		if reconciled, err = m.newReconciler(ctx, s.Table); err != nil {
+			return err
+		}
+		if !reconciled.record.IsReady {
+			err = m.Dialect.CheckQuick(ctx, s.Table)
+		}
+		if err == nil {
+			design, err = reconciled.reconcile(ctx, s.Structure)
+		}
+		return err
+	}
+
+	link := func(ctx context.Context) (err error) {
+		linked = new(*reconciled) // a group may repeat this stage after a rollback
+		result.HasWaiting, err = linked.link(ctx, nil)
+		return err
+	}
+
+	finish := func(ctx context.Context) error {
+		if err := linked.linkChildren(ctx, s.Structure.ReferencedBy); err != nil {
+			return err
+		}
+
+		result.Omitted, result.Refused = slices.Concat(design.Omitted, describeDeferred(design.Objects)), nil
+		result.NeedsWarning = design.NeedsWarning
+		for _, refusal := range linked.refusals {
+			result.Refused = append(result.Refused, m.Omission(refusal))
+		}
+		return m.InDDLTransaction(ctx, func(tx *batches.Transaction) error { return m.StoreState(ctx, tx, s) })
+	}
+	return []lockstep.Job{reconcile, link, finish}
+}
+
+// lockLinks takes the lock for changing foreign keys. The members of a group need none: they share a transaction, which gives
+// up a wait for a lock before the server would find a deadlock.
+func (m *Manager) lockLinks(ctx context.Context) (unlock func()) {
+	if lockstep.IsMember(ctx) {
+		return func() {}
+	}
+	m.linking.Lock()
+	return m.linking.Unlock
+}
+
+// IsRelaxed reports whether Relax would do nothing.
+func (m *Manager) IsRelaxed(name replica.Name) bool {
+	m.violations.mu.Lock()
+	defer m.violations.mu.Unlock()
+	return m.violations.byTable[name] == nil && (!m.HasFullSchema || m.Dialect.SchemaServer().TurnsOffForeignKeys)
+}
+
+// WithIndexPhases is [dialect.FullSchema.Phases] with some first phases, then one for each index, and one for comments.
+func WithIndexPhases(objects []ddl.Object, first ...func(ddl.Object) bool) []func(ddl.Object) bool {
+	for _, index := range ddl.OfKind(objects, ddl.Index, ddl.Unique) {
+		first = append(first, index.Is)
+	}
+	return append(first, ddl.HasKind(ddl.Remark, ddl.TableRemark))
 }

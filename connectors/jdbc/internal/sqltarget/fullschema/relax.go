@@ -6,18 +6,13 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
-
-	"github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
 // The source has accepted each row. So if a constraint of the full schema refuses one, the constraint is wrong: the source has
@@ -46,46 +41,15 @@ func newViolations() *violations {
 	return &violations{byTable: map[replica.Name]*violation{}, ofUser: map[replica.Name]string{}, reverted: map[string]bool{}}
 }
 
-var (
-	postgreSQLViolations = map[string]ddl.Kind{
-		"23502": ddl.NotNull, "23503": ddl.ForeignKey, "23505": ddl.Unique, "23P01": ddl.Unique,
-		"23514": ddl.Check, "22P02": ddl.Type, "54000": ddl.Index,
-	}
-	mySQLViolations = map[uint16]ddl.Kind{
-		1048: ddl.NotNull, 1364: ddl.NotNull, 1062: ddl.Unique, 3819: ddl.Check, 4025: ddl.Check,
-		1526: ddl.Partitioning, 1264: ddl.Type, 1265: ddl.Type, 1292: ddl.Type, 1366: ddl.Type,
-		1406: ddl.Type, 3643: ddl.Type,
-	}
-	sqliteViolations = map[string]ddl.Kind{"NOT NULL": ddl.NotNull, "UNIQUE": ddl.Unique, "CHECK": ddl.Check}
-	sqliteViolation  = regexp.MustCompile(`(NOT NULL|UNIQUE|CHECK) constraint failed`)
-)
-
 // ViolatedKind returns the kind of object that may have caused an error, or "".
-func ViolatedKind(err error) ddl.Kind {
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		switch kind := postgreSQLViolations[e.Code]; {
-		case kind != "" && e.DataTypeName != "":
-			return ddl.Type
-		case kind == ddl.Check && e.ConstraintName == "":
-			return ddl.Partitioning
-		default:
-			return kind
-		}
-	}
-	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return mySQLViolations[e.Number]
-	}
-
+func (m *Manager) ViolatedKind(err error) ddl.Kind {
 	switch {
-	case err == nil:
 	case errors.Is(err, batches.ErrNullRefused):
 		return ddl.NotNull
 	case errors.Is(err, batches.ErrOtherKey):
 		return ddl.Unique
-	case sqliteViolation.MatchString(err.Error()):
-		return sqliteViolations[sqliteViolation.FindStringSubmatch(err.Error())[1]]
 	}
-	return ""
+	return m.Dialect.ViolatedKind(err)
 }
 
 // UnlessViolation returns the error of a step that has written rows. If one of the sink's own constraints may have refused them,
@@ -98,7 +62,7 @@ func (m *Manager) UnlessViolation(t *replica.Table, err error) error {
 	v := m.violations
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	kind := ViolatedKind(err)
+	kind := m.ViolatedKind(err)
 	if kind == "" || v.ofUser[t.Name] == err.Error() {
 		return err
 	}
@@ -136,10 +100,10 @@ func (m *Manager) Relax(ctx context.Context, t *replica.Table) ([]tablestream.Om
 // dropHarmfulKeys removes the foreign keys from and to a table if the user has lost the privilege to turn them off. A cascade would
 // otherwise remove the rows that refer to one whose key changes.
 func (m *Manager) dropHarmfulKeys(ctx context.Context, t *replica.Table) error {
-	if m.DB.Dialect != sqldb.PostgreSQL || !m.HasFullSchema {
+	if !m.HasFullSchema || m.Dialect.SchemaServer().TurnsOffForeignKeys {
 		return nil
 	}
-	if err := m.ReadServer(ctx); err != nil || m.SchemaServer().TurnsOffForeignKeys {
+	if err := m.ReadServer(ctx); err != nil || m.Dialect.SchemaServer().TurnsOffForeignKeys {
 		return err
 	}
 
@@ -156,7 +120,7 @@ func (m *Manager) dropHarmfulKeys(ctx context.Context, t *replica.Table) error {
 // RelaxForLoad returns the error of a writer of ranges. If a type has refused a row, it makes room, and the range is written again.
 func (m *Manager) RelaxForLoad(ctx context.Context, t *replica.Table, cause error) error {
 	cause = m.UnlessUncomputable(ctx, t, cause)
-	if !t.IsFull || ViolatedKind(cause) != ddl.Type {
+	if !t.IsFull || m.ViolatedKind(cause) != ddl.Type {
 		return m.Explain(cause)
 	}
 
@@ -172,17 +136,7 @@ func (m *Manager) RelaxForLoad(ctx context.Context, t *replica.Table, cause erro
 // relax removes what has refused a row, and reports whether it has found something of the sink's own.
 func (m *Manager) relax(ctx context.Context, v *violation) (isRelaxed bool, err error) {
 	defer m.Cache.Layouts.Clear()
-	isPostgreSQL := m.DB.Dialect == sqldb.PostgreSQL
-	switch {
-	case v.kind == ddl.Type && isPostgreSQL:
-		return m.relaxTypeInPostgreSQL(ctx, v)
-	case v.kind == ddl.Type:
-		return m.revertColumns(ctx, v, func(c replica.Column, _ *presentSchema) bool { return namesWord(v.cause.Error(), c.Name) })
-	case v.kind == ddl.Partitioning && isPostgreSQL:
-		err = m.InDDLTransaction(ctx, func(tx *batches.Transaction) (err error) {
-			isRelaxed, err = partitioned{m, tx, v.table.Name}.addCatchAlls(ctx)
-			return err
-		})
+	if isRelaxed, err := m.Dialect.MakeRoomFor(ctx, v.table, v.kind, v.cause); !errors.Is(err, errors.ErrUnsupported) {
 		return isRelaxed, err
 	}
 
@@ -191,9 +145,9 @@ func (m *Manager) relax(ctx context.Context, v *violation) (isRelaxed bool, err 
 		return false, err
 	}
 	suspects := ddl.Select(r.record.Objects, func(o ddl.Object) bool {
-		return (o.Kind == v.kind || v.kind == ddl.Index && o.Kind.IsIndex()) && r.present.mayHave(o)
+		return (o.Kind == v.kind || v.kind == ddl.Index && o.Kind.IsIndex()) && r.present.MayHave(o)
 	})
-	named := ddl.Select(suspects, func(o ddl.Object) bool { return namesWord(v.cause.Error(), o.Name) })
+	named := ddl.Select(suspects, func(o ddl.Object) bool { return NamesWord(v.cause.Error(), o.Name) })
 	if len(named) > 0 {
 		suspects = named
 	}
@@ -204,50 +158,17 @@ func (m *Manager) relax(ctx context.Context, v *violation) (isRelaxed bool, err 
 	return len(suspects) > 0, r.drop(ctx, suspects)
 }
 
-// namesWord reports whether a message has a name, and not only as a part of a longer one.
-func namesWord(message, name string) bool {
+// NamesWord reports whether a message has a name, and not only as a part of a longer one.
+func NamesWord(message, name string) bool {
 	return name != "" && regexp.MustCompile("(^|[\"'`. ])"+regexp.QuoteMeta(name)+"($|[\"'`, ])").MatchString(message)
 }
 
-var unknownLabel = regexp.MustCompile(`(?s)^invalid input value for enum (.+?): "(.*)"$`)
-
-// relaxTypeInPostgreSQL widens an enum or a domain, which takes no time. Other columns go back to their Native.
-func (m *Manager) relaxTypeInPostgreSQL(ctx context.Context, v *violation) (isRelaxed bool, _ error) {
-	e, _ := errors.AsType[*pgconn.PgError](v.cause) // in PostgreSQL, only such an error can be the violation of a type
-	d := m.DB.Dialect
-	domain := "ALTER DOMAIN " + ddl.QuoteName(d, replica.Name{Namespace: e.SchemaName, Table: e.DataTypeName})
-
-	var statement string
-	switch label := unknownLabel.FindStringSubmatch(e.Message); {
-	case e.DataTypeName != "" && e.ConstraintName != "":
-		statement = domain + " DROP CONSTRAINT IF EXISTS " + d.Quote(e.ConstraintName)
-	case e.DataTypeName != "":
-		statement = domain + " DROP NOT NULL"
-	case label != nil:
-		return m.addLabelOfRow(ctx, v.table, label[1], label[2])
-	default:
-		return m.revertColumns(ctx, v, func(c replica.Column, present *presentSchema) bool {
-			actual, _ := present.of(ddl.Object{Kind: ddl.Type, Name: c.Name})
-			if e.Where != "" && strings.HasPrefix(e.Where, "COPY") && !namesWord(strings.ReplaceAll(e.Where, ":", " "), c.Name) {
-				return false
-			}
-			if e.Routine == "boolin" {
-				return actual == "boolean" && c.Type.Kind.IsInteger()
-			}
-			return c.Native == "TEXT" && actual != "text"
-		})
-	}
-
-	cause, err := store.Attempt(ctx, m.InDDLTransaction, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statement) })
-	return cause == nil && err == nil, err
-}
-
-// revertColumns gives some columns their Native back. It leaves out those that this has not helped before.
-func (m *Manager) revertColumns(ctx context.Context, v *violation, isSuspect func(replica.Column, *presentSchema) bool) (bool, error) {
-	t, d := v.table, m.DB.Dialect
-	var present *presentSchema
+// RevertColumns gives some columns their Native back. clauseFor returns the clause of ALTER TABLE for a column that may
+// have refused a row, and otherwise "". A column is left out if its Native has not helped before.
+func (m *Manager) RevertColumns(ctx context.Context, t *replica.Table, clauseFor func(*replica.Column, *dialect.Present) string) (bool, error) {
+	var present *dialect.Present
 	err := m.InDDLTransaction(ctx, func(tx *batches.Transaction) (err error) {
-		present, err = m.readPresent(ctx, tx, m.NameOf(t))
+		present, err = m.ReadPresent(ctx, tx, m.NameOf(t))
 		return err
 	})
 	if err != nil {
@@ -256,16 +177,12 @@ func (m *Manager) revertColumns(ctx context.Context, v *violation, isSuspect fun
 
 	var names, clauses []string
 	for i, c := range t.Columns {
-		if c.Role != "" || present.Columns[c.Name] == nil || present.Columns[c.Name].IsGenerated || !isSuspect(c, present) ||
-			m.violations.isReverted(t, c.Name) {
+		if c.Role != "" || present.Columns[c.Name] == nil || present.Columns[c.Name].IsGenerated || m.violations.isReverted(t, c.Name) {
 			continue
 		}
-		clause := "MODIFY " + m.DefineColumn(t, &t.Columns[i])
-		if o := (ddl.Object{Kind: ddl.Type, Name: c.Name, SQL: c.Native}); d == sqldb.PostgreSQL {
-			actual, _ := present.of(o)
-			clause = ddl.RetypeInPostgreSQL(o, actual)
+		if clause := clauseFor(&t.Columns[i], present); clause != "" {
+			names, clauses = append(names, c.Name), append(clauses, clause)
 		}
-		names, clauses = append(names, c.Name), append(clauses, clause)
 	}
 	if len(names) == 0 {
 		return false, nil
@@ -274,9 +191,7 @@ func (m *Manager) revertColumns(ctx context.Context, v *violation, isSuspect fun
 	if err := m.clearForNative(ctx, t, names); err != nil {
 		return false, err
 	}
-	cause, err := store.Attempt(ctx, m.InDDLTransaction, func(tx *batches.Transaction) error {
-		return tx.ExecAll(ctx, "ALTER TABLE "+m.Quoted(t)+" "+strings.Join(clauses, ", "))
-	})
+	cause, err := m.TryStatements(ctx, m.AlterWith(t, clauses)...)
 	if err == nil {
 		m.violations.noteReverted(t, names)
 	}
@@ -308,7 +223,7 @@ func (m *Manager) clearForNative(ctx context.Context, t *replica.Table, columns 
 	if r == nil || len(r.record.Objects) == 0 {
 		return err
 	}
-	if m.DB.Dialect.IsMySQL() {
+	if m.Dialect.RedefinesColumns() {
 		return r.clearColumns(ctx, columns, nil)
 	}
 	return r.clearColumns(ctx, nil, columns)

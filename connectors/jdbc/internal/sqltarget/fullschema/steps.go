@@ -6,18 +6,30 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema/ddl"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
-// This file has what Create, Stage and Alter do besides their usual work for a table with the full schema.
+// This file has what Create, Stage, Alter and Swap do besides their usual work for a table with the full schema.
+
+// PrepareTypes implements [replica.Furnisher].
+func (m *Manager) PrepareTypes(ctx context.Context, t *replica.Table, s *tablestream.Structure) error {
+	_, err := m.prepareTypes(ctx, t, ddl.NewDesign(m.Dialect.SchemaServer(), t, s, nil), dialect.WidenTypes)
+	return err
+}
+
+func (m *Manager) prepareTypes(ctx context.Context, t *replica.Table, design *ddl.Design, mode dialect.TypeMode) ([]dialect.Refusal, error) {
+	if types := m.Dialect.UserTypes(); types != nil {
+		return types.PrepareUserTypes(ctx, t, design, mode)
+	}
+	return nil, nil
+}
 
 // PrepareTypesFor creates the types that the table of a step needs. Its later statements find out which are missing.
 func (m *Manager) PrepareTypesFor(ctx context.Context, s *replica.Step) error {
@@ -52,15 +64,15 @@ func (m *Manager) CreateFor(ctx context.Context, tx *batches.Transaction, s *rep
 		return err
 	}
 
-	if err := m.createAsDesigned(ctx, tx, s, t); err != nil {
+	if err := m.CreateAsDesigned(ctx, tx, s, t); err != nil || !s.Structure.HasRowSecurity {
 		return err
 	}
-	return m.secureRows(ctx, tx, t, s.Structure)
+	return m.Dialect.SecureRows(ctx, tx, t)
 }
 
-// createAsDesigned creates a table with as much of its design as the server accepts. Furnish reports what it lacks.
-func (m *Manager) createAsDesigned(ctx context.Context, tx *batches.Transaction, s *replica.Step, t *replica.Table) error {
-	design := ddl.NewDesign(m.SchemaServer(), t, s.Structure, nil)
+// CreateAsDesigned creates a table with as much of its design as the server accepts. Furnish reports what it lacks.
+func (m *Manager) CreateAsDesigned(ctx context.Context, tx *batches.Transaction, s *replica.Step, t *replica.Table) error {
+	design := ddl.NewDesign(m.Dialect.SchemaServer(), t, s.Structure, nil)
 	record, err := m.ReadRecord(ctx, tx, t.Name)
 	if err != nil {
 		return err
@@ -73,9 +85,11 @@ func (m *Manager) createAsDesigned(ctx context.Context, tx *batches.Transaction,
 			continue
 		}
 
-		declared, err := m.declare(ctx, tx, design, i, c)
-		if err != nil {
-			return err
+		declared := design.Types[i]
+		if types := m.Dialect.UserTypes(); types != nil {
+			if declared, err = types.DeclareType(ctx, tx, design, i, c); err != nil {
+				return err
+			}
 		}
 		typed.Columns[i].Native = cmp.Or(declared, c.Native)
 		generated.Columns[i].Native = typed.Columns[i].Native
@@ -91,11 +105,11 @@ func (m *Manager) createAsDesigned(ctx context.Context, tx *batches.Transaction,
 
 	for _, key := range keys {
 		for _, variant := range []*replica.Table{&generated, &typed} {
-			cause, err := m.tryDefinition(ctx, tx, func() error {
+			cause, err := m.Dialect.TryDDL(ctx, tx, func() error {
 				if key == "" {
 					return tx.ExecAll(ctx, m.CreateForLoad(s, variant)...)
 				}
-				return m.createPartitioned(ctx, tx, variant, design)
+				return m.Dialect.Partitions().CreatePartitioned(ctx, tx, variant, design)
 			})
 			if cause == nil {
 				return err
@@ -105,94 +119,21 @@ func (m *Manager) createAsDesigned(ctx context.Context, tx *batches.Transaction,
 	return tx.ExecAll(ctx, m.CreateForLoad(s, t)...)
 }
 
-// declare returns the closest type of a column with its collation, or "" if the server lacks that type.
-func (m *Manager) declare(
-	ctx context.Context, tx *batches.Transaction, design *ddl.Design, i int, c replica.Column,
-) (string, error) {
-	declared := design.Types[i]
-	if m.DB.Dialect != sqldb.PostgreSQL || declared == "" {
-		return declared, nil
-	}
-
-	collation := ""
-	if at := slices.IndexFunc(design.Objects, ddl.Object{Kind: ddl.Type, Name: c.Name}.Is); at >= 0 {
-		collation = design.Objects[at].Collation
-	}
-	if !strings.Contains(declared, ".") && collation == "" { // it comes with the server
-		return declared, nil
-	}
-
-	const query = "SELECT (to_regtype($1) IS NOT NULL)::text, (to_regcollation(NULLIF($2, '')) IS NOT NULL)::text"
-	found, err := sqldb.Texts(ctx, tx, query, declared, collation)
-	switch {
-	case err != nil || found[0][0] != "true":
-		return "", err
-	case found[0][1] == "true":
-		return declared + " COLLATE " + collation, nil
-	}
-	return declared, nil
-}
-
-// tryDefinition is like TrySavepoint for DDL, after which MySQL has no savepoint, and needs none.
-func (m *Manager) tryDefinition(ctx context.Context, tx *batches.Transaction, run func() error) (cause, err error) {
-	if !m.DB.Dialect.IsMySQL() {
-		return store.TrySavepoint(ctx, tx, run)
-	}
-	if cause = run(); cause != nil && store.IsTransient(ctx, cause) {
-		return nil, cause
-	}
-	return cause, nil
-}
-
-// createPartitioned creates a table in PostgreSQL with its partitions. A primary key must have the columns of the partition key,
-// so the numbers of rows without a key only get an index.
-func (m *Manager) createPartitioned(ctx context.Context, tx *batches.Transaction, t *replica.Table, design *ddl.Design) error {
-	var parts, indexes []string
-	for i := range t.Columns {
-		parts = append(parts, m.DefineColumn(t, &t.Columns[i]))
-	}
-	if id := t.ColumnWith(replica.RoleID); id == nil {
-		parts = append(parts, m.PrimaryKey(t))
-	} else {
-		idIndex := "CREATE INDEX " + store.NewIndexName() + " ON " + m.Quoted(t) + " (" + m.DB.Dialect.Quote(id.Name) + ")"
-		indexes = []string{m.CreateHashIndex(t), idIndex}
-	}
-
-	create := "CREATE TABLE " + m.Quoted(t) + " (" + strings.Join(parts, ", ") + ") PARTITION BY " + design.PartitionKey
-	if err := tx.ExecAll(ctx, slices.Insert(indexes, 0, create)...); err != nil {
-		return err
-	}
-
-	p := partitioned{m, tx, t.Name}
-	if err := p.create(ctx, design.Partitions); err != nil {
-		return err
-	}
-	_, err := p.addCatchAlls(ctx)
-	return err
-}
-
 // ClearForAlter removes the objects that use a column which a step changes. It returns the alterations that are left to make.
 func (m *Manager) ClearForAlter(ctx context.Context, s *replica.Step) ([]replica.Alteration, error) {
 	if !s.Table.IsFull {
 		return s.Alterations(), nil
 	}
 
-	// A new label is added to the type in PostgreSQL, and SQLite's types have no lengths.
-	d := m.DB.Dialect
-	keepsType := func(a replica.Alteration) bool {
-		areEnums := a.From.Type.Kind == table.Enum && a.To.Type.Kind == table.Enum
-		return a.From.Native == a.To.Native && (d == sqldb.SQLite || d == sqldb.PostgreSQL && areEnums)
-	}
-
 	var alterations []replica.Alteration
 	var gone, retyped []string
 	for _, a := range s.Alterations() {
-		if s.Retypes(a) && keepsType(a) {
+		if s.Retypes(a) && a.From.Native == a.To.Native && m.Dialect.KeepsType(a) {
 			a.From = &replica.Column{ID: a.From.ID, Name: a.From.Name, Native: a.To.Native, Type: a.To.Type, IsKey: a.From.IsKey}
 		}
 		switch {
 		case a.From == nil:
-		case a.To == nil || a.To.Name != a.From.Name || d.IsMySQL():
+		case a.To == nil || a.To.Name != a.From.Name || m.Dialect.RedefinesColumns():
 			gone = append(gone, a.From.Name)
 		case s.Retypes(a):
 			retyped = append(retyped, a.From.Name)
@@ -216,14 +157,14 @@ func (m *Manager) ClearForAlter(ctx context.Context, s *replica.Step) ([]replica
 // clearColumns removes all objects of the columns that are gone under their names, and those that are in the way of a new type.
 func (r *reconciler) clearColumns(ctx context.Context, gone, retyped []string) error {
 	all := slices.Concat(gone, retyped)
-	if slices.ContainsFunc(all, r.isGenerated) {
+	if slices.ContainsFunc(all, r.present.IsGenerated) {
 		return fmt.Errorf("%w: a generated column has changed", replica.ErrNeedsLoad)
 	}
 	if err := r.unlinkChildren(ctx, all); err != nil {
 		return err
 	}
 
-	if r.DB.Dialect.IsMySQL() { // the statement that alters a column replaces all its attributes
+	if r.Dialect.RedefinesColumns() { // the statement that alters a column replaces all its attributes
 		r.record.Objects = slices.DeleteFunc(r.record.Objects, func(o ddl.Object) bool {
 			return o.Kind.IsOfColumn() && o.Kind != ddl.Identity && slices.Contains(gone, o.Name)
 		})
@@ -240,11 +181,68 @@ func (r *reconciler) clearColumns(ctx context.Context, gone, retyped []string) e
 
 // UnlessTypeIsInTheWay turns an error of Alter into replica.ErrNeedsLoad if the full schema may have caused it. Such a
 // table has more specific types, from which there may be no cast, and generated columns. A resync avoids both problems.
-func UnlessTypeIsInTheWay(ctx context.Context, s *replica.Step, err error) error {
+func (m *Manager) UnlessTypeIsInTheWay(ctx context.Context, s *replica.Step, err error) error {
 	_, isBlocked := errors.AsType[*replica.BlockedError](err)
-	isOfServer := sqldb.Classify(err) != sqldb.Unknown && !store.IsTransient(ctx, err) && !store.LacksPrivilege(err)
+	isOfServer := sqldb.Classify(err) != sqldb.Unknown && !store.IsTransient(ctx, err) && !m.LacksPrivilege(err)
 	if s.Table.IsFull && (isOfServer && !errors.Is(err, replica.ErrTooWide) || isBlocked && s.Table.Layout != "") {
 		return fmt.Errorf("%w: %s", replica.ErrNeedsLoad, err.Error())
 	}
 	return err
+}
+
+// ClearForSwap removes the objects of a table that are in the way of its swap, and returns its record, or nil if it has none.
+// The indexes stay if its columns do, so that the new rows have them from the start.
+func (m *Manager) ClearForSwap(ctx context.Context, s *replica.Step) (*ddl.Record, error) {
+	r, err := m.openReconciler(ctx, s.Table)
+	if r == nil {
+		return nil, err
+	}
+
+	r.record.IsReady = false
+	if err := r.saveRecord(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.unlinkChildren(ctx, nil); err != nil {
+		return nil, err
+	}
+
+	keepsIndexes := s.Table.IsFull && s.From != nil && len(s.Alterations()) == 0
+	err = r.drop(ctx, ddl.Select(r.record.Objects, func(o ddl.Object) bool {
+		if o.Kind.IsIndex() {
+			return !keepsIndexes
+		}
+		return m.Dialect.BlocksSwap(o)
+	}))
+	if err != nil {
+		return nil, err
+	}
+
+	for i := range r.record.Objects {
+		r.record.Objects[i].IsDone = false
+	}
+	return r.record, r.saveRecord(ctx)
+}
+
+// UpdateRecord brings the record of a table up to date in the transaction of its swap.
+func (m *Manager) UpdateRecord(ctx context.Context, s *dialect.Swap) error {
+	switch {
+	case s.Record == nil:
+		return nil
+	case !s.Table.IsFull:
+		return m.DeleteRecord(ctx, s.Tx, s.Table.Name)
+	}
+	s.Record.Layout = s.Table.Layout
+	return m.writeRecord(ctx, s.Tx, s.Table.Name, *s.Record)
+}
+
+// TakeNameOfPartition renames the partition that has the name of a new replica, which the source has detached. The
+// resync of the partitioned table then removes the partition.
+func (m *Manager) TakeNameOfPartition(ctx context.Context, tx *batches.Transaction, name replica.Name) error {
+	if m.Dialect.Partitions() == nil {
+		return nil
+	}
+	if isOwn, err := m.Dialect.Partitions().IsOwnPartition(ctx, tx, name); !isOwn {
+		return err
+	}
+	return tx.ExecAll(ctx, "ALTER TABLE "+m.QuoteTable(m.SQLName(name))+" RENAME TO "+store.NewIndexName())
 }

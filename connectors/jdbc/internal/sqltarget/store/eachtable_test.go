@@ -9,15 +9,23 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 )
 
 var errLocked = errors.New("the table is locked")
 
+const concurrency = 8
+
+// server is a dialect that works on several tables at once.
+type server struct{ dialect.Dialect }
+
+func (server) Traits() replica.Traits { return replica.Traits{Concurrency: concurrency} }
+
 func TestOnlyAConflictingJobRunsAgainAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count, conflicting = 80, 3
-		s := &Store{DB: &sqldb.DB{Dialect: sqldb.PostgreSQL}}
+		s := &Store{Dialect: server{}}
 		var running atomic.Int64
 		var shared, alone [count]int
 
@@ -44,7 +52,7 @@ func TestOnlyAConflictingJobRunsAgainAlone(t *testing.T) {
 }
 
 func TestALastingFailureEndsOverlappedJobsEarly(t *testing.T) {
-	s := &Store{DB: &sqldb.DB{Dialect: sqldb.PostgreSQL}}
+	s := &Store{Dialect: server{}}
 	var runs atomic.Int64
 
 	err := s.EachOverlapped(t.Context(), 1000, func(context.Context, int) error {
@@ -52,7 +60,7 @@ func TestALastingFailureEndsOverlappedJobsEarly(t *testing.T) {
 		return errLocked
 	})
 
-	if !errors.Is(err, errLocked) || int(runs.Load()) > ConcurrencyOf(sqldb.PostgreSQL)+1 {
+	if !errors.Is(err, errLocked) || int(runs.Load()) > concurrency+1 {
 		t.Errorf("the error is %v after %d runs", err, runs.Load())
 	}
 }

@@ -2,18 +2,17 @@ package store
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-
-	"github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 )
 
 // Explain classifies an error of the database for package replica, and adds the remedy where one is known. Any error
@@ -23,35 +22,21 @@ func (s *Store) Explain(err error) error {
 		return nil
 	}
 	s.Cache.Layouts.Clear()
-	if explained := ExplainForeignKey(err); explained != nil {
+	if explained := s.explainForeignKey(err); explained != nil {
 		return explained
 	}
-
-	const dependentObjects, notSupported = "2BP01", "0A000"
-	e, isOfPostgreSQL := errors.AsType[*pgconn.PgError](err)
-	if isOfPostgreSQL && (e.Code == dependentObjects || e.Code == notSupported && e.Detail != "") {
-		return &replica.BlockedError{
-			Err: fmt.Errorf("%s: %s. Drop that, and create it again when the table has changed", e.Message, e.Detail),
-		}
-	}
-
-	if isOfPostgreSQL && s.AddsRows() { // the line before it only counts within one COPY
-		if _, column, isNamed := strings.Cut(e.Where, ", column "); isNamed && !strings.Contains(err.Error(), column) {
-			err = fmt.Errorf("%w, in column %s", err, column)
-		}
-	}
+	isClassified, err := s.Dialect.Annotate(err)
 
 	switch class := sqldb.Classify(err); {
-	case LacksPrivilege(err):
-		grant := s.GrantStatement()
+	case isClassified:
+	case s.LacksPrivilege(err):
+		grant := s.Dialect.GrantStatement()
 		return &replica.BlockedError{
 			Err:    fmt.Errorf("%w. The user must own the table, or be able to create it: run %s", err, grant),
 			Remedy: connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: grant},
 		}
-	case s.DB.Dialect == sqldb.SQLite && strings.Contains(err.Error(), "error in view"):
-		return &replica.BlockedError{Err: fmt.Errorf("%w. Drop the view, and create it again when the table has changed", err)}
-	case class == sqldb.Away, class == sqldb.Conflict && s.DB.Dialect == sqldb.SQLite:
-		return connectapi.Retry(fmt.Errorf("%s is not available: %w", s.DB, err), 0)
+	case class == sqldb.Away:
+		return s.Unavailable(err)
 	case class == sqldb.Conflict:
 		return &replica.BlockedError{Err: fmt.Errorf("another transaction in %s holds a lock on it: %w", s.DB, err)}
 	case class == sqldb.Missing, class == sqldb.Exists:
@@ -60,27 +45,25 @@ func (s *Store) Explain(err error) error {
 	return err
 }
 
-// LacksPrivilege reports whether a statement has failed for lack of a privilege.
-func LacksPrivilege(err error) bool {
-	const insufficientPrivilege, databaseDenied, tableDenied = "42501", 1044, 1142
-	ofPostgreSQL, isOfPostgreSQL := errors.AsType[*pgconn.PgError](err)
-	ofMySQL, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
-	return isOfPostgreSQL && ofPostgreSQL.Code == insufficientPrivilege ||
-		isOfMySQL && (ofMySQL.Number == databaseDenied || ofMySQL.Number == tableDenied)
+// Unavailable returns the error with which the engine waits for the whole database.
+func (s *Store) Unavailable(err error) error {
+	return connectapi.Retry(fmt.Errorf("%s is not available: %w", s.DB, err), 0)
 }
 
-// GrantStatement returns the statement that gives the user what replicas need.
-func (s *Store) GrantStatement() string {
-	d, database := s.DB.Dialect, "*"
-	if s.DB.Database() != "" {
-		database = d.Quote(s.DB.Database())
-	}
+// LacksPrivilege reports whether a statement has failed for lack of a privilege.
+func (s *Store) LacksPrivilege(err error) bool {
+	return s.Dialect.CauseOf(err) == dialect.MissingPrivilege
+}
 
-	user := d.Quote(s.User)
-	if d.IsMySQL() {
-		return "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP, INDEX, REFERENCES ON " + database + ".* TO " + user
-	}
-	return "GRANT CREATE ON DATABASE " + database + " TO " + user + "; GRANT CREATE ON SCHEMA public TO " + user
+// IsBadValue reports whether a value does not fit its column.
+func (s *Store) IsBadValue(err error) bool {
+	return sqldb.Classify(err) == sqldb.BadValue && s.Dialect.CauseOf(err) != dialect.TooWide
+}
+
+// IsMissing reports whether a query of the table of states has found no row, no such table, or no namespace for a name.
+func (s *Store) IsMissing(err error, name replica.Name) bool {
+	lacksNamespace := name.Namespace != "" && s.Dialect.CauseOf(err) == dialect.UnknownNamespace
+	return errors.Is(err, sql.ErrNoRows) || sqldb.Classify(err) == sqldb.Missing || lacksNamespace
 }
 
 // IsTransient reports whether a statement has failed because of the connection, a lock or a cancellation.
@@ -89,34 +72,21 @@ func IsTransient(ctx context.Context, err error) bool {
 	return class == sqldb.Away || class == sqldb.Conflict || ctx.Err() != nil
 }
 
-// IsBadValue reports whether a value does not fit its column. MySQL has the same class for a table that is too wide.
-func IsBadValue(err error) bool {
-	const rowTooLarge = 1118
-	e, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
-	return sqldb.Classify(err) == sqldb.BadValue && (!isOfMySQL || e.Number != rowTooLarge)
-}
-
 // BlockedByForeignKey returns the error for a table that can't get its new columns or key, since it has to keep its rows.
-func BlockedByForeignKey(key string, cause error) error {
-	if class := sqldb.Classify(cause); class == sqldb.Away || class == sqldb.Conflict || LacksPrivilege(cause) {
+func (s *Store) BlockedByForeignKey(key string, cause error) error {
+	if class := sqldb.Classify(cause); class == sqldb.Away || class == sqldb.Conflict || s.LacksPrivilege(cause) {
 		return cause
 	}
 	return &replica.BlockedError{Err: fmt.Errorf("%s keeps it from following a schema change: %s. Drop the foreign key, and "+
 		"add it again when the table has changed", key, cause.Error())}
 }
 
-// ExplainForeignKey returns the error for a statement that a foreign key has stopped, or nil for any other.
-func ExplainForeignKey(err error) error {
-	const violation = "23503"
-	violations, alterations := []uint16{1216, 1217, 1451, 1452}, []uint16{1553, 1828, 1829, 1832, 1833, 3780}
-	ofPostgreSQL, isOfPostgreSQL := errors.AsType[*pgconn.PgError](err)
-	ofMySQL, isOfMySQL := errors.AsType[*mysql.MySQLError](err)
-
-	switch {
-	case isOfMySQL && slices.Contains(alterations, ofMySQL.Number):
-		return BlockedByForeignKey("a foreign key", err)
-	case isOfPostgreSQL && ofPostgreSQL.Code == violation, isOfMySQL && slices.Contains(violations, ofMySQL.Number),
-		strings.Contains(err.Error(), "FOREIGN KEY constraint failed"):
+// explainForeignKey returns the error for a statement that a foreign key has stopped, or nil for any other.
+func (s *Store) explainForeignKey(err error) error {
+	switch s.Dialect.CauseOf(err) {
+	case dialect.ForeignKeyInTheWay:
+		return s.BlockedByForeignKey("a foreign key", err)
+	case dialect.ForeignKeyViolated:
 		err = fmt.Errorf("%w: %w. Tables are not written in the order of the source's transactions, so drop the foreign key "+
 			"if this lasts, or give the target the full schema, with which a privileged user writes without foreign keys",
 			replica.ErrPending, err)
@@ -126,4 +96,25 @@ func ExplainForeignKey(err error) error {
 		return &replica.BlockedError{Err: err}
 	}
 	return nil
+}
+
+// ExplainLock adds to the error of a step that has waited for a lock in vain. It says that the step is retried, and names the
+// sessions that have locked the table. err has passed [Store.Explain], and any other error is returned as it is.
+func (s *Store) ExplainLock(ctx context.Context, t *replica.Table, need dialect.LockNeed, err error) error {
+	_, isBlocked := errors.AsType[*replica.BlockedError](err)
+	if !isBlocked || sqldb.Classify(err) != sqldb.Conflict || lockstep.IsMember(ctx) { // a member tries again alone
+		return err
+	}
+
+	var holders []string
+	for _, row := range s.Dialect.LockHolders(ctx, s.SQLName(t.Name), need) {
+		holders = append(holders, fmt.Sprintf("session %s (%.100s)", row[0], row[1]))
+	}
+	if len(holders) > 0 {
+		err = fmt.Errorf("%w. The table is locked by %s", err, strings.Join(holders, " and "))
+	}
+	if s.IsCopy {
+		return err
+	}
+	return fmt.Errorf("%w. Penstock retries by itself, and goes on when that transaction has ended", err)
 }

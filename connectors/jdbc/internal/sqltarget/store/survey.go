@@ -2,9 +2,9 @@ package store
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -17,13 +17,6 @@ type Survey struct {
 	MayHaveMark map[string]bool               // of a cutover
 }
 
-// postgreSQLTablesQuery finds the schema first, since hundreds of schemas may have tables with the same names.
-const postgreSQLTablesQuery = `
-SELECT relname, c.oid::text, relispartition::text FROM pg_namespace n, unnest($1::text[]) wanted, LATERAL (
-	SELECT oid, relname, relkind, relispartition FROM pg_class WHERE relname = wanted::name AND relnamespace = n.oid OFFSET 0) c
-WHERE nspname = ANY (CASE WHEN $2::text = '' THEN current_schemas(true) ELSE ARRAY[$2::text::name] END)
-	AND relkind IN ('r', 'p', 'v', 'm', 'f') AND ($2::text <> '' OR pg_table_is_visible(c.oid))`
-
 // SurveyNamespace inspects tables with a number of queries that does not depend on theirs, unless the server folds their names.
 func (s *Store) SurveyNamespace(ctx context.Context, namespace string, tables []string) (Survey, error) {
 	survey := Survey{Tables: map[string]replica.Inspection{}, MayHaveMark: map[string]bool{}}
@@ -31,17 +24,13 @@ func (s *Store) SurveyNamespace(ctx context.Context, namespace string, tables []
 		return survey, err
 	}
 
-	unclear := tables
-	if !s.FoldsTableNames() {
-		var err error
-		if unclear, err = s.surveyTogether(ctx, namespace, tables, survey); err != nil {
-			return survey, s.Explain(err)
-		}
+	unclear, err := s.surveyTogether(ctx, namespace, tables, survey)
+	if err != nil {
+		return survey, s.Explain(err)
 	}
 
 	for _, table := range unclear {
 		found := survey.Tables[table]
-		var err error
 		if found.Exists, found.State, err = s.Inspect(ctx, replica.Name{Namespace: namespace, Table: table}); err != nil {
 			return survey, err
 		}
@@ -53,8 +42,10 @@ func (s *Store) SurveyNamespace(ctx context.Context, namespace string, tables []
 // surveyTogether fills in a survey, and returns the tables that need a closer look.
 func (s *Store) surveyTogether(ctx context.Context, namespace string, tables []string, survey Survey) (unclear []string, _ error) {
 	const states = OwnPrefix + "tables"
-	present, err := s.listTables(ctx, namespace, append(slices.Clip(tables), states, tablestream.CutoverTable))
-	if err != nil {
+	present, err := s.Dialect.FindTables(ctx, namespace, append(slices.Clip(tables), states, tablestream.CutoverTable))
+	if errors.Is(err, errors.ErrUnsupported) {
+		return tables, nil
+	} else if err != nil {
 		return nil, err
 	}
 	for _, row := range present {
@@ -68,8 +59,8 @@ func (s *Store) surveyTogether(ctx context.Context, namespace string, tables []s
 		if !survey.Tables[from].Exists {
 			return nil, nil
 		}
-		list, args := s.OneOf(tables)
-		quoted := s.DB.Dialect.QuoteTable(s.SQLName(replica.Name{Namespace: namespace, Table: from}))
+		list, args := s.Dialect.OneOf(tables)
+		quoted := s.QuoteTable(s.SQLName(replica.Name{Namespace: namespace, Table: from}))
 		return sqldb.Texts(ctx, s.DB, "SELECT "+columns+" FROM "+quoted+" WHERE name "+list, args...)
 	}
 
@@ -91,24 +82,6 @@ func (s *Store) surveyTogether(ctx context.Context, namespace string, tables []s
 	return unclear, nil
 }
 
-// listTables returns the name of each of some tables that exists, its identity, and whether it is a partition.
-func (s *Store) listTables(ctx context.Context, namespace string, tables []string) ([][]string, error) {
-	if s.DB.Dialect == sqldb.PostgreSQL {
-		return sqldb.Texts(ctx, s.DB, postgreSQLTablesQuery, tables, namespace)
-	}
-
-	list, args := s.OneOf(tables)
-	return sqldb.Texts(ctx, s.DB, "SELECT table_name, '', '' FROM information_schema.tables WHERE table_name "+list+
-		" AND table_schema = COALESCE(NULLIF(?, ''), DATABASE())", append(args, namespace)...)
-}
-
-// OneOf returns what follows a column in the condition that it has one of some texts, and the first arguments of that query.
-func (s *Store) OneOf(texts []string) (list string, args []any) {
-	if s.DB.Dialect == sqldb.PostgreSQL {
-		return "= ANY ($1)", []any{texts}
-	}
-	for _, text := range texts {
-		args = append(args, text)
-	}
-	return "IN (?" + strings.Repeat(", ?", len(texts)-1) + ")", args
-}
+// UserTablesQuery selects the schema and the name of all tables of users from the standard's information_schema.
+const UserTablesQuery = "SELECT table_schema, table_name FROM information_schema.tables " +
+	"WHERE table_schema NOT IN ('pg_catalog', 'information_schema', 'mysql', 'performance_schema', 'sys')"

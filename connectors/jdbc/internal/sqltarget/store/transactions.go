@@ -6,15 +6,16 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
+	"strconv"
 	"sync"
-
-	"golang.org/x/sync/semaphore"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // InTransaction calls run in the shared transaction of ctx, or else in a new one. Its error has passed [Store.Explain].
@@ -34,18 +35,16 @@ func (s *Store) inNewTransaction(ctx context.Context, run func(*batches.Transact
 		return s.Explain(err)
 	}
 	defer func() { _ = conn.Close() }()
-	return s.transact(ctx, conn, run)
+	return s.TransactOn(ctx, conn, run)
 }
 
-// transact is like InTransaction with a connection that the caller closes.
-func (s *Store) transact(ctx context.Context, conn *sql.Conn, run func(*batches.Transaction) error) error {
-	if s.DB.Dialect == sqldb.SQLite {
-		turn := SQLiteTurn(s.DB.Database())
-		if err := turn.Acquire(ctx, 1); err != nil {
-			return err
-		}
-		defer turn.Release(1)
+// TransactOn is like InTransaction with a connection that the caller closes.
+func (s *Store) TransactOn(ctx context.Context, conn *sql.Conn, run func(*batches.Transaction) error) error {
+	done, err := s.Dialect.AwaitWriters(ctx)
+	if err != nil {
+		return err
 	}
+	defer done()
 
 	tx, err := s.BeginOn(ctx, conn)
 	if err != nil {
@@ -57,17 +56,6 @@ func (s *Store) transact(ctx context.Context, conn *sql.Conn, run func(*batches.
 		err = tx.Commit()
 	}
 	return s.Explain(err)
-}
-
-// sqliteTurns has a semaphore for each database of SQLite, by its path.
-var sqliteTurns sync.Map
-
-// SQLiteTurn returns the semaphore by which the transactions of this process take turns. SQLite itself only polls its
-// lock, so the writers of a load could keep the changes of other tables out until those time out.
-func SQLiteTurn(path string) *semaphore.Weighted {
-	stored, _ := sqliteTurns.LoadOrStore(path, semaphore.NewWeighted(1))
-	turn, _ := stored.(*semaphore.Weighted) // the map has nothing else
-	return turn
 }
 
 // BeginTransaction begins a transaction, which the caller has to release.
@@ -86,9 +74,7 @@ func (s *Store) BeginTransaction(ctx context.Context) (*batches.Transaction, err
 
 // BeginOn begins a transaction on a connection that the caller closes.
 func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transaction, err error) {
-	const mySQLTimeouts = "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5"
-
-	settings, err := s.prepareConnection(ctx, conn)
+	first, err := s.Dialect.PrepareConnection(ctx, conn)
 	if err != nil {
 		return nil, err
 	}
@@ -98,16 +84,7 @@ func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transac
 		return nil, err
 	}
 
-	// A table that another session has locked must not hold up the others.
-	switch d := s.DB.Dialect; {
-	case d == sqldb.PostgreSQL:
-		_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0; "+strings.Join(settings, "; "))
-	case s.DB.IsOceanBase():
-		_, err = tx.ExecContext(ctx, mySQLTimeouts)
-	case d.IsMySQL():
-		_, err = tx.ExecContext(ctx, mySQLTimeouts+", "+cmp.Or(strings.Join(settings, ", "), "sql_mode = "+withAllDates))
-	}
-	if err != nil {
+	if err := tx.ExecAll(ctx, first...); err != nil {
 		_ = tx.Rollback()
 		return nil, err
 	}
@@ -117,50 +94,6 @@ func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transac
 // Release rolls a transaction back unless it is committed, and returns its connection.
 func Release(tx *batches.Transaction) {
 	_, _ = tx.Rollback(), tx.Conn.Close()
-}
-
-// withAllDates is the sql_mode of a session, changed so that MySQL can store zero and impossible dates, and have them
-// as defaults. Only originals have such dates. The modes that it replaces would refuse them, and TRADITIONAL would
-// bring those back.
-const withAllDates = `CONCAT(REPLACE(REPLACE(REPLACE(@@sql_mode, 'TRADITIONAL', 'STRICT_ALL_TABLES'),
-	'NO_ZERO_DATE', 'STRICT_ALL_TABLES'), 'NO_ZERO_IN_DATE', 'STRICT_ALL_TABLES'), ',ALLOW_INVALID_DATES')`
-
-// fullSchemaMode also lets a generated column divide by zero, which gives null as it does in the source's rows.
-const fullSchemaMode = "REPLACE(REPLACE(" + withAllDates + `, 'NO_BACKSLASH_ESCAPES', 'STRICT_ALL_TABLES'),
-	'ERROR_FOR_DIVISION_BY_ZERO', 'STRICT_ALL_TABLES')`
-
-// extendSearchPath lets a transaction find the operators of a key whose type belongs to an extension in another schema.
-const extendSearchPath = `SELECT pg_catalog.set_config('search_path', concat_ws(',', NULLIF(current_setting('search_path'), ''),
-	string_agg(extnamespace::regnamespace::text, ',')), true) FROM pg_extension WHERE extnamespace <> 'pg_catalog'::regnamespace`
-
-// prepareConnection is called before each transaction. It returns the settings with which that begins. They are statements in
-// PostgreSQL, and assignments in MySQL.
-func (s *Store) prepareConnection(ctx context.Context, conn *sql.Conn) (settings []string, err error) {
-	if s.HasFullSchema {
-		if settings, err = s.prepareForFullSchema(ctx, conn); err != nil {
-			return nil, err
-		}
-	}
-	return s.limitIdleTime(ctx, conn, settings)
-}
-
-// prepareForFullSchema returns the settings with which no foreign key is checked, and no trigger of PostgreSQL fires.
-func (s *Store) prepareForFullSchema(ctx context.Context, conn *sql.Conn) (settings []string, err error) {
-	if err := s.readSchemaServer(ctx, conn); err != nil {
-		return nil, err
-	}
-
-	switch d := s.DB.Dialect; {
-	case d == sqldb.SQLite:
-		_, err = conn.ExecContext(ctx, "PRAGMA foreign_keys = OFF")
-	case d.IsMySQL():
-		settings = []string{"foreign_key_checks = 0", "sql_mode = " + fullSchemaMode}
-	case s.SchemaServer().TurnsOffForeignKeys:
-		settings = []string{extendSearchPath, turnOffTriggers}
-	default:
-		settings = []string{extendSearchPath}
-	}
-	return settings, err
 }
 
 // SharedTransaction is a [replica.Transaction] of a store.
@@ -240,19 +173,73 @@ func TrySavepoint(ctx context.Context, tx *batches.Transaction, run func() error
 	return cause, nil
 }
 
-// TurnOff turns a variable of a MySQL session off. If restore fails, the connection is broken, and is not used again.
-func TurnOff(ctx context.Context, tx *batches.Transaction, variable string) (restore func(), err error) {
-	saved := "@" + OwnPrefix + variable
-	err = tx.ExecAll(ctx, "SET "+saved+" = @@SESSION."+variable, "SET SESSION "+variable+" = 0")
-	return func() { _, _ = tx.Conn.ExecContext(context.WithoutCancel(ctx), "SET SESSION "+variable+" = "+saved) }, err
+// A task that freezes within a transaction keeps its locks, and the task that takes over its tables waits for them. So the server
+// ends each transaction of the sink whose client has gone silent.
+//
+// The transaction of a load may wait longer than that for its next rows, and would begin again each time. So it sends
+// keepalive statements. A transaction that keeps the source's transactions whole sends none. If its records stop
+// coming, it is better rolled back, and written again from the topics.
+
+// maxIdle is how long the server waits for the next statement of a transaction.
+const maxIdle = 30 * time.Second
+
+// KeepAlive runs a statement in a transaction periodically, until ctx ends. Whoever else uses the transaction must hold inUse.
+func (s *Store) KeepAlive(ctx context.Context, tx *batches.Transaction, inUse *sync.Mutex) {
+	for wait.Sleep(ctx, s.MaxIdle/6) {
+		if inUse.TryLock() {
+			_, _ = tx.ExecContext(ctx, "SELECT 1") // a broken transaction shows in its next use
+			inUse.Unlock()
+		}
+	}
 }
 
-// turnOffForeignKeysInSQLite disables foreign keys on a connection. Both it and restore must be called outside a transaction.
-func turnOffForeignKeysInSQLite(ctx context.Context, conn *sql.Conn) (restore func(), err error) {
-	var setting string
-	if err := conn.QueryRowContext(ctx, "PRAGMA foreign_keys").Scan(&setting); err != nil {
-		return nil, err
+// SelectCells is [dialect.Sessions.SelectRows] for any driver of package sql.
+func (s *Store) SelectCells(ctx context.Context, query string, count int, each func([][]byte) error) error {
+	rows, err := s.DB.QueryContext(ctx, query)
+	if err != nil {
+		return err
 	}
-	_, err = conn.ExecContext(ctx, "PRAGMA foreign_keys = OFF")
-	return func() { _, _ = conn.ExecContext(context.WithoutCancel(ctx), "PRAGMA foreign_keys = "+setting) }, err
+	defer func() { _ = rows.Close() }()
+
+	stored, texts := slices.Repeat([]storedCell{{memory: []byte{}}}, count), make([][]byte, count)
+	var targets []any
+	for i := range stored {
+		targets = append(targets, &stored[i])
+	}
+
+	for rows.Next() {
+		if err := rows.Scan(targets...); err != nil {
+			return err
+		}
+		for i := range stored {
+			texts[i] = stored[i].text
+		}
+		if err := each(texts); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+// storedCell takes a value of any type from a driver, as text or bytes. It is nil for null.
+type storedCell struct{ text, memory []byte }
+
+func (c *storedCell) Scan(value any) error {
+	switch v := value.(type) {
+	case nil:
+		c.text = nil
+		return nil
+	case []byte:
+		c.text = append(c.memory, v...)
+	case string:
+		c.text = append(c.memory, v...)
+	case int64:
+		c.text = strconv.AppendInt(c.memory, v, 10)
+	case float64:
+		c.text = strconv.AppendFloat(c.memory, v, 'g', -1, 64)
+	default:
+		c.text = fmt.Append(c.memory, v)
+	}
+	c.memory = c.text[:0]
+	return nil
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 // Transactor implements [replica.Transactor]. It lets a pipeline write several replicas in one transaction, so that
@@ -23,7 +22,7 @@ type sharedTransaction struct {
 	store   *Store
 	session *keptSession
 	tx      *batches.Transaction
-	end     func() // returns the connection, and in SQLite the turn
+	end     func() // returns the connection, and lets other writers begin
 }
 
 // Begin implements [replica.Transactor].
@@ -31,14 +30,10 @@ func (x *Transactor) Begin(ctx context.Context) (replica.Transaction, error) {
 	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, cancel)()
 
-	endTurn := func() {}
-	if x.DB.Dialect == sqldb.SQLite {
-		turn := SQLiteTurn(x.DB.Database())
-		if err := turn.Acquire(ctx, 1); err != nil {
-			cancel()
-			return nil, err
-		}
-		endTurn = func() { turn.Release(1) }
+	endTurn, err := x.Dialect.AwaitWriters(ctx)
+	if err != nil {
+		cancel()
+		return nil, err
 	}
 
 	var tx *batches.Transaction

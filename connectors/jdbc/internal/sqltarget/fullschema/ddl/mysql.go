@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -89,4 +90,16 @@ func defineInMySQL(dialect sqldb.Dialect, c MySQLColumn, objects []Object) strin
 	}
 	return parts[Type] + parts[Generation] + parts[NotNull] + parts[Default] + parts[OnUpdate] +
 		parts[Identity] + parts[Invisible] + parts[Remark]
+}
+
+// DiffersFromExpression returns the condition for the rows in which a column does not have the value that its
+// Generation would store. c is the column, or nil if the table lacks it.
+func DiffersFromExpression(o Object, c *cells.Column) string {
+	stored := "(" + o.SQL + ")"
+	if c != nil && slices.Contains([]string{"date", "time", "datetime", "decimal"}, c.Type) {
+		stored = "CAST(" + stored + " AS " + c.Declaration + ")"
+	} else if c != nil && c.Kind.IsInteger() {
+		stored = "ROUND" + stored
+	}
+	return "NOT (" + sqldb.MySQL.Quote(o.Name) + " <=> " + stored + ")"
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // Kind is what an [Object] is. Its value is stored, and names the object in messages.
@@ -111,6 +112,30 @@ func Select(all []Object, isWanted func(Object) bool) []Object {
 }
 
 // OfKind returns the objects of some kinds.
-func OfKind(all []Object, kinds ...Kind) []Object {
-	return Select(all, func(o Object) bool { return slices.Contains(kinds, o.Kind) })
+func OfKind(all []Object, kinds ...Kind) []Object { return Select(all, HasKind(kinds...)) }
+
+// HasKind returns a function that reports whether an object has one of some kinds.
+func HasKind(kinds ...Kind) func(Object) bool {
+	return func(o Object) bool { return slices.Contains(kinds, o.Kind) }
+}
+
+// Record is what the sink stores of a table with the full schema. docs/internals/formats/replica-state.md describes it.
+type Record struct {
+	Version   int                    `json:"version"`
+	Structure *tablestream.Structure `json:"structure,omitempty"` // the last one that the table or its staging table has got
+	Layout    string                 `json:"layout,omitempty"`    // of the table
+
+	// Objects are recorded before they are created, since MySQL can't do both at once. So the table may lack some.
+	Objects []Object `json:"objects,omitempty"`
+
+	// FormerTypes are those of an earlier structure, until the target's types have followed a later one.
+	FormerTypes []tablestream.UserType `json:"former_types,omitempty"`
+
+	// Reverted names the columns whose closer types have refused a value since the table was last reconciled.
+	Reverted []string `json:"reverted,omitempty"`
+
+	// Uncomputed names the generated columns whose expressions have failed for a row. They are ordinary columns since.
+	Uncomputed []string `json:"uncomputed,omitempty"`
+
+	IsReady bool `json:"ready,omitempty"` // the table has its indexes, so that foreign keys may refer to it
 }

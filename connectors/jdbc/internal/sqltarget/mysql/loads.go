@@ -1,0 +1,210 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/rowwriter"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
+)
+
+func (d *Dialect) NewRangeWriter(l *replica.Load) replica.RangeWriter {
+	return d.writer.NewServerRanges(l, func(_ context.Context, tx *batches.Transaction) error {
+		d.allowLoadData(tx, l.Table)
+		return nil
+	})
+}
+
+func (d *Dialect) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
+	if d.writer.HasSpool() {
+		return nil, nil
+	}
+	return d.writer.NewSpool(ctx, t, func(tx *batches.Transaction) { d.allowLoadData(tx, t) })
+}
+
+// allowLoadData lets a transaction insert the rows of a table with LOAD DATA, as far as the server allows that.
+func (d *Dialect) allowLoadData(tx *batches.Transaction, t *replica.Table) {
+	if !d.DB.IsOceanBase() {
+		tx.Loader = cmp.Or(d.loaders.Get(d.NameOf(t)), new(batches.DataLoader))
+		d.loaders.Set(d.NameOf(t), tx.Loader)
+	}
+}
+
+// EnsureKey has nothing to do, since each table is created with its key.
+func (*Dialect) EnsureKey(context.Context, *replica.Table) error { return nil }
+
+func (d *Dialect) IndexHashes(ctx context.Context, t *replica.Table) error {
+	const query = "SELECT column_name FROM information_schema.statistics WHERE " + isTable + " AND seq_in_index = 1 AND column_name = ?"
+	name, hash := d.NameOf(t), t.ColumnWith(replica.RoleHash).Name
+
+	return d.InTransaction(ctx, func(tx *batches.Transaction) error {
+		if exists, err := sqldb.FindsRow(ctx, tx, query, name.Catalog, name.Table, hash); exists || err != nil {
+			return err
+		}
+		return tx.ExecAll(ctx, "CREATE INDEX "+hashIndex+" ON "+d.Quoted(t)+" ("+d.Quote(hash)+")")
+	})
+}
+
+func (*Dialect) InsertAll(quoted, columns string) string {
+	return "INSERT INTO " + quoted + " (" + columns + ")"
+}
+
+// DropTemporary names the kind of table, since any other DROP TABLE would commit.
+func (*Dialect) DropTemporary(quoted string) string {
+	return "DROP TEMPORARY TABLE IF EXISTS " + quoted
+}
+
+// WriteRows encodes the next rows of a backlog while the server writes the last ones, since the server's one thread
+// for the connection is what limits such a write.
+func (d *Dialect) WriteRows(ctx context.Context, tx *batches.Transaction, t *replica.Table, l *batches.Layout, b *replica.Batch) error {
+	if b.Op != replica.Upsert || len(b.Rows) <= batches.MaxMySQLRows {
+		return d.writer.EncodeAndRun(ctx, tx, l, b)
+	}
+
+	known, err := d.writer.LayoutsOf(ctx, tx, t)
+	if err != nil {
+		return err
+	}
+
+	// Package batches can write consecutive keys as an update of their range, followed by an insert of the new rows. That
+	// changes the order of the rows, which a further unique index might refuse.
+	if !known.HasUniqueIndex && !t.IsPrepared && !d.DB.IsOceanBase() {
+		tx.AllowsRanges = sync.OnceValues(func() (bool, error) { return d.lacksInsertTriggers(ctx, tx, d.NameOf(t)) })
+		defer func() { tx.AllowsRanges = nil }()
+	}
+
+	encoded := [...]*batches.Batch{d.writer.TakeBatch(), d.writer.TakeBatch()}
+	defer d.writer.PutBatch(encoded[0])
+	defer d.writer.PutBatch(encoded[1])
+
+	const rowsAtOnce = 20 * batches.MaxMySQLRows
+	var writing errgroup.Group
+	for rows, turn := rowwriter.RowsOf(b), 0; rows.HasMore(); turn++ {
+		next := encoded[turn%len(encoded)]
+		next.Reset()
+		encodeErr := rowwriter.EncodeUpTo(ctx, next, l, rows, rowsAtOnce)
+		if err := cmp.Or(writing.Wait(), encodeErr); err != nil {
+			return err
+		}
+		writing.Go(func() error { return rowwriter.RunBatch(ctx, tx, next) })
+	}
+	return writing.Wait()
+}
+
+const insertTriggersQuery = `SELECT trigger_name FROM information_schema.triggers
+WHERE event_object_schema = ? AND event_object_table = ? AND event_manipulation = 'INSERT' AND action_timing = 'BEFORE'`
+
+// lacksInsertTriggers reports whether a table is known to have no trigger that an upsert fires, and an update does not.
+func (d *Dialect) lacksInsertTriggers(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (bool, error) {
+	database := cmp.Or(name.Catalog, d.DB.Database())
+	grants, err := sqldb.Texts(ctx, tx, "SHOW GRANTS")
+	if err != nil || slices.Contains(lackedPrivileges(slices.Concat(grants...), database), "TRIGGER") {
+		return false, err // the server hides triggers from such a user
+	}
+
+	triggers, err := sqldb.Texts(ctx, tx, insertTriggersQuery, database, name.Table)
+	return len(triggers) == 0, err
+}
+
+// MySQL has no batches of statements with parameters, and whole transactions have one connection. A group still brings the write of
+// a table from four round trips down to one: all states are stored in one statement, and the rows by statements that stay prepared.
+
+const (
+	minGroup           = 4       // fewer tables would not make up for the group's own statements
+	maxGroupStateBytes = 2 << 20 // half of the smallest usual max_allowed_packet
+)
+
+// RunCalls only makes groups of the writes in a shared transaction.
+func (d *Dialect) RunCalls(ctx context.Context, calls []*replica.Call, _ replica.Target) error {
+	tx := store.SharedTransactionOf(ctx)
+	if calls[0].Kind != replica.CallWrite || tx == nil || d.DB.IsOceanBase() {
+		return nil
+	}
+
+	var group []*replica.Call
+	var stateBytes int
+	for _, call := range calls {
+		s := call.Step
+		if stateBytes += len(s.State.Data); s.State.Revision > 1 && !s.EndsRanges && stateBytes <= maxGroupStateBytes {
+			group = append(group, call)
+		}
+	}
+	if len(group) < minGroup {
+		return nil
+	}
+
+	const savepoint = "SAVEPOINT " + store.OwnPrefix + "group"
+	if err := tx.ExecAll(ctx, savepoint); err != nil {
+		return d.Explain(err)
+	}
+	if failed, err := d.writeAll(ctx, tx, group); err != nil {
+		store.KeptStatementsOf(ctx).Clear()
+		if store.IsTransient(ctx, err) || tx.ExecAll(ctx, "ROLLBACK TO "+savepoint) != nil {
+			failed = cmp.Or(failed, group[0])
+			failed.Err = d.ExplainLock(ctx, failed.Step.Table, dialect.ToWrite, d.Explain(err))
+		}
+		return nil // otherwise each table tries alone, and knows what its error means
+	}
+
+	for _, call := range group {
+		call.IsDone = true
+	}
+	return nil
+}
+
+func (d *Dialect) writeAll(
+	ctx context.Context, tx *batches.Transaction, group []*replica.Call,
+) (failed *replica.Call, _ error) {
+	for rest := group; len(rest) > 0; { // the calls are ordered by namespace
+		count := 1
+		for count < len(rest) && rest[count].Step.Table.Name.Namespace == rest[0].Step.Table.Name.Namespace {
+			count++
+		}
+		if err := d.storeStates(ctx, tx, rest[:count]); err != nil {
+			return nil, err
+		}
+		rest = rest[count:]
+	}
+
+	tx.Kept = store.KeptStatementsOf(ctx)
+	defer func() { tx.Kept = nil }()
+	for _, call := range group {
+		if err := d.writer.WriteBatches(ctx, tx, call.Step.Table, call.Batches); err != nil {
+			return call, err
+		}
+	}
+	return nil, nil
+}
+
+// storeStates is like StoreState for the tables of one namespace. The server locks the states in the order of their names.
+func (d *Dialect) storeStates(ctx context.Context, tx *batches.Transaction, calls []*replica.Call) error {
+	var states, revisions []any
+	for _, call := range calls {
+		name, state := d.SpellingOf(call.Step.Table.Name), call.Step.State
+		states, revisions = append(states, name, string(state.Data)), append(revisions, name, state.Revision-1)
+	}
+
+	const isCurrent = "name = ? AND revision = ?"
+	query := "UPDATE " + d.StateTable(calls[0].Step.Table.Name) + " FORCE INDEX (PRIMARY)" +
+		" SET revision = revision + 1, state = CASE name" + strings.Repeat(" WHEN ? THEN ?", len(calls)) + " END" +
+		" WHERE " + isCurrent + strings.Repeat(" OR "+isCurrent, len(calls)-1)
+	result, err := tx.ExecContext(ctx, query, append(states, revisions...)...)
+	if err != nil {
+		return err
+	}
+
+	count, err := result.RowsAffected()
+	if err == nil && count != int64(len(calls)) {
+		return replica.ErrConflict
+	}
+	return err
+}
