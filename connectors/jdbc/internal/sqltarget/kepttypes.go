@@ -2,14 +2,12 @@ package sqltarget
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 )
@@ -80,15 +78,20 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 	}
 
 	var cell []byte
-	err := eachText(ctx, k.tx, "SELECT "+strings.Join(selected, ", ")+" FROM "+k.Quoted(k.table), func(i int, text []byte) {
-		if encoders[i] == nil {
-			return
+	query := dialect.Query{SQL: "SELECT " + strings.Join(selected, ", ") + " FROM " + k.Quoted(k.table), Columns: len(selected)}
+	err := store.SelectCells(ctx, k.tx, query, func(texts [][]byte) error {
+		for i, text := range texts {
+			if encoders[i] == nil || text == nil {
+				continue
+			}
+
+			var misfit error
+			cell, misfit = encoders[i].Append(cell[:0], connectapi.NewValue(connectapi.StringSchema, text))
+			if misfit != nil || k.Dialect.LosesOffset(candidates[i].was, text) {
+				encoders[i] = nil
+			}
 		}
-		var misfit error
-		cell, misfit = encoders[i].Append(cell[:0], connectapi.NewValue(connectapi.StringSchema, text))
-		if misfit != nil || k.Dialect.LosesOffset(candidates[i].was, text) {
-			encoders[i] = nil
-		}
+		return nil
 	})
 
 	for i, c := range candidates {
@@ -97,31 +100,6 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 		}
 	}
 	return fitting, err
-}
-
-// eachText calls use with each value of a query's result that is not null.
-func eachText(ctx context.Context, q sqldb.Querier, query string, use func(column int, text []byte)) error {
-	rows, err := q.QueryContext(ctx, query)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = rows.Close() }()
-
-	names, err := rows.Columns()
-	texts, targets := make([]sql.NullString, len(names)), make([]any, len(names))
-	for i := range texts {
-		targets[i] = &texts[i]
-	}
-
-	for err == nil && rows.Next() {
-		err = rows.Scan(targets...)
-		for i, text := range texts {
-			if text.Valid {
-				use(i, []byte(text.String))
-			}
-		}
-	}
-	return errors.Join(err, rows.Err())
 }
 
 // retype gives some columns their old types, unless the server refuses that.

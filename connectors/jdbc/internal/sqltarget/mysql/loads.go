@@ -108,7 +108,7 @@ func (d *Dialect) lacksInsertTriggers(ctx context.Context, tx *batches.Transacti
 	database := cmp.Or(name.Catalog, d.DB.Database())
 	grants, err := sqldb.Texts(ctx, tx, "SHOW GRANTS")
 	if err != nil || slices.Contains(lackedPrivileges(slices.Concat(grants...), database), "TRIGGER") {
-		return false, err // the server hides triggers from such a user
+		return false, err // the server hides triggers from a user without that privilege, so the table may have some
 	}
 
 	triggers, err := sqldb.Texts(ctx, tx, insertTriggersQuery, database, name.Table)
@@ -152,7 +152,7 @@ func (d *Dialect) RunCalls(ctx context.Context, calls []*replica.Call, _ replica
 			failed = cmp.Or(failed, group[0])
 			failed.Err = d.ExplainLock(ctx, failed.Step.Table, dialect.ToWrite, d.Explain(err))
 		}
-		return nil // otherwise each table tries alone, and knows what its error means
+		return nil // after a rollback to the savepoint, the engine writes each table alone, which finds the one at fault
 	}
 
 	for _, call := range group {

@@ -206,7 +206,7 @@ func (d *Dialect) EachGrouped(ctx context.Context, count int, job store.IndexedJ
 }
 
 func (d *Dialect) SelectRows(ctx context.Context, q dialect.Query, each func([][]byte) error) error {
-	return d.SelectCells(ctx, q.SQL, q.Columns, each)
+	return store.SelectCells(ctx, d.DB, q, each)
 }
 
 // turnOff turns a variable of a MySQL session off. If restore fails, the connection is broken, and is not used again.

@@ -54,7 +54,8 @@ WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND 
 	AND INSTR(index_name, '` + store.OwnPrefix + `') <> 1
 ORDER BY index_name, seq_in_index`
 
-// rename gives the staging table the indexes that a user has made, and then the name. Grants and views go by names there.
+// rename gives the staging table the indexes that a user has made, and then the table's name. Grants and views refer
+// to that name, so they apply to the new table.
 func (s swap) rename(ctx context.Context) error {
 	parts, err := sqldb.Texts(ctx, s.Tx, indexesQuery, s.Table.Name.Namespace, s.Table.Name.Table)
 	if err != nil {
@@ -116,7 +117,7 @@ func (s swap) alterLikeStaged(ctx context.Context, present, staged *catalog.Tabl
 
 	alter := s.alterStatement(s.Table, alterations, nil)
 	err := s.Tx.ExecAll(ctx, alter)
-	if s.IsBadValue(err) && len(retyped) > 0 { // the old values can't be converted, and are not needed
+	if s.IsBadValue(err) && len(retyped) > 0 { // the server can't convert the old values, which the staged rows will replace anyway
 		if err = withoutForeignKeys(ctx, s.Tx, "UPDATE "+s.Live+" SET "+strings.Join(retyped, ", ")); err == nil {
 			err = s.Tx.ExecAll(ctx, alter)
 		}

@@ -48,7 +48,7 @@ func (d *Dialect) RunCalls(ctx context.Context, calls []*replica.Call, target re
 		for i, call := range calls {
 			if failures[i] == nil {
 				left, call.IsDone = append(left, call), stage == len(stages[call])-1
-			} else if !isShared { // a shared transaction can go on, since the call may succeed alone
+			} else if !isShared { // in a shared transaction an error would roll all tables back, so the call is left to run alone
 				call.Err = failures[i]
 			}
 		}
@@ -82,7 +82,8 @@ func (d *Dialect) stagesOf(call *replica.Call, target replica.Target) []lockstep
 	return []lockstep.Job{job}
 }
 
-// writeInGroup begins with the state, so that the group's first batch locks all states in the order of their names.
+// writeInGroup stores the state first. The group's first batch of statements then locks all states in the order of their
+// names, so that two tasks can't deadlock on them.
 func (d *Dialect) writeInGroup(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
 	return d.InTransaction(ctx, func(tx *batches.Transaction) error {
 		if err := d.StoreState(ctx, tx, s); err != nil {
@@ -98,7 +99,7 @@ func (d *Dialect) writeInGroup(ctx context.Context, s *replica.Step, all []*repl
 // writeRangeInGroup stores a whole range. If the table has the range already, this fails, and the usual writer then skips it.
 func (d *Dialect) writeRangeInGroup(ctx context.Context, call *replica.Call) error {
 	t := call.Load.Table
-	defer d.Cache.Layouts.Set(d.NameOf(t), nil) // a session loads any number of tables
+	defer d.Cache.Layouts.Set(d.NameOf(t), nil) // a session loads any number of tables, so the cache would grow without limit
 
 	return d.InTransaction(ctx, func(tx *batches.Transaction) error {
 		for _, b := range call.Batches {

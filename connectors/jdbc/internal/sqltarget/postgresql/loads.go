@@ -68,10 +68,10 @@ func (*Dialect) IndexHashes(context.Context, *replica.Table) error { return nil 
 // PostgreSQL builds an index faster at once than row by row. So a large load goes into a table without its primary key.
 // Only the catalog says whether the key is there, so any task can add it.
 
-// postponeKey drops the primary key of an empty table in PostgreSQL.
+// postponeKey drops the primary key of an empty table.
 func (d *Dialect) postponeKey(ctx context.Context, t *replica.Table) error {
 	const query = "SELECT conname FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p' AND pg_relation_size(conrelid) = 0"
-	if t.IsStaged || t.IsPrepared { // a swap reads the key of the staging table
+	if t.IsStaged || t.IsPrepared { // a swap reads the key from the staging table, and a prepared table's key is the user's
 		return nil
 	}
 
@@ -90,7 +90,7 @@ func (d *Dialect) postponeKey(ctx context.Context, t *replica.Table) error {
 const sortMemory = `SELECT set_config(name, '256MB', true) FROM pg_settings
 WHERE name = 'maintenance_work_mem' AND source = 'default' AND (SELECT pg_try_advisory_xact_lock(hashtext('penstock sorts')))`
 
-// EnsureKey adds the primary key to a table in PostgreSQL that lacks it, and then also the index of its hashes.
+// EnsureKey adds the primary key to a table that lacks it, and then also the index of its hashes.
 func (d *Dialect) EnsureKey(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT relname FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r'
 		AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p')`
@@ -98,7 +98,7 @@ func (d *Dialect) EnsureKey(ctx context.Context, t *replica.Table) error {
 	if d.Cache.HasKey.Get(name) || t.IsPrepared && !t.IsStaged {
 		return nil
 	}
-	if d.OmitsRowNumbers(t) || d.AddsRows() && !d.HasServers { // nothing looks its rows up
+	if d.OmitsRowNumbers(t) || d.AddsRows() && !d.HasServers { // the rows of such a copy are only appended, so no write needs a key
 		return nil
 	}
 
@@ -232,7 +232,7 @@ func (w *copyRanges) AddNative(ctx context.Context, number int64, tuples []byte,
 	if w.IsSkipped() {
 		return nil
 	}
-	if len(tuples) >= bytesPerCopy { // a very large row would enlarge a pooled buffer for good
+	if len(tuples) >= bytesPerCopy { // copying a very large row would enlarge a pooled buffer for good
 		return w.Insert(ctx, number, func(ctx context.Context, tx *batches.Transaction) error { return tx.CopyTuples(ctx, w.shape, tuples) })
 	}
 

@@ -52,7 +52,9 @@ func (p objectSteps) CopyLarge(ctx context.Context, r dbobjects.Request) (respon
 	return response, err
 }
 
-func (d *Dialect) ListObjects(ctx context.Context, request dbobjects.Request) (present map[string]dbobjects.Object, gaps []tablescan.SchemaGap, err error) {
+func (d *Dialect) ListObjects(
+	ctx context.Context, request dbobjects.Request,
+) (present map[string]dbobjects.Object, gaps []tablescan.SchemaGap, err error) {
 	err = d.InTransaction(ctx, func(tx *batches.Transaction) error {
 		r, err := newRestorer(ctx, tx)
 		if err != nil {
@@ -110,8 +112,7 @@ func (p objectSteps) Plan(ctx context.Context, d *dbobjects.Database) (gaps []ta
 			gaps = append(gaps, role.Gap(true))
 		}
 
-		rows, err := sqldb.Texts(ctx, tx, "SELECT name FROM pg_available_extensions")
-		available := slices.Concat(rows...)
+		available, err := sqldb.List(ctx, tx, "SELECT name FROM pg_available_extensions")
 		for _, o := range d.Objects {
 			if o.Kind == dbobjects.Extension && !slices.Contains(available, o.Name.Table) {
 				gaps = append(gaps, o.Refusal("the extension is not installed there"))

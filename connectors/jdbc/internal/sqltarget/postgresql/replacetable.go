@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
-// replaceLayout replaces a table in PostgreSQL that has generated columns or partitions, is to get some, or needs its columns in
+// replaceLayout replaces a table that has generated columns or partitions, is to get some, or needs its columns in
 // another order. It reports false if the usual swap will do.
 func (s swap) replaceLayout(ctx context.Context) (isSwapped bool, _ error) {
 	record := s.Record
@@ -66,7 +66,7 @@ func (s swap) replaceLayout(ctx context.Context) (isSwapped bool, _ error) {
 	return true, s.copyRows(ctx, references{})
 }
 
-// replaceTable drops a table in PostgreSQL, and gives its grants to a new one with the rows of its staging table.
+// replaceTable drops a table, and gives its grants to a new one with the rows of its staging table.
 func (s swap) replaceTable(ctx context.Context, design *ddl.Design, structure *tablestream.Structure) error {
 	if err := s.checkReplaceable(ctx, structure); err != nil {
 		return err

@@ -41,7 +41,7 @@ func (d *Dialect) SwapTable(ctx context.Context, of *dialect.Swap) error {
 		return err
 	}
 
-	// After any other error the copy either works, or explains what is in the way.
+	// The error of a rename is not reported. Copying the rows may still work, and otherwise its error names the obstacle.
 	if err := s.Tx.ExecAll(ctx, "ROLLBACK TO SAVEPOINT "+store.OwnPrefix+"swap"); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s swap) replaceRows(ctx context.Context) error {
 		return err
 	}
 
-	for _, name := range s.KeptNotNull { // the rows have stayed, with null in the columns that have got other types
+	for _, name := range s.KeptNotNull { // the kept rows had null in each retyped column until they were merged
 		if err := s.Tx.ExecAll(ctx, "ALTER TABLE "+s.Live+" ALTER COLUMN "+s.Quote(name)+" SET NOT NULL"); err != nil {
 			return err
 		}
@@ -109,7 +109,8 @@ func (s swap) replaceRows(ctx context.Context) error {
 	return nil
 }
 
-// alterLikeStaged gives the table the columns and the key of its staging table. It has no rows unless others refer to them.
+// alterLikeStaged gives the table the columns and the key of its staging table. The table has no rows by then,
+// unless another table refers to them.
 func (s swap) alterLikeStaged(ctx context.Context, found references) error {
 	kept := slices.DeleteFunc(slices.Clone(s.Altered), func(a replica.Alteration) bool { return a.To == nil })
 	losesAllColumns := len(s.Altered)-len(kept) == len(s.Present.Columns)
@@ -138,7 +139,7 @@ func (s swap) alterLikeStaged(ctx context.Context, found references) error {
 	return s.Tx.ExecAll(ctx, statements...)
 }
 
-// matchColumns returns the statements that give a table of PostgreSQL the columns and the key of another. Columns that a user has
+// matchColumns returns the statements that give a table the columns and the key of another. Columns that a user has
 // added stay, and allow null.
 func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, found references) (statements []string, err error) {
 	quote, alter := s.Quote, "ALTER TABLE "+s.Live+" "
@@ -264,7 +265,7 @@ func (s swap) rename(ctx context.Context) (bool, error) {
 	isOfHashes := func(index []string) bool { return strings.HasPrefix(index[0], store.OwnPrefix) && index[1] == "" }
 	indexes = slices.DeleteFunc(indexes, isOfHashes)
 	if len(s.Altered) > 0 && slices.ContainsFunc(indexes, func(index []string) bool { return index[1] != "PRIMARY" }) {
-		return false, nil // their definitions name the old columns
+		return false, nil // the definitions of the user's indexes name the old columns
 	}
 	renames, err := s.copyIndexes(ctx, indexes)
 	if err != nil {
@@ -275,7 +276,7 @@ func (s swap) rename(ctx context.Context) (bool, error) {
 	if err := s.Tx.ExecAll(ctx, "SET LOCAL lock_timeout = '2s'", "LOCK TABLE "+s.Live+" IN ACCESS EXCLUSIVE MODE"); err != nil {
 		return false, err
 	}
-	if isAllowed, err := s.mayRename(ctx); !isAllowed { // the indexes may have taken hours
+	if isAllowed, err := s.mayRename(ctx); !isAllowed { // building the indexes may have taken hours, in which a user may have added something
 		return false, err
 	}
 	if err := execSelected(ctx, s.Tx, grantsQuery, s.Live, s.Staged); err != nil {
@@ -351,7 +352,7 @@ func execSelected(ctx context.Context, tx *batches.Transaction, query string, ar
 // or change the rows of other tables. An ordinary user can't turn foreign keys off. So a resync keeps the rows that the
 // source still has, and waits while another table refers to one of the others.
 
-// reference is a foreign key of PostgreSQL that refers to a replica.
+// reference is a foreign key that refers to a replica.
 type reference struct {
 	name    string
 	child   string // in quotes
@@ -408,7 +409,8 @@ func (d *Dialect) findReferences(ctx context.Context, tx *batches.Transaction, t
 		return references{exist: true}, nil
 	}
 
-	// Without row_security, a query fails instead of leaving out hidden rows. A deferred check would keep the table from being altered.
+	// With row_security off, a query fails if a policy hides rows. It could otherwise miss a row that refers to the table,
+	// which a cascade would then remove. Constraints are checked at once, since a pending check would block ALTER TABLE.
 	err = tx.ExecAll(ctx, "LOCK TABLE "+d.Quoted(t)+" IN EXCLUSIVE MODE", "SET LOCAL row_security = off", "SET CONSTRAINTS ALL IMMEDIATE")
 	if err != nil {
 		return found, err
@@ -418,7 +420,7 @@ func (d *Dialect) findReferences(ctx context.Context, tx *batches.Transaction, t
 	return references{exist: true, inUse: inUse}, err
 }
 
-// mergeRows gives a table of PostgreSQL the rows of its staging table, and deletes only those that the staging table lacks.
+// mergeRows gives a table the rows of its staging table, and deletes only those that the staging table lacks.
 func (s swap) mergeRows(ctx context.Context, c store.RowCopy) error {
 	all, err := readReferences(ctx, s.Tx, s.Live)
 	if err != nil {
@@ -445,10 +447,10 @@ func (s swap) mergeRows(ctx context.Context, c store.RowCopy) error {
 		action += " WHERE " + strings.Join(c.Guards, " AND ")
 	}
 	statements := []string{
-		"DELETE FROM " + s.Live + " t" + isGone, // first, since that may free values for a unique index
+		"DELETE FROM " + s.Live + " t" + isGone, // deleting first frees the values that new rows need in a unique index
 		c.Insert + " ON CONFLICT (" + strings.Join(c.Key, ", ") + ") DO " + action,
 	}
-	if slices.ContainsFunc(all, func(k reference) bool { return k.isOfOwn }) { // a cascade would reach rows that stay
+	if slices.ContainsFunc(all, func(k reference) bool { return k.isOfOwn }) { // rows that stay must stop referring to deleted ones first, or a cascade removes them
 		slices.Reverse(statements)
 	}
 	return s.Tx.ExecAll(ctx, statements...)

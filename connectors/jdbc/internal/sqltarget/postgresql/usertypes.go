@@ -190,8 +190,7 @@ func labelsAfter(t *replica.Table, labels []string, added string) (later []strin
 
 // addLabels returns the statements that give an enum the labels that it lacks, and how it then differs from the wanted one.
 func addLabels(ctx context.Context, tx *batches.Transaction, name string, wanted []string) (statements []string, difference, _ error) {
-	rows, err := sqldb.Texts(ctx, tx, labelsQuery, name)
-	labels := slices.Concat(rows...)
+	labels, err := sqldb.List(ctx, tx, labelsQuery, name)
 
 	for i, label := range slices.Backward(wanted) {
 		if slices.Contains(labels, label) {

@@ -26,24 +26,24 @@ import (
 var _ replica.Converter = (*Writer)(nil)
 
 // ConversionOf implements [replica.Converter].
-func (r *Writer) ConversionOf(name tablestream.ColumnName, t *table.Type, l replica.Lineage) replica.Conversion {
-	for _, rule := range r.TypeRules {
+func (w *Writer) ConversionOf(name tablestream.ColumnName, t *table.Type, l replica.Lineage) replica.Conversion {
+	for _, rule := range w.TypeRules {
 		isNamed := rule.MatchesName(name) || slices.ContainsFunc(l.Parents, rule.MatchesName)
 		if isNamed && (rule.From == "" || columntypes.IsDeclaredAs(t, rule.From)) {
 			return replica.Conversion{To: rule.To, Zone: rule.Zone}
 		}
 	}
 
-	if l.IsCounted && r.HasFullSchema {
-		return replica.Conversion{To: r.Dialect.CounterType(t)}
+	if l.IsCounted && w.HasFullSchema {
+		return replica.Conversion{To: w.Dialect.CounterType(t)}
 	}
 	return replica.Conversion{}
 }
 
 // noteChosenTypes notes in the description of a table which types a user has chosen.
-func (r *Writer) noteChosenTypes(present *catalog.Table, t *replica.Table) {
+func (w *Writer) noteChosenTypes(present *catalog.Table, t *replica.Table) {
 	for _, c := range present.Columns {
-		c.IsPrepared, c.JSON = t.IsPrepared, r.Dialect.RefusedJSON(c, "")
+		c.IsPrepared, c.JSON = t.IsPrepared, w.Dialect.RefusedJSON(c, "")
 	}
 
 	for _, c := range t.Columns {
@@ -52,7 +52,7 @@ func (r *Writer) noteChosenTypes(present *catalog.Table, t *replica.Table) {
 		}
 
 		found := present.Columns[present.Description.Column(c.Name).Name]
-		found.IsPrepared, found.JSON = true, r.Dialect.RefusedJSON(found, c.Conversion.To)
+		found.IsPrepared, found.JSON = true, w.Dialect.RefusedJSON(found, c.Conversion.To)
 		if c.Conversion.Zone != "" {
 			found.Zone, _ = time.LoadLocation(c.Conversion.Zone) // its rule was checked
 		}
@@ -60,29 +60,29 @@ func (r *Writer) noteChosenTypes(present *catalog.Table, t *replica.Table) {
 }
 
 // UsualType returns the type that a column would have without a conversion.
-func (r *Writer) UsualType(c replica.Column) string {
+func (w *Writer) UsualType(c replica.Column) string {
 	if !store.IsConverted(c) {
 		return c.Native
 	}
-	native, _ := r.Dialect.ColumnType(c)
+	native, _ := w.Dialect.ColumnType(c)
 	return native
 }
 
 // Holds reports whether a column whose type a user has chosen can take the values of the source's column.
-func (r *Writer) Holds(present *cells.Column, c replica.Column) bool {
-	return cells.Fits(r.DB.Dialect, c.Type, r.UsualType(c), present)
+func (w *Writer) Holds(present *cells.Column, c replica.Column) bool {
+	return cells.Fits(w.DB.Dialect, c.Type, w.UsualType(c), present)
 }
 
 // HoldsIn is like Holds. A table of the way back also takes the originals of the types that nothing else fits.
-func (r *Writer) HoldsIn(t *replica.Table, present *cells.Column, c replica.Column) bool {
+func (w *Writer) HoldsIn(t *replica.Table, present *cells.Column, c replica.Column) bool {
 	unqualified := present.Type[strings.LastIndexByte(present.Type, '.')+1:]
 	hasSameType := replica.NeedsOriginals(c.Type) || columntypes.IsDeclaredAs(c.Type, unqualified)
-	return t.IsFallback && hasSameType || r.Holds(present, c)
+	return t.IsFallback && hasSameType || w.Holds(present, c)
 }
 
 // checkConversion returns an error if the values of a column can't be converted to the type that a user has chosen.
-func (r *Writer) checkConversion(present *cells.Column, c replica.Column) error {
-	if !store.IsConverted(c) || c.Source == "" || r.Holds(present, c) {
+func (w *Writer) checkConversion(present *cells.Column, c replica.Column) error {
+	if !store.IsConverted(c) || c.Source == "" || w.Holds(present, c) {
 		return nil
 	}
 	return table.Reject(fmt.Errorf("column %s has the type %s in the source, which can't be converted to %s. Correct its entry "+
@@ -90,19 +90,19 @@ func (r *Writer) checkConversion(present *cells.Column, c replica.Column) error 
 }
 
 // NoteNormalForms implements [replica.Converter].
-func (r *Writer) NoteNormalForms(ctx context.Context, t *replica.Table, columns []replica.Column) error {
+func (w *Writer) NoteNormalForms(ctx context.Context, t *replica.Table, columns []replica.Column) error {
 	if !store.HasChosenTypes(t) {
 		return nil
 	}
 
-	present, err := r.DescribeScanned(ctx, t)
+	present, err := w.DescribeScanned(ctx, t)
 	if err != nil {
 		return err
 	}
 
 	for i, c := range columns {
 		if found := present.Description.Column(c.Name); found != nil && present.Columns[found.Name].IsPrepared {
-			columns[i].NormalForm = cells.NormalFormOf(r.DB.Dialect, c.Type, present.Columns[found.Name])
+			columns[i].NormalForm = cells.NormalFormOf(w.DB.Dialect, c.Type, present.Columns[found.Name])
 		}
 	}
 	return nil
@@ -124,20 +124,20 @@ func nameRow(cause error, columns []replica.Column, values []connectapi.Value) e
 }
 
 // DescribeScanned describes a table outside a transaction.
-func (r *Writer) DescribeScanned(ctx context.Context, t *replica.Table) (*catalog.Table, error) {
-	description, err := r.DB.Describe(ctx, r.DB, r.NameOf(t))
+func (w *Writer) DescribeScanned(ctx context.Context, t *replica.Table) (*catalog.Table, error) {
+	description, err := w.DB.Describe(ctx, w.DB, w.NameOf(t))
 	if description == nil {
-		return nil, cmp.Or(r.Explain(err), error(tablescan.ErrChanged))
+		return nil, cmp.Or(w.Explain(err), error(tablescan.ErrChanged))
 	}
 
-	present := catalog.NewTable(r.NameOf(t))
-	present.SetDescription(r.DB.Dialect, description)
-	r.noteChosenTypes(present, t)
-	return present, r.Explain(r.Dialect.DescribeForScan(ctx, t, present))
+	present := catalog.NewTable(w.NameOf(t))
+	present.SetDescription(w.DB.Dialect, description)
+	w.noteChosenTypes(present, t)
+	return present, w.Explain(w.Dialect.DescribeForScan(ctx, t, present))
 }
 
 // CompareColumns returns an error unless the description of a table has some of its columns, with their types.
-func (r *Writer) CompareColumns(description *sqldb.Table, t *replica.Table, columns []replica.Column) error {
+func (w *Writer) CompareColumns(description *sqldb.Table, t *replica.Table, columns []replica.Column) error {
 	for _, c := range columns {
 		if store.LacksColumn(t, c) {
 			continue
@@ -151,12 +151,12 @@ func (r *Writer) CompareColumns(description *sqldb.Table, t *replica.Table, colu
 			continue
 		}
 		if t.IsPrepared || store.IsConverted(c) {
-			if !r.HoldsIn(t, cells.NewColumn(r.DB.Dialect, *found), c) {
+			if !w.HoldsIn(t, cells.NewColumn(w.DB.Dialect, *found), c) {
 				return fmt.Errorf("%w: its column %s has the type %s, and the source has %s", tablescan.ErrAltered, c.Name, found.Declaration, c.Type)
 			}
 			continue
 		}
-		if err := r.Dialect.CheckType(description, c); err != nil {
+		if err := w.Dialect.CheckType(description, c); err != nil {
 			return err
 		}
 	}

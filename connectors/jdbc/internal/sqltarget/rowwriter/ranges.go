@@ -33,8 +33,8 @@ func rangeName(l *replica.Load, number int64) string {
 }
 
 // CheckRangeIsNew returns ErrHasRange if a range has a record.
-func (r *Writer) CheckRangeIsNew(ctx context.Context, q sqldb.Querier, l *replica.Load, number int64) error {
-	query := "SELECT 'found' FROM " + r.StateTable(l.Table.Name) + " WHERE name = " + r.DB.Dialect.Param(1)
+func (w *Writer) CheckRangeIsNew(ctx context.Context, q sqldb.Querier, l *replica.Load, number int64) error {
+	query := "SELECT 'found' FROM " + w.StateTable(l.Table.Name) + " WHERE name = " + w.DB.Dialect.Param(1)
 	isStored, err := sqldb.FindsRow(ctx, q, query, rangeName(l, number))
 	if isStored {
 		return ErrHasRange
@@ -44,11 +44,11 @@ func (r *Writer) CheckRangeIsNew(ctx context.Context, q sqldb.Querier, l *replic
 
 // CheckLoad returns replica.ErrLoadEnded unless a load still takes ranges. It locks the table's state, so the load
 // can't end before the transaction does.
-func (r *Writer) CheckLoad(ctx context.Context, tx *batches.Transaction, l *replica.Load) error {
-	query := "SELECT revision, state FROM " + r.StateTable(l.Table.Name) + " WHERE name = " + r.DB.Dialect.Param(1)
+func (w *Writer) CheckLoad(ctx context.Context, tx *batches.Transaction, l *replica.Load) error {
+	query := "SELECT revision, state FROM " + w.StateTable(l.Table.Name) + " WHERE name = " + w.DB.Dialect.Param(1)
 
 	var state replica.State
-	err := tx.QueryRowContext(ctx, query+r.Dialect.ShareLock(), r.SpellingOf(l.Table.Name)).Scan(&state.Revision, &state.Data)
+	err := tx.QueryRowContext(ctx, query+w.Dialect.ShareLock(), w.SpellingOf(l.Table.Name)).Scan(&state.Revision, &state.Data)
 	if errors.Is(err, sql.ErrNoRows) || err == nil && !l.IsCurrent(state) {
 		return replica.ErrLoadEnded
 	}
@@ -56,8 +56,8 @@ func (r *Writer) CheckLoad(ctx context.Context, tx *batches.Transaction, l *repl
 }
 
 // RecordRange is the last statement in the transaction of a range.
-func (r *Writer) RecordRange(ctx context.Context, tx *batches.Transaction, l *replica.Load, number int64) error {
-	query := "INSERT INTO " + r.StateTable(l.Table.Name) + " (name, revision, state) VALUES (" + r.DB.Dialect.Param(1) + ", 0, '{}')"
+func (w *Writer) RecordRange(ctx context.Context, tx *batches.Transaction, l *replica.Load, number int64) error {
+	query := "INSERT INTO " + w.StateTable(l.Table.Name) + " (name, revision, state) VALUES (" + w.DB.Dialect.Param(1) + ", 0, '{}')"
 	_, err := tx.ExecContext(ctx, query, rangeName(l, number))
 	if sqldb.Classify(err) == sqldb.Constraint {
 		return ErrHasRange
@@ -66,62 +66,62 @@ func (r *Writer) RecordRange(ctx context.Context, tx *batches.Transaction, l *re
 }
 
 // OpenRanges implements [replica.Loader].
-func (r *Writer) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
-	if l.MayOverlap { // an earlier load may have been given up before it had added the key
-		r.Cache.HasKey.Set(r.NameOf(l.Table), false)
-		if err := r.Dialect.EnsureKey(ctx, l.Table); err != nil {
+func (w *Writer) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
+	if l.MayOverlap { // the rows are upserts, and an earlier load may have been given up before it added the key
+		w.Cache.HasKey.Set(w.NameOf(l.Table), false)
+		if err := w.Dialect.EnsureKey(ctx, l.Table); err != nil {
 			return nil, err
 		}
 	}
 
-	w := r.Dialect.NewRangeWriter(l)
-	if r.needsSpelling(ctx, l.Table) {
-		return struct{ replica.RangeWriter }{w}, nil // this hides the methods that take other formats than rows
+	ranges := w.Dialect.NewRangeWriter(l)
+	if w.needsSpelling(ctx, l.Table) {
+		return struct{ replica.RangeWriter }{ranges}, nil // this hides the methods that take other formats than rows
 	}
-	return w, nil
+	return ranges, nil
 }
 
 // needsSpelling reports whether a table may store instants as texts. Those need the source's spelling, which vectors lack.
-func (r *Writer) needsSpelling(ctx context.Context, t *replica.Table) bool {
+func (w *Writer) needsSpelling(ctx context.Context, t *replica.Table) bool {
 	var present *sqldb.Table
 	return slices.ContainsFunc(t.Columns, func(c replica.Column) bool {
 		switch {
 		case columns.FormOf(c.Type) != columns.Instant:
 			return false
 		case !store.HasChosenTypes(t):
-			return r.Dialect.StoresInstantsAsText(c)
+			return w.Dialect.StoresInstantsAsText(c)
 		case present == nil:
-			present, _ = r.DB.Describe(ctx, r.DB, r.NameOf(t)) // the first write reports an error
+			present, _ = w.DB.Describe(ctx, w.DB, w.NameOf(t)) // the first write reports an error
 		}
 
 		if present == nil || present.Column(c.Name) == nil {
 			return true
 		}
-		return !cells.NewColumn(r.DB.Dialect, *present.Column(c.Name)).Kind.HasDate()
+		return !cells.NewColumn(w.DB.Dialect, *present.Column(c.Name)).Kind.HasDate()
 	})
 }
 
 // EndRanges implements [replica.Indexer]. It first counts the ranges, since a database may lose its last commits in a
 // crash or a failover.
-func (r *Writer) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
+func (w *Writer) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 	var stored int64
-	clauses, args := r.RecordsWith(s.Table.Name, loadPrefix(s.Table.Name, s.Generation), store.NumberDigits)
-	if err := r.DB.QueryRowContext(ctx, "SELECT count(*) "+clauses, args...).Scan(&stored); err != nil {
-		return r.Explain(err)
+	clauses, args := w.RecordsWith(s.Table.Name, loadPrefix(s.Table.Name, s.Generation), store.NumberDigits)
+	if err := w.DB.QueryRowContext(ctx, "SELECT count(*) "+clauses, args...).Scan(&stored); err != nil {
+		return w.Explain(err)
 	}
 	if stored < s.PublishedRanges {
 		return fmt.Errorf("%w: the database has lost rows of its load", replica.ErrNeedsLoad)
 	}
 
-	if err := r.Dialect.EnsureKey(ctx, s.Table); err != nil {
+	if err := w.Dialect.EnsureKey(ctx, s.Table); err != nil {
 		return err
 	}
 	if s.Table.ColumnWith(replica.RoleHash) != nil && !s.Table.IsPrepared {
-		if err := r.Dialect.IndexHashes(ctx, s.Table); err != nil {
+		if err := w.Dialect.IndexHashes(ctx, s.Table); err != nil {
 			return err
 		}
 	}
-	return r.WriteOnce(ctx, s, nil)
+	return w.WriteOnce(ctx, s, nil)
 }
 
 // ServerRanges writes ranges into a server while their rows arrive, each range in one transaction.
@@ -136,8 +136,8 @@ type ServerRanges struct {
 }
 
 // NewServerRanges returns a writer that calls prepare at the beginning of each transaction.
-func (r *Writer) NewServerRanges(l *replica.Load, prepare func(context.Context, *batches.Transaction) error) *ServerRanges {
-	return &ServerRanges{target: r, load: l, prepare: prepare}
+func (w *Writer) NewServerRanges(l *replica.Load, prepare func(context.Context, *batches.Transaction) error) *ServerRanges {
+	return &ServerRanges{target: w, load: l, prepare: prepare}
 }
 
 // Table returns the description of the table that is loaded.
@@ -186,7 +186,7 @@ func (w *ServerRanges) begin(ctx context.Context, number int64) error {
 	w.hasBegun = true
 
 	var q sqldb.Querier = w.target.DB
-	if w.spool != nil { // it has the session's connection
+	if w.spool != nil { // the spool may have the session's only connection
 		q = w.spool.tx
 		w.spool.inUse.Lock()
 		defer w.spool.inUse.Unlock()

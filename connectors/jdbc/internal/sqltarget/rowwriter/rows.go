@@ -40,22 +40,22 @@ type Writer struct {
 
 // New returns the writer for a store. With hidesValues, its errors leave out the words of the database.
 func New(s *store.Store, typeRules []tablestream.TypeRule, hidesValues bool) *Writer {
-	r := &Writer{Store: s, Full: fullschema.NewManager(s), TypeRules: typeRules}
-	r.batches.New = func() any {
+	w := &Writer{Store: s, Full: fullschema.NewManager(s), TypeRules: typeRules}
+	w.batches.New = func() any {
 		reader := table.NewReader(connectapi.RecordShape{}, table.ReaderOptions{})
 		return batches.New(s.DB, batches.Options{Reader: reader, HidesValues: hidesValues})
 	}
-	return r
+	return w
 }
 
 // TakeBatch returns a batch, which the caller may put back into the pool.
-func (r *Writer) TakeBatch() *batches.Batch {
-	b, _ := r.batches.Get().(*batches.Batch) // the pool has nothing else
+func (w *Writer) TakeBatch() *batches.Batch {
+	b, _ := w.batches.Get().(*batches.Batch) // the pool has nothing else
 	return b
 }
 
 // PutBatch returns a batch to the pool.
-func (r *Writer) PutBatch(b *batches.Batch) { r.batches.Put(b) }
+func (w *Writer) PutBatch(b *batches.Batch) { w.batches.Put(b) }
 
 // Each column outside the key allows null, so an upsert of some columns is a patch.
 var verbs = map[replica.Op]statements.Verb{
@@ -68,50 +68,50 @@ var verbs = map[replica.Op]statements.Verb{
 }
 
 // Write implements [replica.Target].
-func (r *Writer) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
-	if err := r.EnsureKeyFor(ctx, s, all); err != nil {
+func (w *Writer) Write(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+	if err := w.EnsureKeyFor(ctx, s, all); err != nil {
 		return err
 	}
 
-	err := r.WriteOnce(ctx, s, all)
-	if !r.Dialect.IsKeyTooLong(s.Table, err) {
-		return r.Full.UnlessViolation(s.Table, r.Full.UnlessUncomputable(ctx, s.Table, err))
+	err := w.WriteOnce(ctx, s, all)
+	if !w.Dialect.IsKeyTooLong(s.Table, err) {
+		return w.Full.UnlessViolation(s.Table, w.Full.UnlessUncomputable(ctx, s.Table, err))
 	}
-	if err := r.Dialect.WidenKey(ctx, s.Table); err != nil {
+	if err := w.Dialect.WidenKey(ctx, s.Table); err != nil {
 		return err
 	}
-	return r.WriteOnce(ctx, s, all)
+	return w.WriteOnce(ctx, s, all)
 }
 
 // WriteOnce stores the state of a step and its rows in one transaction. Unlike Write, it does not make room for rows.
-func (r *Writer) WriteOnce(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
-	err := r.InTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := r.StoreState(ctx, tx, s); err != nil {
+func (w *Writer) WriteOnce(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+	err := w.InTransaction(ctx, func(tx *batches.Transaction) error {
+		if err := w.StoreState(ctx, tx, s); err != nil {
 			return err
 		}
-		return r.WriteBatches(ctx, tx, s.Table, all)
+		return w.WriteBatches(ctx, tx, s.Table, all)
 	})
-	return r.ExplainLock(ctx, s.Table, dialect.ToWrite, err)
+	return w.ExplainLock(ctx, s.Table, dialect.ToWrite, err)
 }
 
 // WriteBatch writes one batch in a transaction.
-func (r *Writer) WriteBatch(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) error {
+func (w *Writer) WriteBatch(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) error {
 	if b.Op == replica.Delete && store.LacksColumn(t, b.Columns[0]) {
 		return nil
 	}
-	l, err := r.layoutOf(ctx, tx, t, b)
+	l, err := w.layoutOf(ctx, tx, t, b)
 	if err != nil {
 		return err
 	}
-	return r.Dialect.WriteRows(ctx, tx, t, l, b)
+	return w.Dialect.WriteRows(ctx, tx, t, l, b)
 }
 
 // EncodeAndRun writes a batch with the statements of package batches.
-func (r *Writer) EncodeAndRun(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch) (err error) {
-	encoded := r.TakeBatch()
-	defer r.batches.Put(encoded)
+func (w *Writer) EncodeAndRun(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch) (err error) {
+	encoded := w.TakeBatch()
+	defer w.batches.Put(encoded)
 
-	if b.Op != replica.Append && len(b.Rows) > 0 { // a garbage collection may have emptied the pool
+	if b.Op != replica.Append && len(b.Rows) > 0 { // the pool may have returned a new batch, which would otherwise grow in many steps
 		const extraBytesPerCell = 6 // for its length, and for numbers of a fixed size
 		encoded.Reset()
 		encoded.Grow(len(b.Rows), len(b.Rows[0])+extraBytesPerCell*len(b.Columns))
@@ -127,26 +127,26 @@ func (r *Writer) EncodeAndRun(ctx context.Context, tx *batches.Transaction, l *b
 }
 
 // LayoutsOf returns what is known about a table. It describes the table unless the cache has it.
-func (r *Writer) LayoutsOf(ctx context.Context, tx *batches.Transaction, t *replica.Table) (*store.Layouts, error) {
+func (w *Writer) LayoutsOf(ctx context.Context, tx *batches.Transaction, t *replica.Table) (*store.Layouts, error) {
 	const maxLayouts = 256
-	name := r.NameOf(t)
-	known := r.Cache.Layouts.Get(name)
+	name := w.NameOf(t)
+	known := w.Cache.Layouts.Get(name)
 	if known == nil || known.Of != t || len(known.BySchema) > maxLayouts {
-		target, err := r.DescribeRows(ctx, tx, t)
+		target, err := w.DescribeRows(ctx, tx, t)
 		if err != nil {
 			return nil, err
 		}
 		known = &store.Layouts{Of: t, Table: target, BySchema: map[*connectapi.Schema]*batches.Layout{}}
-		if known.HasUniqueIndex, err = r.Dialect.HasUniqueIndex(ctx, tx, name); err != nil {
+		if known.HasUniqueIndex, err = w.Dialect.HasUniqueIndex(ctx, tx, name); err != nil {
 			return nil, err
 		}
-		r.Cache.Layouts.Set(name, known)
+		w.Cache.Layouts.Set(name, known)
 	}
 	return known, nil
 }
 
-func (r *Writer) layoutOf(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) (*batches.Layout, error) {
-	known, err := r.LayoutsOf(ctx, tx, t)
+func (w *Writer) layoutOf(ctx context.Context, tx *batches.Transaction, t *replica.Table, b *replica.Batch) (*batches.Layout, error) {
+	known, err := w.LayoutsOf(ctx, tx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (r *Writer) layoutOf(ctx context.Context, tx *batches.Transaction, t *repli
 		return l, nil
 	}
 
-	l, err := r.NewLayout(known.Table, b)
+	l, err := w.NewLayout(known.Table, b)
 	if err == nil {
 		known.BySchema[b.Schema] = l
 	}
@@ -162,10 +162,10 @@ func (r *Writer) layoutOf(ctx context.Context, tx *batches.Transaction, t *repli
 }
 
 // NewLayout matches the columns of a batch with those of a table.
-func (r *Writer) NewLayout(target *catalog.Table, b *replica.Batch) (*batches.Layout, error) {
+func (w *Writer) NewLayout(target *catalog.Table, b *replica.Batch) (*batches.Layout, error) {
 	var key, others []cells.Field
 	for i, c := range b.Columns {
-		isOmitted := c.Role == replica.RoleID && r.IsCopy && target.Columns[c.Name] == nil
+		isOmitted := c.Role == replica.RoleID && w.IsCopy && target.Columns[c.Name] == nil
 		if isOmitted || c.Role != "" && target.IsWayBack {
 			continue
 		}
@@ -188,27 +188,27 @@ func (r *Writer) NewLayout(target *catalog.Table, b *replica.Batch) (*batches.La
 		case c == nil:
 			return nil, fmt.Errorf("%w: somebody has removed its column %s", replica.ErrNeedsLoad, f.Name)
 		case !c.IsGenerated || !c.IsPrepared && !c.HasFullSchema:
-			if err := r.checkConversion(c, b.Columns[f.Index]); err != nil {
+			if err := w.checkConversion(c, b.Columns[f.Index]); err != nil {
 				return nil, err
 			}
-			encoders = append(encoders, cells.NewEncoder(r.DB, f, c))
+			encoders = append(encoders, cells.NewEncoder(w.DB, f, c))
 		}
 	}
 	return new(batches.NewLayout(target, encoders, len(key))), nil
 }
 
 // DescribeRows describes the table that the rows of a replica are written to.
-func (r *Writer) DescribeRows(ctx context.Context, tx *batches.Transaction, t *replica.Table) (*catalog.Table, error) {
-	target, err := r.Describe(ctx, tx, r.NameOf(t))
+func (w *Writer) DescribeRows(ctx context.Context, tx *batches.Transaction, t *replica.Table) (*catalog.Table, error) {
+	target, err := w.Describe(ctx, tx, w.NameOf(t))
 	if err != nil {
 		return nil, err
 	}
-	r.noteChosenTypes(target, t)
+	w.noteChosenTypes(target, t)
 	target.IsWayBack = t.IsFallback && !t.IsStaged
 	for _, c := range target.Columns {
-		c.HasFullSchema, c.HasRawCells = store.HasSourceTypes(t), r.AddsRows()
+		c.HasFullSchema, c.HasRawCells = store.HasSourceTypes(t), w.AddsRows()
 	}
-	return target, r.Dialect.DescribeForRows(ctx, tx, t, target)
+	return target, w.Dialect.DescribeForRows(ctx, tx, t, target)
 }
 
 // EncodeMore adds as many rows to a batch as it takes.
@@ -220,7 +220,7 @@ func EncodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 func EncodeUpTo(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *Rows, maxChanges int) error {
 	statement := statements.Statement{Verb: verbs[b.Op], Shape: usual.Shape}
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
-		// An upsert would be refused for the columns that allow no null.
+		// The server checks the row that an upsert would insert, and refuses it if it lacks a column that allows no null.
 		statement.Verb = statements.Patch
 	}
 
@@ -294,12 +294,12 @@ func RunBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) er
 }
 
 // Sweep implements [replica.Target].
-func (r *Writer) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
-	quote, update := r.Quote, "UPDATE "+r.Quoted(s.Table)+" SET "
+func (w *Writer) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
+	quote, update := w.Quote, "UPDATE "+w.Quoted(s.Table)+" SET "
 	var statements []string
 	var stamp string
 	for c, v := range s.Fills() {
-		constant, isExact := catalog.Constant(r.DB, cells.Declare(r.DB.Dialect, c.Name, c.Native), v)
+		constant, isExact := catalog.Constant(w.DB, cells.Declare(w.DB.Dialect, c.Name, c.Native), v)
 		if !isExact {
 			return fmt.Errorf("column %s of the type %s can't hold the present time", c.Name, c.Native)
 		}
@@ -308,11 +308,11 @@ func (r *Writer) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 	}
 	if deleted := s.Table.ColumnWith(replica.RoleDeleted); deleted != nil {
 		statements = append(statements, update+fmt.Sprintf("%s = TRUE%s WHERE %s <> %d AND NOT %[1]s",
-			quote(deleted.Name), stamp, quote(s.Table.ColumnWith(replica.RoleGeneration).Name), generation)+r.AndInScope(s, ""))
+			quote(deleted.Name), stamp, quote(s.Table.ColumnWith(replica.RoleGeneration).Name), generation)+w.AndInScope(s, ""))
 	}
 
-	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := r.StoreState(ctx, tx, s); err != nil {
+	return w.InTransaction(ctx, func(tx *batches.Transaction) error {
+		if err := w.StoreState(ctx, tx, s); err != nil {
 			return err
 		}
 		return tx.ExecAll(ctx, statements...)
@@ -320,11 +320,11 @@ func (r *Writer) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 }
 
 // Find implements [replica.Target].
-func (r *Writer) Find(ctx context.Context, t *replica.Table, wanted map[string]int) (map[string][]int64, error) {
+func (w *Writer) Find(ctx context.Context, t *replica.Table, wanted map[string]int) (map[string][]int64, error) {
 	const hashesPerQuery = 500
-	d, found := r.DB.Dialect, map[string][]int64{}
+	d, found := w.DB.Dialect, map[string][]int64{}
 	hash := d.Quote(t.ColumnWith(replica.RoleHash).Name)
-	query := fmt.Sprintf("SELECT %s, %s FROM %s WHERE ", hash, d.Quote(t.ColumnWith(replica.RoleID).Name), r.Quoted(t))
+	query := fmt.Sprintf("SELECT %s, %s FROM %s WHERE ", hash, d.Quote(t.ColumnWith(replica.RoleID).Name), w.Quoted(t))
 	if deleted := t.ColumnWith(replica.RoleDeleted); deleted != nil {
 		query += "NOT " + d.Quote(deleted.Name) + " AND "
 	}
@@ -334,15 +334,15 @@ func (r *Writer) Find(ctx context.Context, t *replica.Table, wanted map[string]i
 		for i := range hashes {
 			params[i], args[i] = d.Param(i+1), hashes[i]
 		}
-		if err := r.findSome(ctx, query+hash+" IN ("+strings.Join(params, ", ")+")", args, wanted, found); err != nil {
-			return nil, r.Explain(err)
+		if err := w.findSome(ctx, query+hash+" IN ("+strings.Join(params, ", ")+")", args, wanted, found); err != nil {
+			return nil, w.Explain(err)
 		}
 	}
 	return found, nil
 }
 
-func (r *Writer) findSome(ctx context.Context, query string, args []any, wanted map[string]int, found map[string][]int64) error {
-	rows, err := r.ReaderFor(ctx).QueryContext(ctx, query, args...)
+func (w *Writer) findSome(ctx context.Context, query string, args []any, wanted map[string]int, found map[string][]int64) error {
+	rows, err := w.ReaderFor(ctx).QueryContext(ctx, query, args...)
 	if err != nil {
 		return err
 	}
@@ -415,10 +415,10 @@ func deleteEqualRows(ctx context.Context, tx *batches.Transaction, b *batches.Ba
 }
 
 // EnsureKeyFor gives a table its primary key, unless a write only appends rows of a load.
-func (r *Writer) EnsureKeyFor(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
+func (w *Writer) EnsureKeyFor(ctx context.Context, s *replica.Step, all []*replica.Batch) error {
 	isComplete := !s.IsLoading && !s.Table.IsStaged
 	if isComplete || slices.ContainsFunc(all, func(b *replica.Batch) bool { return b.Op != replica.Append }) {
-		return r.Dialect.EnsureKey(ctx, s.Table)
+		return w.Dialect.EnsureKey(ctx, s.Table)
 	}
 	return nil
 }

@@ -33,11 +33,11 @@ type spool struct {
 }
 
 // HasSpool reports whether a spool is open. A task has at most one.
-func (r *Writer) HasSpool() bool { return r.hasSpool.Load() }
+func (w *Writer) HasSpool() bool { return w.hasSpool.Load() }
 
 // NewSpool begins the transaction of a spool, and calls prepare before any rows are written in it.
-func (r *Writer) NewSpool(ctx context.Context, t *replica.Table, prepare func(*batches.Transaction)) (replica.Spool, error) {
-	s, err := r.newSpool(ctx, t)
+func (w *Writer) NewSpool(ctx context.Context, t *replica.Table, prepare func(*batches.Transaction)) (replica.Spool, error) {
+	s, err := w.newSpool(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -45,23 +45,23 @@ func (r *Writer) NewSpool(ctx context.Context, t *replica.Table, prepare func(*b
 	return s, nil
 }
 
-func (r *Writer) newSpool(ctx context.Context, t *replica.Table) (_ *spool, err error) {
-	s := &spool{target: r, of: t, inserted: r.TakeBatch(), next: r.TakeBatch()}
+func (w *Writer) newSpool(ctx context.Context, t *replica.Table) (_ *spool, err error) {
+	s := &spool{target: w, of: t, inserted: w.TakeBatch(), next: w.TakeBatch()}
 	s.next.Reset()
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, s.cancel)()
 
-	if s.tx, err = r.BeginTransaction(s.ctx); err != nil {
+	if s.tx, err = w.BeginTransaction(s.ctx); err != nil {
 		s.cancel()
 		return nil, err
 	}
-	r.hasSpool.Store(true)
-	if s.table, err = r.DescribeRows(s.ctx, s.tx, t); err != nil {
+	w.hasSpool.Store(true)
+	if s.table, err = w.DescribeRows(s.ctx, s.tx, t); err != nil {
 		s.Close()
 		return nil, err
 	}
 
-	go r.KeepAlive(s.ctx, s.tx, &s.inUse)
+	go w.KeepAlive(s.ctx, s.tx, &s.inUse)
 	return s, nil
 }
 
@@ -85,7 +85,7 @@ func (s *spool) unlessKeyIsTooLong(ctx context.Context, err error) error {
 	_ = s.inserting.Wait()
 	_ = s.tx.Rollback()
 	if err := s.target.Dialect.WidenKey(ctx, s.of); err != nil {
-		return errors.New(err.Error()) // another call could not help
+		return errors.New(err.Error()) // the engine must not repeat the call, since the rows are gone with the transaction
 	}
 	return fmt.Errorf("%w: it has got room for longer keys", replica.ErrPending)
 }

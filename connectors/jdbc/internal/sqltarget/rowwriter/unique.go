@@ -21,10 +21,10 @@ import (
 func changesRows(b *replica.Batch) bool { return b.Op == replica.Upsert || b.Op == replica.Patch }
 
 // WriteBatches applies the batches of one write.
-func (r *Writer) WriteBatches(ctx context.Context, tx *batches.Transaction, t *replica.Table, all []*replica.Batch) error {
+func (w *Writer) WriteBatches(ctx context.Context, tx *batches.Transaction, t *replica.Table, all []*replica.Batch) error {
 	writeInOrder := func() error {
 		for _, b := range all {
-			if err := r.WriteBatch(ctx, tx, t, b); err != nil {
+			if err := w.WriteBatch(ctx, tx, t, b); err != nil {
 				return err
 			}
 		}
@@ -38,11 +38,12 @@ func (r *Writer) WriteBatches(ctx context.Context, tx *batches.Transaction, t *r
 		}
 	}
 
-	// Other tables may have triggers of the user, which a delete would set off.
-	if changed < 2 || t.IsPrepared && !t.IsFallback || !t.IsFull && !r.KeepsTransactions {
+	// Rows are only deleted and inserted again in tables with the full schema, or to keep transactions whole. Any other
+	// table may have a user's triggers, which those deletes would set off.
+	if changed < 2 || t.IsPrepared && !t.IsFallback || !t.IsFull && !w.KeepsTransactions {
 		return writeInOrder()
 	}
-	known, err := r.LayoutsOf(ctx, tx, t)
+	known, err := w.LayoutsOf(ctx, tx, t)
 	if err != nil {
 		return err
 	}
@@ -54,22 +55,22 @@ func (r *Writer) WriteBatches(ctx context.Context, tx *batches.Transaction, t *r
 	if cause == nil {
 		return err
 	}
-	if r.Full.ViolatedKind(cause) != ddl.Unique || !r.mayReinsert(ctx, tx, t) {
+	if w.Full.ViolatedKind(cause) != ddl.Unique || !w.mayReinsert(ctx, tx, t) {
 		return cause
 	}
-	err = reinsertion{r, tx, t, known.Table}.run(ctx, all)
-	if err != nil && r.Full.ViolatedKind(err) == "" && !store.IsTransient(ctx, err) { // such as the lack of a privilege for temporary tables
+	err = reinsertion{w, tx, t, known.Table}.run(ctx, all)
+	if err != nil && w.Full.ViolatedKind(err) == "" && !store.IsTransient(ctx, err) { // such as the lack of a privilege for temporary tables
 		return cause
 	}
 	return err
 }
 
 // mayReinsert reports whether rows can be deleted without setting off a cascade.
-func (r *Writer) mayReinsert(ctx context.Context, tx *batches.Transaction, t *replica.Table) bool {
-	if r.HasFullSchema && r.Dialect.SchemaServer().TurnsOffForeignKeys {
+func (w *Writer) mayReinsert(ctx context.Context, tx *batches.Transaction, t *replica.Table) bool {
+	if w.HasFullSchema && w.Dialect.SchemaServer().TurnsOffForeignKeys {
 		return true
 	}
-	mayCascade, err := r.Dialect.MayCascade(ctx, tx, t)
+	mayCascade, err := w.Dialect.MayCascade(ctx, tx, t)
 	return err == nil && !mayCascade
 }
 

@@ -87,7 +87,8 @@ func (w *rangeWriter) add(ctx context.Context, number int64, rows *rowwriter.Row
 	return err
 }
 
-// layoutFor describes the table only for the first range that a session has of a load, since that has to wait for its turn.
+// layoutFor describes the table only for the first range that a session has of a load, since the transaction for
+// that has to wait for all other writers.
 func (w *rangeWriter) layoutFor(ctx context.Context, b *replica.Batch) (*batches.Layout, error) {
 	r, l := w.target, w.load
 	if last := r.lastLoad; last.Layout != nil && last.name == l.Table.Name && last.generation == l.Generation {
@@ -138,7 +139,7 @@ func (w *rangeWriter) write(ctx context.Context, number int64, finish func(*batc
 		}
 		return r.postponeCheckpoint(ctx, tx)
 	})
-	if err == nil && (number > 0 || w.rows.IsFull()) { // a small table is not worth it
+	if err == nil && (number > 0 || w.rows.IsFull()) { // a checkpoint for each small table would cost more than it saves
 		r.checkpointBesideWriters(ctx)
 	}
 	if err == nil || errors.Is(err, rowwriter.ErrHasRange) {

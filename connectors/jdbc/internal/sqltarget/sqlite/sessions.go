@@ -111,7 +111,7 @@ func (d *Dialect) EachGrouped(ctx context.Context, count int, job store.IndexedJ
 }
 
 func (d *Dialect) SelectRows(ctx context.Context, q dialect.Query, each func([][]byte) error) error {
-	return d.SelectCells(ctx, q.SQL, q.Columns, each)
+	return store.SelectCells(ctx, d.DB, q, each)
 }
 
 // Checkpoint moves all that SQLite has in its WAL into the file of the database, so that users can move that file

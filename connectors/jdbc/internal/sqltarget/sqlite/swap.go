@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
-// SwapTable replaces the table, and creates its indexes and triggers again. Views go by its name.
+// SwapTable replaces the table, and creates its indexes and triggers again. Views refer to the table's name, so they stay.
 func (d *Dialect) SwapTable(ctx context.Context, s *dialect.Swap) error {
 	// The columns are first renamed in the old table, since SQLite then renames them in its indexes and triggers too. A
 	// dropped column gets a free name if another column takes its own.

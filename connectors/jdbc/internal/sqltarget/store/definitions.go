@@ -126,7 +126,7 @@ func (s *Store) IndexOn(t *replica.Table, role replica.Role) []string {
 // that are faster to build after its ranges.
 func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
 	const minRowsWithoutKey = 10_000
-	if !step.AwaitsRanges || step.ExpectedRows < minRowsWithoutKey || s.OmitsRowNumbers(t) {
+	if isLarge := step.AwaitsRanges && step.ExpectedRows >= minRowsWithoutKey; !isLarge || s.OmitsRowNumbers(t) {
 		return s.Dialect.CreateTable(t)
 	}
 	return s.Dialect.CreateForLargeLoad(t)
