@@ -265,7 +265,7 @@ func timeShortRuns(mysql *testenv.MySQL, both []*statePipeline, rounds int) erro
 	return nil
 }
 
-// loadsAndBacklogs compares the rates of a first load, and of a backlog that updates each row.
+// loadsAndBacklogs compares the rates of a first load, and of a backlog that updates up to a million rows once each.
 func (b *stateBench) loadsAndBacklogs(rows, rounds int) error {
 	mysql, err := startMySQLWithOrders(rows)
 	if err != nil {
@@ -293,13 +293,14 @@ func (b *stateBench) loadsAndBacklogs(rows, rounds int) error {
 			return err
 		}
 
-		r.title = fmt.Sprintf("a backlog of %d updates from MySQL into %s (target: 0.7)", rows, into)
+		r.count = min(rows, 1_000_000)
+		r.title = fmt.Sprintf("a backlog of %d updates from MySQL into %s (target: 0.7)", r.count, into)
 		r.prepare = func() error {
 			var updates []string
-			for numbers := range slices.Chunk(rand.Perm(rows), 1000) {
+			for numbers := range slices.Chunk(rand.Perm(r.count), 1000) {
 				updates = append(updates, updateOrders(numbers))
 			}
-			quantities += rows
+			quantities += r.count
 			return mysql.Exec(updates...)
 		}
 		if err := r.run(rounds); err != nil {
