@@ -98,7 +98,7 @@ part sftp-sink "the SFTP sink, beside a bare loop" program path -only sftp-sink 
 part sync-lakes "loads into Delta Lake and Hudi, beside one into Iceberg" program path -only sync-lakes -rows 3000000 -rounds 3
 part sync-queries "queries, freshness and cost of a busy Iceberg table in MinIO" program path -only sync-queries -rows 30000000 -minutes 20
 part sync-bucket "the bill, lag and files of many tables or partitions in a slow bucket" program path -only sync-bucket -drop
-part sync-state "the state in a slow bucket, beside a local data directory" program path -only sync-state -rows 3000000 -rounds 3
+part sync-state "the state in a slow bucket, beside a local data directory" program path -only sync-state -rows 10000000 -rounds 3
 part sync-flink "a table that turns over twice, beside Iceberg's sink for Flink" program path -only sync-flink
 part sync-copy "penstock copy, beside the first load of sync and beside dlt" program path -only sync-copy -rows 3000000 -rounds 9
 part sync-poll "what a round of polling costs, with and without a cursor" program path -only sync-poll -rows 30000000

@@ -132,13 +132,14 @@ func (d *Dispatcher) grant(l *load, request leaseRequest, now time.Time) assignm
 		a.Read.Snapshot = l.shared.Snapshot
 	}
 
-	maxRows := d.workers.maxRows(l)
+	stretch := d.workers.nextStretch(l, le.copier, now)
+	maxRows := d.workers.maxRows(l, stretch)
 	if r := le.open; r != nil {
 		a.Read.Range, a.IsAlone, a.IsRepeated = r.Range, r.isRestored, r.isRepeated
 	} else {
 		a.Read.Range = Range{Number: l.SplitRanges, Member: l.nextMember(), After: l.After, Order: l.Order}
 		a.Read.IsOpenEnded, a.Read.MaxRows, a.Read.Hint = true, maxRows, l.hint
-		a.Read.IsWide = l.isWide
+		a.Read.IsWide, a.Read.Stretch = l.isWide, stretch
 	}
 
 	d.workers.charge(le, min(int64(maxRows), l.expectedRows), now)

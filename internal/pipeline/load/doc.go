@@ -20,6 +20,7 @@
 //     the marks.
 //
 // Tables with scattered keys get large ranges (largeranges.go), and tables without a key share a snapshot (snapshots.go).
+// With the state in a bucket, all ranges are longer (longranges.go).
 // Tiny tables are loaded in groups (groups.go). A target that has most rows may get a comparison instead of a load (comparisons.go).
 //
 // Rows travel as vectors, in a database's own format, or as encoded rows; see formats.go. docs/internals/formats/loads.md describes

@@ -64,6 +64,7 @@ type load struct {
 	rangeRows, hint int   // for the next range; see ReadRequest
 	isWide          bool  // see wideranges.go
 	largeRows       int64 // see LargeRanges.MaxRows
+	stretched       map[copierID]stretchedRange
 	snapshot        *Place
 	avoidsSharing   bool               // its shared snapshot has failed
 	seconds         map[string]float64 // that each target has taken

@@ -149,6 +149,8 @@ type Settings struct {
 	BacklogBytes  int64 `json:"backlog_bytes"`             // of the changes that may wait for the load of one table
 
 	MaxRangeTime time.Duration `json:"max_range_time,omitempty"` // of a large range; 0: there are none
+
+	HasSlowOffsets bool `json:"slow_offsets,omitempty"` // storing one takes an upload; see longranges.go
 }
 
 // Target is a target of the pipeline.

@@ -32,6 +32,9 @@ type ReadRequest struct {
 	Hint        int  `json:"hint,omitempty"`
 	IsWide      bool `json:"wide,omitempty"` // MaxRows may exceed the reader's estimate
 
+	// Stretch is a factor for the reader's own estimate, and 0 counts as 1. MaxRows already has that factor.
+	Stretch int `json:"stretch,omitempty"`
+
 	RowsPerSecond int `json:"rows_per_second,omitempty"` // for a range that is too long to be throttled between ranges
 
 	Large LargeRanges `json:"large,omitzero"` // zero: the reader must not choose a large range

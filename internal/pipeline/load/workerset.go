@@ -82,9 +82,9 @@ func (w *workerSet) charge(le *lease, rows int64, now time.Time) {
 
 // maxRows returns how many rows the next range of a load may have, or 0 if the reader decides. Towards the end of a table, ranges
 // get shorter, so that all copiers finish together.
-func (w *workerSet) maxRows(l *load) int {
+func (w *workerSet) maxRows(l *load, stretch int) int {
 	const rangesPerCopier, minRows, rangesPerSecond = 2, 10_000, 4
-	rows := l.rangeRows
+	rows := l.rangeRows * stretch
 	limit := func(to int) {
 		if rows == 0 || to < rows {
 			rows = max(to, 1)
@@ -92,10 +92,10 @@ func (w *workerSet) maxRows(l *load) int {
 	}
 
 	if left := l.expectedRows - l.SplitRows; left > 0 {
-		limit(max(int(left)/(rangesPerCopier*max(w.settings.Readers, defaultCopiers()*len(w.calledAt), 1)), minRows))
+		limit(max(int(left)/(rangesPerCopier*max(w.settings.Readers, defaultCopiers()*len(w.calledAt), 1)), minRows*stretch))
 	}
 	if rate := w.settings.RowsPerSecond; rate > 0 {
-		limit(rate / rangesPerSecond)
+		limit(rate * stretch / rangesPerSecond)
 	}
 	if l.hasVectors() {
 		limit(min(cmp.Or(l.rangeRows, firstVectorRows), maxVectorRows))

@@ -67,13 +67,14 @@ func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
 		return start, nil
 	}
 
-	mostRows := scan.Rows
+	usualRows := scan.Rows * max(request.Stretch, 1)
+	mostRows := usualRows
 	if request.IsWide && scan.HasIntegerKey { // that also shows that no user has set the size
 		mostRows *= load.WideRangeFactor
 	}
 
 	const maxDocuments = 20_000 // they are larger than their roots
-	start.Rows = max(min(cmp.Or(request.MaxRows, scan.Rows), mostRows), 1)
+	start.Rows = max(min(cmp.Or(request.MaxRows, usualRows), mostRows), 1)
 	if r.document != nil {
 		start.Rows = min(start.Rows, maxDocuments)
 	} else if isCut, err := r.cutHeap(scan, &start); isCut || err != nil {
@@ -120,7 +121,7 @@ func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ er
 	case err != nil:
 		return false, err
 	case needsPages, heap.IsFrozen && heap.hasPagesFor(request) && heap.Bytes > usualRangeBytes && mayUsePages:
-		start.Order, start.Last = pageOrder, heap.pageAfter(within.After, start.Rows)
+		start.Order, start.Last = pageOrder, heap.pageAfter(within.After, start.Rows, usualRangeBytes*int64(max(request.Stretch, 1)))
 		return true, nil
 	case heap.Bytes <= usualRangeBytes:
 		return heap.Bytes > 0 && within.After == nil && request.RowsPerSecond == 0, nil
@@ -145,14 +146,14 @@ func (h Heap) hasPagesFor(request *load.ReadRequest) bool {
 	return h.Pages > 0 && (!h.HasLargePages || request.RowsPerSecond == 0)
 }
 
-// pageAfter returns the end of a range of pages that has about so many rows at most, or nil if that is the rest of the table.
-func (h Heap) pageAfter(after []string, rows int) []string {
+// pageAfter returns the end of a range of pages that has about so many rows and bytes at most, or nil if that is the rest of the table.
+func (h Heap) pageAfter(after []string, rows int, bytes int64) []string {
 	var first int64
 	if len(after) > 0 {
 		first, _ = strconv.ParseInt(after[0], 10, 64) // this function has made it
 	}
 
-	pages := min(h.Pages*int64(rows)/max(h.Rows, 1), h.Pages*usualRangeBytes/max(h.Bytes, 1))
+	pages := min(h.Pages*int64(rows)/max(h.Rows, 1), h.Pages*bytes/max(h.Bytes, 1))
 	if end := first + max(pages, 1); end < h.Pages {
 		return []string{strconv.FormatInt(end, 10)}
 	}

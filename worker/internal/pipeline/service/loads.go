@@ -190,7 +190,7 @@ func (c *copiers) newWorker(version int64) *load.Worker {
 			return c.openSession(ctx, sinkOf(name, target))
 		},
 	}
-	w.Settings.Version = version
+	w.Settings.Version, w.Settings.HasSlowOffsets = version, c.hasRemoteState
 	return w
 }
 
