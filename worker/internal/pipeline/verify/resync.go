@@ -292,14 +292,21 @@ func (r *resyncing) judgeRange(ctx context.Context, scanned *scannedRange, diffe
 
 // repairRange repairs the rows of a range that differ, and notes that it is done.
 func (r *resyncing) repairRange(ctx context.Context, scanned *scannedRange, differing unsettled) error {
+	repair := func(batch []suspect) error {
+		if err := r.addToSample(ctx, batch, differing.all()); err != nil {
+			return err
+		}
+		return r.repair(ctx, batch)
+	}
+
 	// The extra rows go first, since a target may take one of their keys for that of a missing row, as when only the case differs.
 	if differing.extra > 0 {
-		if err := scanned.forBatches(suspect.isExtra, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
+		if err := scanned.forBatches(suspect.isExtra, repair); err != nil {
 			return err
 		}
 	}
 	if differing.others > 0 {
-		if err := scanned.forBatches(suspect.isInSource, func(batch []suspect) error { return r.repair(ctx, batch) }); err != nil {
+		if err := scanned.forBatches(suspect.isInSource, repair); err != nil {
 			return err
 		}
 	}
@@ -395,20 +402,28 @@ func keysOf(suspects []suspect) []tablescan.Tuple {
 	return keys
 }
 
+// addToSample chooses the keys of a batch that are rechecked after their repair. The batches are sorted, so it takes keys at even
+// distances, which spreads the sample over all rows that differ in the range.
+func (r *resyncing) addToSample(ctx context.Context, batch []suspect, differing int64) error {
+	var chosen []suspect
+	step := int((differing-1)/int64(r.batchSize())) + 1
+	for i := 0; i < len(batch) && len(r.sample)+len(chosen) < r.batchSize(); i += step {
+		chosen = append(chosen, batch[i])
+	}
+	if len(chosen) == 0 {
+		return nil
+	}
+
+	chosen, err := r.withoutSettled(ctx, chosen) // on a busy table, settled keys would fill the sample
+	r.sample = append(r.sample, keysOf(chosen)...)
+	return err
+}
+
 // repair has the rows of some suspects sent again. Either all of them are extra, or none is.
 //
 // A database may compare a key in a way that makes a lookup miss its row. So if the source's scan has found a row and the lookup
 // does not, the row is not deleted. The source reads all its rows for such keys instead.
 func (r *resyncing) repair(ctx context.Context, suspects []suspect) error {
-	if room := r.batchSize() - len(r.sample); room > 0 {
-		left, err := r.withoutSettled(ctx, suspects) // on a busy table, settled keys would fill the sample
-		if err != nil || len(left) == 0 {
-			return err
-		}
-		suspects = left
-		r.sample = append(r.sample, keysOf(left[:min(len(left), room)])...)
-	}
-
 	wereFound := suspects[0].isInSource()
 	keys, err := r.sendRepair(ctx, comparisons.Keys{Keys: keysOf(suspects), Existing: wereFound})
 	if err != nil || len(keys) == 0 {

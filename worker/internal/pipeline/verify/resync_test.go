@@ -183,6 +183,14 @@ func TestRepairsWithoutEffectAreNoticedAfterTheFirstRange(t *testing.T) {
 	}
 }
 
+func TestRepairsWithoutEffectAreNoticedAmongTheHighestKeys(t *testing.T) {
+	c := newCompared(8 * tablescan.MaxValues)
+	c.definition = definition // the table is one range
+	c.ignoredFrom = c.damage(func(id int) bool { return id%6 == 0 }) - 100
+
+	c.expectResult(t, ResyncOptions{Limiter: NewLimiter(0, 0)}, comparisons.GivenUp)
+}
+
 //tier:slowrace It compares many rows.
 func TestAComparisonRepairsMoreRowsThanVerifyWould(t *testing.T) {
 	c := newCompared(6 * maxDifferences)
