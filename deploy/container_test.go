@@ -131,8 +131,8 @@ func (c *container) stop() int {
 	return c.cmd.ProcessState.ExitCode()
 }
 
-// await runs a command of penstock in the container until it prints a text. If that is empty, the command has to succeed.
-func (c *container) await(t *testing.T, command, text string) {
+// exec runs a command of penstock in the container.
+func (c *container) exec(t *testing.T, command string) (output string, _ error) {
 	t.Helper()
 	var spec struct{ Process map[string]any }
 	check(t, json.Unmarshal([]byte(readFile(t, c.dir+"/config.json")), &spec))
@@ -141,13 +141,31 @@ func (c *container) await(t *testing.T, command, text string) {
 	check(t, err)
 	writeFile(t, c.dir+"/process.json", string(process))
 
-	var output []byte
+	printed, err := c.crun("exec", "--process", c.dir+"/process.json", "penstock").CombinedOutput()
+	c.expectRunning(t)
+	return string(printed), err
+}
+
+// await runs a command until it prints a text.
+func (c *container) await(t *testing.T, command, text string) {
+	t.Helper()
+	var output string
 	defer func() { t.Logf("$ penstock %s\n%s", command, output) }()
 	testenv.Eventually(t, 2*time.Minute, fmt.Sprintf("it prints %q", text), func() bool {
-		output, err = c.crun("exec", "--process", c.dir+"/process.json", "penstock").CombinedOutput()
-		c.expectRunning(t)
-		return strings.Contains(string(output), text) && (text != "" || err == nil)
+		output, _ = c.exec(t, command)
+		return strings.Contains(output, text)
 	})
+}
+
+// expectOutput runs each of some commands once. All have to succeed, and the last has to print a text.
+func (c *container) expectOutput(t *testing.T, commands []string, text string) {
+	t.Helper()
+	for i, command := range commands {
+		output, err := c.exec(t, command)
+		if isLast := i == len(commands)-1; err != nil || isLast && !strings.Contains(output, text) {
+			t.Fatalf("penstock %s: %v\n%s", command, err, output)
+		}
+	}
 }
 
 func (c *container) expectRunning(t *testing.T) {

@@ -76,27 +76,29 @@ func (c *cluster) followTheGuide(t *testing.T) {
 		"elasticsearch+https", "elasticsearch+http", "search.example.com:9200", strings.TrimPrefix(search.URL, "http://"),
 	).Replace(readFile(t, "../docs/operation/kubernetes.md"))
 
+	// These commands need a node, so the test does their work.
+	const inPod, rollout = "kubectl -n shop exec deploy/shop -- penstock ", "kubectl -n shop rollout status deploy/shop\n"
+
 	var running *runningPod
 	blocks := fencedBlock.FindAllStringSubmatch(page, -1)
 	for i, block := range blocks {
 		language, code := block[1], block[2]
-		switch command, isExec := strings.CutPrefix(code, "kubectl -n shop exec deploy/shop -- penstock "); {
+		switch {
 		case language == "yaml":
 			writeFile(t, filepath.Join(n.folder, "values.yaml"), code)
-		case isExec:
-			running.await(t, command, blocks[i+1][2])
-		case language == "sh":
-			n.shell(code)
-		}
-
-		if strings.Contains(code, "helm -n shop ") {
+		case strings.HasPrefix(code, inPod):
+			running.expectOutput(t, strings.Split(code, inPod)[1:], blocks[i+1][2])
+		case strings.HasSuffix(code, rollout):
+			n.shell(strings.TrimSuffix(code, rollout))
 			running = n.startPod("pipeline", running)
 			running.awaitProbes(t)
+		case language == "sh":
+			n.shell(code)
 		}
 	}
 
 	check(t, mysql.Exec(anotherOrder))
-	running.await(t, "pipeline wait shop", "")
+	running.expectOutput(t, []string{"pipeline wait shop"}, "caught up")
 	c.expectOrders(t, "warehouse", 5)
 	for path, want := range map[string]string{
 		"/orders/_doc/5":    `"total":"9.99"`,
@@ -225,9 +227,9 @@ config:
 	const url = " --url http://penstock.kafka.svc:8083"
 	worker.await(t, "pipeline list"+url, "needs a login")
 	worker.await(t, "pipeline apply -f /tmp/shop.yaml"+url+login, "shop")
-	worker.await(t, "pipeline wait shop"+url+login, "")
+	worker.expectOutput(t, []string{"pipeline wait shop" + url + login}, "caught up")
 	check(t, mysql.Exec("DELETE FROM shop.orders WHERE id > 2"))
-	worker.await(t, "pipeline wait shop"+url+login, "")
+	worker.expectOutput(t, []string{"pipeline wait shop" + url + login}, "caught up")
 	worker.expectCleanStop(t)
 
 	c.expectOrders(t, "kafka", 2)

@@ -20,7 +20,7 @@ automountServiceAccountToken: false
 config: {}
 # Further variables, volumes and mounts of all pods, as for tracing, certificates or plugins.
 env: []
-envFrom: [] # such as [{secretRef: {name: shop}}], for the passwords that a pipeline refers to
+envFrom: [] # such as [{secretRef: {name: shop}}]. For ${env:NAME}, a server or a worker also needs config.providers
 volumes: []
 volumeMounts: []
 
@@ -38,6 +38,8 @@ pipeline:
   state: ""
   # With a schedule such as "0 * * * *", a CronJob runs the pipeline until it has caught up. Otherwise a Deployment runs it.
   schedule: ""
+  # A Job is stopped after this time, and the next one goes on. It must be longer than the load of any table without a key.
+  deadlineSeconds: 21600
   # Further flags of penstock sync, such as --adopt.
   args: []
   resources:

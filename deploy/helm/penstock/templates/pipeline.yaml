@@ -26,6 +26,7 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 1
+      activeDeadlineSeconds: {{ $pipeline.deadlineSeconds | default 21600 | int }} # or a pod that can't start would hold up all later runs
       template:
         metadata:
           labels:
