@@ -15,7 +15,7 @@ type System struct {
 
 	Kind    Kind
 	Dialect string // of the queries that commands print for it; may be empty
-	Port    string // the usual one, if it is a SQLServer
+	Port    string // the usual one, if it is a DatabaseServer
 }
 
 // Kind groups the systems that the command line and pipeline files treat alike. Most systems need none.
@@ -23,10 +23,10 @@ type Kind int
 
 // These are the kinds of systems.
 const (
-	SQLServer Kind = iota + 1 // it has a change log and is also a SQL target, so a cutover from it can have a way back
-	Lake                      // its tables can only be targets
-	Bucket                    // it has files as objects
-	Folder                    // it has files in folders
+	DatabaseServer Kind = iota + 1 // it has a change log and is also a SQL target, so a cutover from it can have a way back
+	Lake                           // its tables can only be targets
+	Bucket                         // it has files as objects
+	Folder                         // it has files in folders
 )
 
 // These are the dialects.
@@ -41,15 +41,15 @@ const (
 var (
 	PostgreSQL = &System{
 		Name: "PostgreSQL", Schemes: []string{"postgres", "postgresql"}, Source: "postgres", Target: "jdbc",
-		Kind: SQLServer, Dialect: PostgreSQLDialect, Port: "5432",
+		Kind: DatabaseServer, Dialect: PostgreSQLDialect, Port: "5432",
 	}
 	MySQL = &System{
 		Name: "MySQL", Schemes: []string{"mysql"}, Source: "mysql", Target: "jdbc",
-		Kind: SQLServer, Dialect: MySQLDialect, Port: "3306",
+		Kind: DatabaseServer, Dialect: MySQLDialect, Port: "3306",
 	}
 	MariaDB = &System{
 		Name: "MariaDB", Schemes: []string{"mariadb"}, Source: "mysql", Target: "jdbc",
-		Kind: SQLServer, Dialect: MySQLDialect, Port: "3306",
+		Kind: DatabaseServer, Dialect: MySQLDialect, Port: "3306",
 	}
 	SQLite  = &System{Name: "SQLite", Schemes: []string{"sqlite"}, Source: "jdbc", Target: "jdbc", Dialect: SQLiteDialect}
 	Parquet = &System{Name: "Parquet", Schemes: over("parquet", "", "azure", "gs", "s3"), Target: "lake"}
@@ -94,7 +94,7 @@ func over(name string, ways ...string) (schemes []string) {
 func (s *System) Scheme() string { return s.Schemes[0] }
 
 // IsSQL reports whether the system is both a source and a SQL target.
-func (s *System) IsSQL() bool { return s.Kind == SQLServer || s == SQLite }
+func (s *System) IsSQL() bool { return s.Kind == DatabaseServer || s == SQLite }
 
 // SystemOf returns the system that has a scheme. If no bundled plugin takes the scheme, all fields of the system are empty.
 func SystemOf(scheme string) *System {

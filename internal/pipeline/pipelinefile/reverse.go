@@ -34,7 +34,7 @@ func WayBackName(p api.Pipeline) string {
 // hasLog reports whether a URL is that of a database which can be both a source and a target.
 func hasLog(text string) bool {
 	u, err := ParseURL(text)
-	return err == nil && u.System().Kind == installation.SQLServer
+	return err == nil && u.System().Kind == installation.DatabaseServer
 }
 
 // IsSamePlace reports whether two URLs name the same place, whoever logs in.

@@ -24,7 +24,7 @@ type Login struct {
 // Parse returns the login of a URL, or nil if it is of another system.
 func Parse(text string) *Login {
 	u, err := pipelinefile.ParseURL(text)
-	if err != nil || u.System().Kind != installation.SQLServer {
+	if err != nil || u.System().Kind != installation.DatabaseServer {
 		return nil
 	}
 	return &Login{u, text}

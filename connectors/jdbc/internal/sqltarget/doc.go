@@ -3,8 +3,8 @@
 // For penstock copy --append and --upsert, an appender stands before it (appender.go, addrows.go).
 //
 // Each kind of database has a package with its SQL: postgresql, mysql (also for MariaDB and OceanBase) and sqlite. They
-// implement [dialect.Dialect], which lists all that another database would need. Nothing else in the target tells
-// databases apart, except for dialects.go, which chooses one, and for fullschema/ddl, which translates between them.
+// implement [dialect.Dialect], whose comment lists what another database would need. Nothing else in the target compares
+// dialects, except for dialects.go, which chooses one, and for fullschema/ddl, which translates between them.
 //
 // A [Target] has these parts, each of which knows only those before it:
 //

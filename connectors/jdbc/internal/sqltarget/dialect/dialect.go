@@ -24,9 +24,15 @@ import (
 //
 // No method has a default. If a database needs nothing for an operation, its method says why.
 //
-// A fourth database also needs a driver in package sqldb, and the encoding of its values and rows in the packages
-// cells, statements, catalog and batches, which the target shares with the JDBC sink. For the full schema, package ddl
-// has to design its tables.
+// A fourth database also needs the following, for which the compiler does not ask:
+//
+//   - A line in dialects.go, a scheme in the sink's capabilities.go, and a line in internal/installation/systems.go.
+//   - A driver, quoting and parameters in package sqldb, and a case in each switch over dialects in the packages cells,
+//     statements, catalog and batches. The target shares those with the JDBC sink, and their last cases are not neutral.
+//   - For the full schema, the design of its tables in package fullschema/ddl.
+//   - The SQL that the target sends to any database with the feature: information_schema and CREATE SCHEMA for namespaces,
+//     CREATE TEMPORARY TABLE … AS SELECT for unique values that rows exchange, the row "excluded" if a swap merges rows, and
+//     NOT VALID if foreign keys are deferred.
 type Dialect interface {
 	Direct     // in the files of their subjects
 	Sessions   // sessions.go

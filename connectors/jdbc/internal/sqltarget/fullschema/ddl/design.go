@@ -62,7 +62,10 @@ type designer struct {
 func NewDesign(server Server, t *replica.Table, s *tablestream.Structure, taken []string) *Design {
 	d := designer{Server: server, table: t, source: s, taken: taken, lengths: map[string]int{}}
 	d.Design = &Design{Types: make([]string, len(t.Columns)), Generated: make([]string, len(t.Columns))}
-	d.isSameKind = server.Dialect != sqldb.SQLite && (server.Dialect == sqldb.PostgreSQL) == d.isFromPostgreSQL()
+	d.isSameKind = server.Dialect.IsMySQL()
+	if d.isFromPostgreSQL() {
+		d.isSameKind = server.Dialect == sqldb.PostgreSQL
+	}
 	if d.isSameKind {
 		d.Extensions, d.UserTypes = s.Extensions, s.Types
 	}
