@@ -191,9 +191,7 @@ func readSchema(c *gin.Context) (schemaRequest, schemas.Schema, error) {
 				"%s is not supported: this registry would not apply it", name)
 		}
 	}
-	if request.Type == "" {
-		request.Type = schemas.Avro
-	}
+	request.Type = cmp.Or(request.Type, schemas.Avro)
 	request.Schema = string(textfile.UTF8.ToUTF8([]byte(request.Schema))) // clients put a whole file into the string
 	if request.Schema == "" {
 		return request, schemas.Schema{}, schemas.Errorf(schemas.InvalidSchema, `Empty schema: the request needs "schema"`)

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -142,9 +143,7 @@ func (g *group) addMember(m *member) {
 	if len(g.members) == 0 {
 		g.protocolType = m.protocolType
 	}
-	if g.leaderID == "" {
-		g.leaderID = m.id
-	}
+	g.leaderID = cmp.Or(g.leaderID, m.id)
 	g.insertMember(m)
 }
 

@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
@@ -63,10 +64,7 @@ func newMemberID(clientID, instanceID string) string {
 	u[6] = u[6]&0x0f | 0x40
 	u[8] = u[8]&0x3f | 0x80
 
-	name := clientID
-	if instanceID != "" {
-		name = instanceID
-	}
+	name := cmp.Or(instanceID, clientID)
 	return fmt.Sprintf("%s-%x-%x-%x-%x-%x", name, u[0:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 

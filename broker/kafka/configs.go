@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -201,10 +202,7 @@ func (s *Server) synonyms(setting topic.Setting) []kmsg.DescribeConfigsResponseR
 	if setting.Source == topic.SetOnTopic {
 		add(setting.Name, setting.Value, kmsg.ConfigSourceDynamicTopicConfig)
 	}
-	brokerName := setting.Key.BrokerKey
-	if brokerName == "" {
-		brokerName = setting.Name
-	}
+	brokerName := cmp.Or(setting.Key.BrokerKey, setting.Name)
 	if value := s.topics.DefaultValue(setting.Key); value != setting.Key.Default {
 		add(brokerName, value, kmsg.ConfigSourceStaticBrokerConfig)
 	}

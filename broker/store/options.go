@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -25,18 +26,10 @@ type Options struct {
 
 // complete fills in the defaults and refuses what cannot work.
 func (o *Options) complete() error {
-	if o.MaxProducers == 0 {
-		o.MaxProducers = 50_000
-	}
-	if o.FlushLogBytes == 0 {
-		o.FlushLogBytes = 512 << 20
-	}
-	if o.FlushInterval == 0 {
-		o.FlushInterval = 30 * time.Second
-	}
-	if o.MaxDeferredEntries == 0 {
-		o.MaxDeferredEntries = 1 << 20
-	}
+	o.MaxProducers = cmp.Or(o.MaxProducers, 50_000)
+	o.FlushLogBytes = cmp.Or(o.FlushLogBytes, 512<<20)
+	o.FlushInterval = cmp.Or(o.FlushInterval, 30*time.Second)
+	o.MaxDeferredEntries = cmp.Or(o.MaxDeferredEntries, 1<<20)
 	if o.MaxProducers < 0 {
 		return errors.New("the store must keep the state of at least one idempotent producer in memory")
 	}

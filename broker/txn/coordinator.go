@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,12 +79,8 @@ type transaction struct {
 func New(
 	st store.API, groups *group.Coordinator, cfg Config, log *slog.Logger, reg prometheus.Registerer,
 ) *Coordinator {
-	if cfg.MaxAppendBytes == 0 {
-		cfg.MaxAppendBytes = 512 << 10
-	}
-	if cfg.MaxTransactionalIDs == 0 {
-		cfg.MaxTransactionalIDs = defaultMaxTransactionalIDs
-	}
+	cfg.MaxAppendBytes = cmp.Or(cfg.MaxAppendBytes, 512<<10)
+	cfg.MaxTransactionalIDs = cmp.Or(cfg.MaxTransactionalIDs, defaultMaxTransactionalIDs)
 
 	c := &Coordinator{
 		store:          st,

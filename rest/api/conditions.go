@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -28,10 +29,7 @@ type ConditionGroup struct {
 
 // MessageAbout returns the message about one of the group's subjects.
 func (g ConditionGroup) MessageAbout(subject ConditionSubject) string {
-	if subject.Message == "" {
-		return g.Message
-	}
-	return subject.Message
+	return cmp.Or(subject.Message, g.Message)
 }
 
 // Messages returns the different messages of the group's conditions.

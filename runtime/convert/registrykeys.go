@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,10 +135,7 @@ func newRegistryClient(urls string, cfg map[string]any, hosts *httpclient.Allowl
 	}
 
 	config := client.Config{URLs: strings.Split(urls, ","), Token: text("bearer.auth.token"), Allowlist: hosts}
-	userInfo := text("basic.auth.user.info")
-	if userInfo == "" {
-		userInfo = text("schema.registry.basic.auth.user.info")
-	}
+	userInfo := cmp.Or(text("basic.auth.user.info"), text("schema.registry.basic.auth.user.info"))
 	if text("basic.auth.credentials.source") == "USER_INFO" {
 		var ok bool
 		if config.User, config.Password, ok = strings.Cut(userInfo, ":"); !ok {

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,12 +53,8 @@ func EnsureTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (repli
 	}
 
 	// Kafka's number for the broker's default is -1.
-	if spec.Partitions == 0 {
-		spec.Partitions = -1
-	}
-	if spec.Replication == 0 {
-		spec.Replication = -1
-	}
+	spec.Partitions = cmp.Or(spec.Partitions, -1)
+	spec.Replication = cmp.Or(spec.Replication, -1)
 
 	isCreated, err := createTopic(ctx, admin, spec)
 	if errors.Is(err, kerr.InvalidReplicationFactor) && spec.AllowFewerReplicas {

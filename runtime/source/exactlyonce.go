@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,9 +80,7 @@ func (t *Task) runExactlyOnce(ctx, work context.Context) error {
 		topics:       map[string]bool{},
 		lastCommitAt: time.Now(),
 	}
-	if l.interval == 0 {
-		l.interval = t.cfg.CommitInterval
-	}
+	l.interval = cmp.Or(l.interval, t.cfg.CommitInterval)
 
 	err := l.run(ctx, work)
 	if l.isOpen {

@@ -77,9 +77,7 @@ func describeKey(key *connectapi.ConfigKey) *api.ConfigKey {
 		info.Group, info.Order = &group, key.Order
 	}
 	info.OrderInGroup = info.Order
-	if info.DisplayName == "" {
-		info.DisplayName = key.Name
-	}
+	info.DisplayName = cmp.Or(info.DisplayName, key.Name)
 
 	return info
 }

@@ -1,6 +1,7 @@
 package remoting
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -50,9 +51,7 @@ func (s *Server) sendBack(r *request) error {
 		if retries >= maxRetries || level < 0 {
 			return s.storeDeadLetter(r, group, record)
 		}
-		if level == 0 {
-			level = firstRetryLevel + retries
-		}
+		level = cmp.Or(level, firstRetryLevel+retries)
 		return s.storeCopy(r, retryTopicOf(group).stored, record, timeOfLevel(level))
 	})
 }

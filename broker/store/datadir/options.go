@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -60,18 +61,18 @@ func (o *Options) Complete() error {
 }
 
 func (o *Options) setDefaults() {
-	setDefault(&o.NodeID, 1)
-	setDefault(&o.MaxMessageBytes, 16<<20)
+	o.NodeID = cmp.Or(o.NodeID, 1)
+	o.MaxMessageBytes = cmp.Or(o.MaxMessageBytes, 16<<20)
 
-	setDefault(&o.SegmentBytes, 256<<20)
-	setDefault(&o.MaxFileBytes, o.SegmentBytes)
-	setDefault(&o.TailBytes, 16<<20)
-	setDefault(&o.ZeroFillAfter, 1<<20)
-	setDefault(&o.ZeroFillAhead, 8<<20)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, 256<<20)
+	o.MaxFileBytes = cmp.Or(o.MaxFileBytes, o.SegmentBytes)
+	o.TailBytes = cmp.Or(o.TailBytes, 16<<20)
+	o.ZeroFillAfter = cmp.Or(o.ZeroFillAfter, 1<<20)
+	o.ZeroFillAhead = cmp.Or(o.ZeroFillAhead, 8<<20)
 
-	setDefault(&o.MemTableBytes, 16<<20)
-	setDefault(&o.CacheBytes, 32<<20)
-	setDefault(&o.ReserveBytes, reserveMemTables*int64(o.MemTableBytes))
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, 16<<20)
+	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
+	o.ReserveBytes = cmp.Or(o.ReserveBytes, reserveMemTables*int64(o.MemTableBytes))
 
 	if o.Disk == nil {
 		o.Disk = disk.OS{}
@@ -81,13 +82,6 @@ func (o *Options) setDefaults() {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
-	}
-}
-
-func setDefault[T comparable](option *T, value T) {
-	var zero T
-	if *option == zero {
-		*option = value
 	}
 }
 

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,24 +37,12 @@ type Options struct {
 
 // SetDefaults fills in the defaults.
 func (o *Options) SetDefaults() {
-	if o.RetentionInterval == 0 {
-		o.RetentionInterval = 5 * time.Minute
-	}
-	if o.CompactionInterval == 0 {
-		o.CompactionInterval = 15 * time.Second
-	}
-	if o.CompactionMemory == 0 {
-		o.CompactionMemory = 32 << 20
-	}
-	if o.MinCompactionBytes == 0 {
-		o.MinCompactionBytes = 1 << 20
-	}
-	if o.MaintenanceRate == 0 {
-		o.MaintenanceRate = 64 << 20
-	}
-	if o.ScrubRate == 0 {
-		o.ScrubRate = 8 << 20
-	}
+	o.RetentionInterval = cmp.Or(o.RetentionInterval, 5*time.Minute)
+	o.CompactionInterval = cmp.Or(o.CompactionInterval, 15*time.Second)
+	o.CompactionMemory = cmp.Or(o.CompactionMemory, 32<<20)
+	o.MinCompactionBytes = cmp.Or(o.MinCompactionBytes, 1<<20)
+	o.MaintenanceRate = cmp.Or(o.MaintenanceRate, 64<<20)
+	o.ScrubRate = cmp.Or(o.ScrubRate, 8<<20)
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -116,9 +117,7 @@ func (s *scope) advance(token string) {
 	case "FROM", "JOIN":
 		s.clause = "FROM"
 	case "WITH":
-		if s.clause == "" {
-			s.clause = token
-		}
+		s.clause = cmp.Or(s.clause, token)
 	case "UNION", "INTERSECT", "EXCEPT", "MINUS":
 		s.clause = ""
 	}

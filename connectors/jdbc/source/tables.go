@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,9 +80,7 @@ func compilePatterns(key string, texts ...string) (patterns []*javaregexp.Regexp
 
 // likePattern returns a pattern of SQL's LIKE as a regular expression. An empty one matches everything.
 func likePattern(pattern string) *regexp.Regexp {
-	if pattern == "" {
-		pattern = "%"
-	}
+	pattern = cmp.Or(pattern, "%")
 	wildcards := strings.NewReplacer(`\\_`, "_", `\\%`, "%", "_", ".", "%", ".*")
 	return regexp.MustCompile("(?s)^" + wildcards.Replace(regexp.QuoteMeta(strings.ToValidUTF8(pattern, "_"))) + "$")
 }

@@ -2,6 +2,7 @@ package avrorow
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -306,10 +307,7 @@ func intProperty(a *avro.Schema, name string) int {
 
 // describe adds what the properties of an Avro schema say, and builds the schema.
 func (r *schemaReader) describe(builder *connectapi.Builder, a *avro.Schema) (*connectapi.Schema, error) {
-	doc := a.Doc
-	if doc == "" {
-		doc = textProperty(a, docProperty)
-	}
+	doc := cmp.Or(a.Doc, textProperty(a, docProperty))
 	builder.Doc(doc)
 
 	if version := intProperty(a, versionProperty); version > 0 {

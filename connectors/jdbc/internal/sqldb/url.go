@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -110,9 +111,7 @@ func (u *jdbcURL) addHost(address string) error {
 		return errors.New("the server in the URL must have the form host or host:port")
 	}
 
-	if host == "" {
-		host = "localhost"
-	}
+	host = cmp.Or(host, "localhost")
 	u.hosts = append(u.hosts, net.JoinHostPort(host, port))
 	return nil
 }

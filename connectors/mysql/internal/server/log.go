@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -254,9 +255,7 @@ func (c *Conn) ReadLog(ctx context.Context, request binlog.Request, read func(*b
 	defer conn.Abort()
 
 	request.IsMariaDB, request.Order = c.Dialect.IsMariaDB, c.Order
-	if request.Timeout == 0 {
-		request.Timeout = time.Minute
-	}
+	request.Timeout = cmp.Or(request.Timeout, time.Minute)
 	reader, err := binlog.NewReader(conn.Client, request)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package pgoutput
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -184,9 +185,7 @@ func (r *reader) string() string {
 
 func (r *reader) relation() *Relation {
 	relation := &Relation{OID: r.uint32(), Schema: r.string(), Name: r.string(), Identity: r.byte()}
-	if relation.Schema == "" {
-		relation.Schema = "pg_catalog"
-	}
+	relation.Schema = cmp.Or(relation.Schema, "pg_catalog")
 
 	for count := r.uint16(); count > 0 && !r.hasFailed; count-- {
 		column := Column{IsInIdentity: r.byte()&1 != 0, Name: r.string(), Type: r.uint32(), Modifier: int32(r.uint32())}
