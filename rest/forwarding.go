@@ -126,8 +126,7 @@ type retryError struct{ error }
 // answerWorker makes a single attempt. If another one may succeed, the answer asks the calling worker to make it.
 func (f *forwardedCall) answerWorker(ctx context.Context) (response, error) {
 	r, err := f.attempt(ctx)
-	var retry retryError
-	if errors.As(err, &retry) {
+	if retry, ok := errors.AsType[retryError](err); ok {
 		return response{}, rebalancingError(retry)
 	}
 	return r, err

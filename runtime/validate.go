@@ -461,8 +461,7 @@ func (v *Validation) addTransforms(ctx context.Context, cfg map[string]string) {
 	}
 
 	for _, err := range splitErrors(transform.Check(ctx, cfg)) {
-		var problem *transform.Problem
-		if errors.As(err, &problem) {
+		if problem, ok := errors.AsType[*transform.Problem](err); ok {
 			v.addError(problem.Key, problem.Error())
 		} else {
 			v.addError("transforms", err.Error())
@@ -562,8 +561,7 @@ func splitErrors(err error) []error {
 // addUnresolved adds an error for each reference that could not be resolved.
 func (v *Validation) addUnresolved(err error) {
 	for _, err := range splitErrors(err) {
-		var unresolved *providers.UnresolvedError
-		if errors.As(err, &unresolved) {
+		if unresolved, ok := errors.AsType[*providers.UnresolvedError](err); ok {
 			v.addError(unresolved.Key, unresolved.Error())
 
 			value := &v.item(unresolved.Key).Value // the error says more than that warning

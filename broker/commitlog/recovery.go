@@ -239,8 +239,7 @@ func (l *Log) scanFrames(scan *recoveryScan, checkpoint int64) error {
 func (scan *recoveryScan) scanSegment(sc *scanner) error {
 	for scan.position < sc.segment.end() {
 		h, _, err := sc.frame(scan.position)
-		var invalid invalidFrame
-		if errors.As(err, &invalid) {
+		if invalid, ok := errors.AsType[invalidFrame](err); ok {
 			scan.endReason = invalid.reason
 			return nil
 		}

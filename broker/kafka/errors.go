@@ -82,8 +82,7 @@ func errorMessage(err error) *string {
 	}
 
 	message := err.Error()
-	var kafkaError *kerr.Error
-	if errors.As(err, &kafkaError) {
+	if kafkaError, ok := errors.AsType[*kerr.Error](err); ok {
 		if before, ok := strings.CutSuffix(message, kafkaError.Error()); ok {
 			message = before + kafkaError.Description
 			if before != "" && kafkaError == kerr.InvalidPartitions { // its description fits only one of its causes

@@ -360,8 +360,7 @@ func (p *produceRequest) refuse(respPartition *kmsg.ProduceResponseTopicPartitio
 		p.server.metrics.produceErrors.WithLabelValues(known.Message).Inc()
 	}
 
-	var batchError *batch.Error
-	if errors.As(err, &batchError) && batchError.Record >= 0 {
+	if batchError, ok := errors.AsType[*batch.Error](err); ok && batchError.Record >= 0 {
 		record := kmsg.NewProduceResponseTopicPartitionErrorRecord()
 		record.RelativeOffset = int32(batchError.Record)
 		record.ErrorMessage = &batchError.Reason

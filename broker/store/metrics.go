@@ -62,8 +62,7 @@ func registerGauges(registerer prometheus.Registerer, s *Store) {
 			Help: "1 for the store's most serious problem; lesser ones show 0 meanwhile. The store may refuse writes, " +
 				"unless the reason is \"damaged\" or \"cut short\".",
 		}, func() float64 {
-			var e *StorageError
-			if errors.As(s.Health(), &e) && e.Reason == r {
+			if e, ok := errors.AsType[*StorageError](s.Health()); ok && e.Reason == r {
 				return 1
 			}
 			return 0

@@ -14,8 +14,7 @@ import (
 // themselves, so a consumer only has to go on reading. Errors that need somebody to act, such as a missing
 // permission, are not transient.
 func IsTransient(err error) bool {
-	var protocolError *kerr.Error
-	if errors.As(err, &protocolError) {
+	if protocolError, ok := errors.AsType[*kerr.Error](err); ok {
 		return protocolError.Retriable || isLostMembership(protocolError)
 	}
 

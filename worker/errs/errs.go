@@ -53,8 +53,7 @@ func Errorf(kind Kind, format string, args ...any) *Error {
 
 // KindOf returns the kind of the first Error that err wraps, or Unknown if there is none.
 func KindOf(err error) Kind {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Kind
 	}
 	return Unknown
