@@ -31,8 +31,7 @@ func (s *Server) getLogger(c *gin.Context) (response, error) {
 func describeLevel(level logging.Level) api.LoggerLevel {
 	described := api.LoggerLevel{Level: logging.LevelName(level.Level)}
 	if !level.Changed.IsZero() {
-		ms := level.Changed.UnixMilli()
-		described.Modified = &ms
+		described.Modified = new(level.Changed.UnixMilli())
 	}
 	return described
 }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -123,10 +124,7 @@ func (c *Coordinator) isClosed() bool {
 // allGroups returns the groups, sorted by id.
 func (c *Coordinator) allGroups() []*group {
 	c.mu.Lock()
-	groups := make([]*group, 0, len(c.groups))
-	for _, g := range c.groups {
-		groups = append(groups, g)
-	}
+	groups := slices.AppendSeq(make([]*group, 0, len(c.groups)), maps.Values(c.groups))
 	c.mu.Unlock()
 
 	slices.SortFunc(groups, func(a, b *group) int { return strings.Compare(a.id, b.id) })

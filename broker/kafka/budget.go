@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -243,10 +244,7 @@ func (b *budget) makeRoom() {
 	if len(b.waiters) > 0 && now.Sub(b.lastRelease) >= b.deadlockTimeout {
 		b.refuseLargest()
 	}
-	holders := make([]*share, 0, len(b.holders))
-	for s := range b.holders {
-		holders = append(holders, s)
-	}
+	holders := slices.AppendSeq(make([]*share, 0, len(b.holders)), maps.Keys(b.holders))
 	b.mu.Unlock()
 
 	for _, s := range holders {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -153,10 +154,7 @@ func newTransaction(r Record) *transaction {
 // allTransactions returns the transactions, sorted by transactional id.
 func (c *Coordinator) allTransactions() []*transaction {
 	c.mu.Lock()
-	all := make([]*transaction, 0, len(c.transactions))
-	for _, t := range c.transactions {
-		all = append(all, t)
-	}
+	all := slices.AppendSeq(make([]*transaction, 0, len(c.transactions)), maps.Values(c.transactions))
 	c.mu.Unlock()
 
 	slices.SortFunc(all, func(a, b *transaction) int { return strings.Compare(a.id, b.id) })

@@ -2,6 +2,7 @@ package lake
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -100,11 +101,7 @@ func (p *partition) release() {
 		return
 	}
 
-	for key, s := range p.slots {
-		if !s.replays.ArePending(p.next) {
-			delete(p.slots, key)
-		}
-	}
+	maps.DeleteFunc(p.slots, func(_ rows.SlotKey, s *slot) bool { return !s.replays.ArePending(p.next) })
 	p.lastSlot = nil
 
 	if len(p.slots) == 0 && p.hold != nil {

@@ -49,12 +49,9 @@ func (a allowedPaths) contain(path string) bool {
 	if a == nil {
 		return true
 	}
-	for _, allowed := range a {
-		if path == allowed || strings.HasPrefix(path, strings.TrimSuffix(allowed, "/")+"/") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(a, func(allowed string) bool {
+		return path == allowed || strings.HasPrefix(path, strings.TrimSuffix(allowed, "/")+"/")
+	})
 }
 
 // read returns the text of a file that may be read.

@@ -64,11 +64,7 @@ func (t *reloadTracker) setInfo(sink string, info api.ReloadInfo) {
 func (t *reloadTracker) forgetUnless(keep func(sink string, info api.ReloadInfo) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for sink, info := range t.infos {
-		if !keep(sink, info) {
-			delete(t.infos, sink)
-		}
-	}
+	maps.DeleteFunc(t.infos, func(sink string, info api.ReloadInfo) bool { return !keep(sink, info) })
 }
 
 // reloadProgress follows a loader that chases the end of its topics. In each lap it has to reach the offsets at which

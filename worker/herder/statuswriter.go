@@ -140,8 +140,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		status.SetConditions(*s.Conditions)
 	}
 	if s.Trace != "" {
-		trace := shortenForStatus(s.Trace)
-		status.Trace = &trace
+		status.Trace = new(shortenForStatus(s.Trace))
 	}
 	w.enqueueLocked(statusWrite{kind: writeState, connector: s.Connector, task: s.Task}, status)
 }

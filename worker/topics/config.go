@@ -158,10 +158,7 @@ func (c *Config) Names() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	names := make([]string, 0, len(c.connectors))
-	for name := range c.connectors {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(make([]string, 0, len(c.connectors)), maps.Keys(c.connectors))
 	slices.Sort(names)
 	return names
 }

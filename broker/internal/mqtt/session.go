@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -339,10 +340,6 @@ func (s *Server) release(after *commit, ids ...sessionID) {
 }
 
 // sortedSubscriptions returns the subscriptions in the order of their texts.
-func (se *session) sortedSubscriptions() (all []*subscription) {
-	for _, sub := range se.all {
-		all = append(all, sub)
-	}
-	slices.SortFunc(all, func(a, b *subscription) int { return cmp.Compare(a.text, b.text) })
-	return all
+func (se *session) sortedSubscriptions() []*subscription {
+	return slices.SortedFunc(maps.Values(se.all), func(a, b *subscription) int { return cmp.Compare(a.text, b.text) })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -112,9 +113,7 @@ func (t *Table) advance(next map[int32]int64) {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for partition, offset := range next {
-		t.next[partition] = offset
-	}
+	maps.Copy(t.next, next)
 	close(t.advanced)
 	t.advanced = make(chan struct{})
 }

@@ -45,12 +45,7 @@ func (t *Table) SelectListForAnyZone() string {
 // HasComputedColumns reports whether a selected column is generated, other than by system versioning.
 func (t *Table) HasComputedColumns() bool {
 	isVersioned := slices.ContainsFunc(t.definition.Columns, func(c schema.Column) bool { return c.IsRowEnd })
-	for _, c := range t.columns {
-		if c.IsGenerated && (!isVersioned || c.Type != "timestamp") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.columns, func(c *column) bool { return c.IsGenerated && (!isVersioned || c.Type != "timestamp") })
 }
 
 func (c *column) quotedName() string {

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -169,9 +170,7 @@ func (t *Target) driverConfig(h host, parameters map[string]string) (*pgconn.Con
 	}
 
 	cfg.RuntimeParams = map[string]string{"application_name": t.Application, "client_encoding": "UTF8"}
-	for name, value := range parameters {
-		cfg.RuntimeParams[name] = value
-	}
+	maps.Copy(cfg.RuntimeParams, parameters)
 	return cfg, nil
 }
 
