@@ -99,17 +99,8 @@ func (l *Log) fillZeros() {
 			return
 		case <-l.zeroFill.wake:
 		}
-		for l.fillStep() && !l.zeroFill.isStopping() {
+		for l.fillStep() && !wait.IsClosed(l.zeroFill.quit) {
 		}
-	}
-}
-
-func (z *zeroFiller) isStopping() bool {
-	select {
-	case <-z.quit:
-		return true
-	default:
-		return false
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // flushState holds the flush that is under way.
@@ -46,12 +48,8 @@ func (d *DB) beginFlush() (done <-chan struct{}, isNew bool, err error) {
 	d.flush.mu.Lock()
 	defer d.flush.mu.Unlock()
 
-	if d.flush.done != nil {
-		select {
-		case <-d.flush.done:
-		default:
-			return d.flush.done, false, nil
-		}
+	if d.flush.done != nil && !wait.IsClosed(d.flush.done) {
+		return d.flush.done, false, nil
 	}
 	d.flush.done, err = d.pebble.AsyncFlush()
 	return d.flush.done, true, err

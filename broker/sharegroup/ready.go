@@ -27,7 +27,7 @@ func (l *readyList) add(p *partition) {
 	l.addLocked(p)
 	l.wakeLocked()
 	for _, waiting := range l.receivers[p.id.Topic] {
-		waiting.Front().Value.(*Receiver).signal()
+		waiting.Front().Value.(*Receiver).changed.Set()
 	}
 }
 
@@ -108,7 +108,7 @@ func (l *readyList) leave(r *Receiver) {
 			remove(&l.receivers, id)
 		}
 	} else if len(l.partitions) > 0 {
-		waiting.Front().Value.(*Receiver).signal()
+		waiting.Front().Value.(*Receiver).changed.Set()
 	}
 }
 
@@ -121,7 +121,7 @@ func (l *readyList) wakeReceiversOf(consumer string) {
 		for _, waiting := range lanes {
 			for e := waiting.Front(); e != nil; e = e.Next() {
 				if r := e.Value.(*Receiver); r.request.ID == consumer {
-					r.signal()
+					r.changed.Set()
 				}
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // MaxLockDuration is how long a consumer may ask to hold a message.
@@ -62,7 +63,7 @@ type Receiver struct {
 	group   *group
 	lane    string
 	lockID  uint64
-	changed chan struct{}
+	changed wait.Signal
 	place   *list.Element // among the receivers that wait; guarded by the lock of the ready list
 }
 
@@ -74,7 +75,7 @@ func (c *Coordinator) BeginReceive(request *Receive) (*Receiver, error) {
 	}
 	defer g.unlock()
 
-	r := &Receiver{request: request, group: g, lockID: rand.Uint64() >> 1, changed: make(chan struct{}, 1)}
+	r := &Receiver{request: request, group: g, lockID: rand.Uint64() >> 1, changed: wait.NewSignal()}
 	_, r.lane = GroupIn(request.Topic, request.Group)
 	if request.AttemptID != "" {
 		r.lockID = lockIDOf(request.Consumer, request.AttemptID)
@@ -109,13 +110,6 @@ func (r *Receiver) compareFilter() {
 
 // Changed returns a channel that has a value when it is worth to call Try again.
 func (r *Receiver) Changed() <-chan struct{} { return r.changed }
-
-func (r *Receiver) signal() {
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
-}
 
 // Close ends the receive. Its messages stay locked.
 func (r *Receiver) Close() { r.group.ready.leave(r) }
@@ -185,7 +179,7 @@ func (r *Receiver) acquire() (messages []Message, written *store.PendingAppend, 
 		}
 	}
 	if allowed.isSpent() {
-		r.signal() // it has looked at as much as it may at once
+		r.changed.Set() // it has looked at as much as it may at once
 	}
 	return messages, written, err
 }

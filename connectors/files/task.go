@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // task sends the records of its files to a topic, one file after the other.
@@ -82,9 +83,7 @@ func (t *task) Read(ctx context.Context, b *connectapi.Batch) (err error) {
 // survey lists the folder when that is due. It queues what is to be read, cleans up, and forgets the files that are gone.
 func (t *task) survey(ctx context.Context, b *connectapi.Batch) error {
 	t.status.SetActivity("waiting for files")
-	select {
-	case <-time.After(time.Until(t.nextList)):
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, time.Until(t.nextList)) {
 		return nil
 	}
 

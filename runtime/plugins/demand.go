@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // A file has to be started to learn what it has. On a busy machine, starting all files takes so long that the few which are
@@ -35,12 +36,7 @@ func (r *Registry) demandFor(plugin string) chan struct{} {
 
 // isNeeded reports whether somebody has asked for the plugin with a name. The caller holds the lock.
 func (r *Registry) isNeeded(plugin string) bool {
-	select {
-	case <-r.demandFor(plugin):
-		return true
-	default:
-		return false
-	}
+	return wait.IsClosed(r.demandFor(plugin))
 }
 
 // need has the next scan describe a bundled plugin. With "" it describes all files.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/eventbus"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/assign"
@@ -70,9 +71,7 @@ func (s *scheduler) BeforeJoin(ctx context.Context) (configOffset int64) {
 
 		// If ctx ends before the tasks have stopped, the next call has to wait for them.
 		context.AfterFunc(ctx, func() {
-			select {
-			case <-stopped:
-			default:
+			if !wait.IsClosed(stopped) {
 				s.loop.post(func() { s.taskGate.putBack(changed) })
 			}
 		})

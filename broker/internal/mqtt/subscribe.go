@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // changeSubscriptions handles a SUBSCRIBE or an UNSUBSCRIBE. It is answered when the change is durable.
@@ -41,10 +42,8 @@ var errBusy = packet.Errorf(packet.ServerBusy, "the broker can't store sessions 
 
 // awaitCommit waits until a commit is done. It reports false if the connection ends first, or if that takes too long.
 func (c *conn) awaitCommit(stored *commit) bool {
-	select {
-	case <-stored.done:
+	if wait.IsClosed(stored.done) {
 		return true
-	default:
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.config.StallTimeout)

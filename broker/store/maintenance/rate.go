@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // rateLimiter bounds how many bytes a second background work reads and writes, so that clients don't wait for the disk.
@@ -34,15 +36,8 @@ func (l *rateLimiter) wait(ctx context.Context, bytes int) error {
 	l.freeFrom = l.freeFrom.Add(time.Duration(float64(bytes) / float64(l.bytesPerSecond) * float64(time.Second)))
 	l.mu.Unlock()
 
-	if pause < minWait {
+	if pause < minWait || wait.Sleep(ctx, pause) {
 		return nil
 	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return ctx.Err()
 }

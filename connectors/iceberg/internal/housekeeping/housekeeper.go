@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
@@ -41,7 +42,7 @@ type Housekeeper struct {
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	wake    chan struct{}
+	wake    wait.Signal
 
 	mu        sync.Mutex
 	schedules map[string]*schedule // by table
@@ -60,7 +61,7 @@ func Start(s *settings.Settings, catalog *tables.Catalog, log *slog.Logger) *Hou
 		log:         log,
 		followsNeed: s.IsEnabled && !isChosen,
 		cancel:      cancel,
-		wake:        make(chan struct{}, 1),
+		wake:        wait.NewSignal(),
 		schedules:   map[string]*schedule{},
 	}
 	h.running.Go(func() { h.dispatch(ctx) })
@@ -117,7 +118,7 @@ func (h *Housekeeper) NoticeCommit(t *tables.Table) {
 	defer h.mu.Unlock()
 	if s := h.scheduleOf(t); s != nil {
 		s.noteCommit(time.Now())
-		h.nudge()
+		h.wake.Set()
 	}
 }
 
@@ -132,7 +133,7 @@ func (h *Housekeeper) NoticeTable(t *tables.Table) {
 	s := h.scheduleOf(t)
 	if expiry, _ := upkeep.ExpiryTimes(t); s != nil && (!expiry.IsZero() || upkeep.MayBeCrowded(h.catalog.Totals(t.Name))) {
 		s.noteChange(time.Now())
-		h.nudge()
+		h.wake.Set()
 	}
 }
 
@@ -146,13 +147,6 @@ func (h *Housekeeper) scheduleOf(t *tables.Table) *schedule {
 		h.schedules[t.Name] = newSchedule(t.Branch, interval, h.followsNeed, time.Now())
 	}
 	return h.schedules[t.Name]
-}
-
-func (h *Housekeeper) nudge() {
-	select {
-	case h.wake <- struct{}{}:
-	default:
-	}
 }
 
 func (h *Housekeeper) dispatch(ctx context.Context) {
@@ -269,7 +263,7 @@ func (h *Housekeeper) end(ctx context.Context, name string, o outcome) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.runs--
-	h.nudge()
+	h.wake.Set()
 
 	switch {
 	case ctx.Err() != nil:

@@ -40,7 +40,7 @@ type Stream struct {
 	silence time.Duration // for how long Next has waited since the last frame
 
 	confirmed atomic.Uint64
-	wake      chan struct{} // asks for a status update
+	wake      wait.Signal // asks for a status update
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -49,7 +49,7 @@ type Stream struct {
 // Start sends a command START_REPLICATION over an idle replication connection, and waits until the server has accepted
 // it. The connection is closed when ctx ends, and after an error.
 func Start(ctx context.Context, conn net.Conn, command string, options Options) (*Stream, error) {
-	s := &Stream{options: options, frames: frameReader{conn: conn}, wake: make(chan struct{}, 1)}
+	s := &Stream{options: options, frames: frameReader{conn: conn}, wake: wait.NewSignal()}
 	ctx, s.stop = context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 
@@ -106,7 +106,7 @@ func (s *Stream) Next(wait time.Duration) (*Message, error) {
 	case 'k':
 		r.take(8)
 		if wantsReply := r.byte() != 0; wantsReply {
-			s.requestStatus()
+			s.wake.Set()
 		}
 		if m.Kind = Keepalive; !r.hasFailed {
 			return m, nil
@@ -176,16 +176,9 @@ func (s *Stream) Confirm(position LSN) {
 			return
 		}
 		if s.confirmed.CompareAndSwap(confirmed, uint64(position)) {
-			s.requestStatus()
+			s.wake.Set()
 			return
 		}
-	}
-}
-
-func (s *Stream) requestStatus() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
 	}
 }
 

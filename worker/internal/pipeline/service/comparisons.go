@@ -112,7 +112,7 @@ func (c *comparer) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() { cancel(); _, _ = small.Wait(), large.Wait() }() // no job returns an error
 
-	ended := make(chan struct{}, 1)
+	ended := wait.NewSignal()
 	for ctx.Err() == nil {
 		if now, _ := c.configs.Pipeline(c.pipeline.File.Name); now.ID != c.pipeline.ID || !c.hasComparisons(now) {
 			return
@@ -154,7 +154,7 @@ func (c *comparer) list(ctx context.Context) (all []comparisons.Comparison, _ er
 }
 
 // startJobs starts those comparisons that are due and have room, and stops the ones that the source no longer has.
-func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, small, large *errgroup.Group, ended chan struct{}) {
+func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, small, large *errgroup.Group, ended wait.Signal) {
 	flow, _ := c.local.Observe()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,10 +191,7 @@ func (c *comparer) startJobs(ctx context.Context, all []comparisons.Comparison, 
 		hasStarted := group.TryGo(func() error {
 			goesOn, err := c.compare(jobCtx, one, attempt, isLastAttempt)
 			c.finish(job, one, goesOn, err)
-			select {
-			case ended <- struct{}{}:
-			default:
-			}
+			ended.Set()
 			return nil
 		})
 		if hasStarted {
