@@ -5,7 +5,42 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
+
+// declined has the optional interfaces that [Target] lacks, even if the real target has them.
+type declined interface {
+	// These write rows without the steps of a part, which give them the table's columns and keep the other parts' states.
+	contract.Grouper
+	contract.Spooler
+	contract.Transactor
+
+	// The key of a part begins with its shard, which is no number.
+	contract.RangeScanner
+
+	// These would remove or tag the rows of other servers too. See [Target.Erasable].
+	contract.Purger
+	contract.Remover
+	contract.Rewriter
+	contract.Tagger
+	contract.TagWarner
+
+	// These check or change the definition of a whole table, which no single part decides.
+	contract.Auditor
+	contract.Furnisher
+	contract.Rebuilder
+	abilities.ComparisonChecker
+	abilities.InPlaceStager
+
+	// These hand over or take back whole tables. A copy finishes its tables through [Target.Unwrap].
+	contract.Attacher
+	contract.Finisher
+	contract.Tidier
+	abilities.Appender
+	abilities.ColumnMatcher
+	abilities.ObjectKeeper
+	abilities.SwapPreparer
+}
 
 func TestEachOptionalInterfaceIsForwardedOrDeclined(t *testing.T) {
 	type everything interface {
