@@ -70,11 +70,8 @@ type ReplayOutcome struct {
 
 // DeadLetters returns a page of a connector's dead letters. The cursor of the first one is empty.
 func (c *Client) DeadLetters(ctx context.Context, name, cursor string, limit int) (page DeadLetters, err error) {
-	query := url.Values{"limit": {strconv.Itoa(limit)}}
-	if cursor != "" {
-		query.Set("cursor", cursor)
-	}
-	err = c.do(ctx, http.MethodGet, queuePath(name)+"?"+query.Encode(), nil, &page)
+	query := encodeUnlessEmpty(map[string]string{"limit": strconv.Itoa(limit), "cursor": cursor})
+	err = c.do(ctx, http.MethodGet, queuePath(name)+"?"+query, nil, &page)
 	return page, err
 }
 

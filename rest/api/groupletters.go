@@ -41,11 +41,8 @@ type GroupLetterIDs struct {
 
 // GroupLetters returns a page of a share group's dead letters. The cursor is an id, or empty for the first page.
 func (c *Client) GroupLetters(ctx context.Context, group, cursor string, limit int) (page GroupLetters, err error) {
-	query := url.Values{"limit": {strconv.Itoa(limit)}}
-	if cursor != "" {
-		query.Set("cursor", cursor)
-	}
-	err = c.do(ctx, http.MethodGet, groupQueuePath(group)+"?"+query.Encode(), nil, &page)
+	query := encodeUnlessEmpty(map[string]string{"limit": strconv.Itoa(limit), "cursor": cursor})
+	err = c.do(ctx, http.MethodGet, groupQueuePath(group)+"?"+query, nil, &page)
 	return page, err
 }
 

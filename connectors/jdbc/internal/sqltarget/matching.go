@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
@@ -167,11 +168,7 @@ func nearestName(name string, names []string) string {
 }
 
 func (m *matching) errNoColumn(name, remedy string) error {
-	var names []string
-	for _, c := range m.Present.Columns {
-		names = append(names, c.Name)
-	}
-	return m.refuse("has no column %q. The nearest is %q. %s", name, nearestName(name, names), remedy)
+	return m.refuse("has no column %q. The nearest is %q. %s", name, nearestName(name, fullschema.ColumnNames(m.Present)), remedy)
 }
 
 func (m *matching) findColumns(ctx context.Context) (problem error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
@@ -27,9 +28,7 @@ func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 		return found, r.Explain(err)
 	}
 
-	for _, c := range description.Columns {
-		found.Columns = append(found.Columns, c.Name)
-	}
+	found.Columns = fullschema.ColumnNames(description)
 	found.HasRows, err = sqldb.HasRows(ctx, r.DB, "FROM "+r.QuoteTable(description.Name))
 	return found, r.Explain(err)
 }

@@ -285,11 +285,10 @@ func (r *restorer) moveToDropped(ctx context.Context, o dbobjects.Object, inUse 
 
 // missingRoles returns the roles that the target lacks. Only a superuser can give objects to a role without a grant of it.
 func (r *restorer) missingRoles(ctx context.Context, d *dbobjects.Database) ([]dbobjects.Role, error) {
-	rows, err := sqldb.Texts(ctx, r.tx, "SELECT rolname FROM pg_roles")
+	present, err := sqldb.List(ctx, r.tx, "SELECT rolname FROM pg_roles")
 	if err != nil {
 		return nil, err
 	}
-	present := slices.Concat(rows...)
 	missing := slices.DeleteFunc(slices.Clone(d.Roles), func(role dbobjects.Role) bool { return slices.Contains(present, role.Name) })
 
 	user, err := sqldb.Texts(ctx, r.tx, "SELECT quote_ident(current_user) WHERE current_setting('is_superuser') = 'off'")
