@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -205,9 +206,7 @@ func (d *ConfigDef) Define(k ConfigKey) error {
 		}
 	}
 
-	if k.Display == "" {
-		k.Display = k.Name
-	}
+	k.Display = cmp.Or(k.Display, k.Name)
 	if k.Order == 0 {
 		k.Order = d.nextOrder(k.Group)
 	}
@@ -276,10 +275,5 @@ var secretWords = []string{
 
 func isSecretName(name string) bool {
 	name = strings.ToLower(name)
-	for _, word := range secretWords {
-		if strings.Contains(name, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(name, word) })
 }

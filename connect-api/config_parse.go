@@ -141,8 +141,7 @@ func (k *ConfigKey) check(value any, text string) error {
 
 	for _, validate := range k.Validators {
 		if err := validate(value); err != nil {
-			var problem *ConfigProblem
-			if errors.As(err, &problem) {
+			if _, ok := errors.AsType[*ConfigProblem](err); ok {
 				return err
 			}
 			return k.problem(text, err.Error())

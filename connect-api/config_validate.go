@@ -117,8 +117,7 @@ func FindingsOf(err error) ([]Finding, error) {
 	if warning, ok := errors.AsType[*ConfigWarning](err); ok {
 		return []Finding{{Key: warning.Key, Warnings: []string{warning.Text}}}, nil
 	}
-	var problem *ConfigProblem
-	if errors.As(err, &problem) {
+	if problem, ok := errors.AsType[*ConfigProblem](err); ok {
 		return []Finding{{Key: problem.Key, Errors: []string{problem.Error()}}}, nil
 	}
 	if e := AsError(err); e.Kind == Config {

@@ -3,6 +3,7 @@ package connectapi
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -141,11 +142,7 @@ func decodeForScanner[Config any](
 
 // equalTasks returns the configuration once for each task.
 func equalTasks[Config any](_ context.Context, cfg Config, maxTasks int) ([]Config, error) {
-	configs := make([]Config, maxTasks)
-	for i := range configs {
-		configs[i] = cfg
-	}
-	return configs, nil
+	return slices.Repeat([]Config{cfg}, maxTasks), nil
 }
 
 // configDefOf returns the definition of a connector's configuration.

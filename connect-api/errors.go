@@ -95,8 +95,7 @@ func AsError(err error) *Error {
 		return nil
 	}
 
-	var wrapped *Error
-	if errors.As(err, &wrapped) {
+	if wrapped, ok := errors.AsType[*Error](err); ok {
 		if error(wrapped) == err || wrapped.Err == err {
 			return wrapped
 		}

@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -122,9 +123,7 @@ func structFieldsOf(t reflect.Type) []structField {
 		if !f.IsExported() || name == "-" {
 			continue
 		}
-		if name == "" {
-			name = f.Name
-		}
+		name = cmp.Or(name, f.Name)
 
 		field := structField{name: name, index: i, isOptional: options == "optional"}
 		if options != "" && !field.isOptional {

@@ -2,7 +2,9 @@ package connectapi
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 )
 
 // Struct is a decoded value of a struct schema. It is not safe for concurrent use while it is changed.
@@ -64,15 +66,7 @@ func (v *Struct) Equal(o *Struct) bool {
 	if v == nil || o == nil {
 		return v == o
 	}
-	if !v.schema.Equal(o.schema) {
-		return false
-	}
-	for i := range v.values {
-		if !EqualValues(v.values[i], o.values[i]) {
-			return false
-		}
-	}
-	return true
+	return v.schema.Equal(o.schema) && slices.EqualFunc(v.values, o.values, EqualValues)
 }
 
 // EqualValues reports whether two decoded values are equal, with all that they contain. Numbers of different
@@ -84,37 +78,16 @@ func EqualValues(a, b any) bool {
 		return ok && a.Equal(b)
 	case []any:
 		b, ok := b.([]any)
-		if !ok || len(a) != len(b) {
-			return false
-		}
-		for i := range a {
-			if !EqualValues(a[i], b[i]) {
-				return false
-			}
-		}
-		return true
+		return ok && slices.EqualFunc(a, b, EqualValues)
 	case map[string]any:
 		b, ok := b.(map[string]any)
-		return ok && equalMaps(a, b)
+		return ok && maps.EqualFunc(a, b, EqualValues)
 	case map[any]any:
 		b, ok := b.(map[any]any)
-		return ok && equalMaps(a, b)
+		return ok && maps.EqualFunc(a, b, EqualValues)
 	case Decimal:
 		b, ok := b.(Decimal)
 		return ok && a.Scale == b.Scale && a.unscaled().Cmp(b.unscaled()) == 0
 	}
 	return reflect.DeepEqual(a, b)
-}
-
-func equalMaps[K comparable](a, b map[K]any) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for key, value := range a {
-		other, ok := b[key]
-		if !ok || !EqualValues(value, other) {
-			return false
-		}
-	}
-	return true
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // flush is a buffer on its way into the target. A task has at most one.
@@ -23,16 +24,7 @@ type flush struct {
 
 // isRunning reports whether the first attempt is under way. The flush may be nil.
 func (f *flush) isRunning() bool {
-	if f == nil || f.done == nil {
-		return false
-	}
-
-	select {
-	case <-f.done:
-		return false
-	default:
-		return true
-	}
+	return f != nil && f.done != nil && !wait.IsClosed(f.done)
 }
 
 // wait waits for the end of the first attempt. The flush may be nil.

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -298,12 +299,7 @@ func (t *Type) Contains(match func(*Type) bool) bool {
 		return false
 	}
 
-	for _, f := range t.Fields {
-		if f.Type.Contains(match) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Fields, func(f Field) bool { return f.Type.Contains(match) })
 }
 
 // String returns the type for users, such as "decimal(10,2)" or "array of date".

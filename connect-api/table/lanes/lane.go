@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Item is one change in a [Queue].
@@ -69,7 +70,7 @@ const (
 type lane[T any] struct {
 	queue  *Queue[T]
 	number int
-	wake   chan struct{}
+	wake   wait.Signal
 
 	mu      sync.Mutex
 	batches []*Batch[T] // the oldest first; the last may still grow
@@ -94,7 +95,7 @@ func (l *lane[T]) add(item *Item[T], data []byte) {
 		l.lastBytes, l.lastItems = min(len(b.Data), l.queue.options.BatchBytes), len(b.Items)
 	}
 	if isFull || len(b.Items) == 1 {
-		l.nudge()
+		l.wake.Set()
 	}
 }
 
@@ -112,13 +113,6 @@ func (l *lane[T]) emptyBatch() *Batch[T] {
 	b := l.free[0]
 	l.free, b.since = slices.Delete(l.free, 0, 1), time.Now()
 	return b
-}
-
-func (l *lane[T]) nudge() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
 }
 
 // next returns the batch to send, or else how long one still lingers. That is 0 if the lane is empty.
@@ -152,7 +146,7 @@ func (l *lane[T]) run() {
 	}
 }
 
-// await waits for a nudge, or until a batch has lingered. If there is none for long, it frees the lane's memory.
+// await waits until the lane is woken, or until a batch has lingered. If there is none for long, it frees the lane's memory.
 func (l *lane[T]) await(linger time.Duration) {
 	if linger > 0 {
 		l.sleep(time.After(linger))

@@ -3,12 +3,14 @@ package lanes
 import (
 	"context"
 	"sync"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // budget bounds the items and bytes of a queue (I3). One goroutine takes from it, and many free.
 type budget struct {
 	maxItems, maxBytes int
-	freed              chan struct{}
+	freed              wait.Signal
 
 	mu           sync.Mutex
 	items, bytes int
@@ -31,10 +33,7 @@ func (b *budget) free(items, bytes int) {
 	b.items, b.bytes = b.items-items, b.bytes-bytes
 	b.mu.Unlock()
 
-	select {
-	case b.freed <- struct{}{}:
-	default:
-	}
+	b.freed.Set()
 }
 
 func (b *budget) held() (items, bytes int) {

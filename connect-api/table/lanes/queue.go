@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Options configure a [Queue]. All sizes must be positive.
@@ -55,14 +56,14 @@ func NewQueue[T any](task *table.Task, options Options, send func(context.Contex
 		options: options,
 		send:    send,
 		seed:    maphash.MakeSeed(),
-		budget:  budget{maxItems: options.MaxItems, maxBytes: options.MaxBytes, freed: make(chan struct{}, 1)},
+		budget:  budget{maxItems: options.MaxItems, maxBytes: options.MaxBytes, freed: wait.NewSignal()},
 		revoked: map[connectapi.TopicPartition]uint64{},
 	}
 	q.batchBytes.Store(int64(options.BatchBytes))
 	q.ctx, q.stop = context.WithCancel(context.Background())
 
 	for number := range options.Lanes {
-		l := &lane[T]{queue: q, number: number, wake: make(chan struct{}, 1)}
+		l := &lane[T]{queue: q, number: number, wake: wait.NewSignal()}
 		q.lanes = append(q.lanes, l)
 		q.running.Go(l.run)
 	}
@@ -106,7 +107,7 @@ func (q *Queue[T]) awaitRoom(ctx context.Context, bytes int) error {
 func (q *Queue[T]) push() (end func()) {
 	q.pushes.Add(1)
 	for _, l := range q.lanes {
-		l.nudge()
+		l.wake.Set()
 	}
 	return func() { q.pushes.Add(-1) }
 }

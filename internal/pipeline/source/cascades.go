@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Cascades tracks the effects of foreign keys that the log does not record, such as ON DELETE CASCADE in MySQL. It passes
@@ -28,7 +29,7 @@ type Cascades struct {
 	streams   *Streams
 	documents *joined.Set
 
-	ready   chan struct{} // has an element if a cascade is due
+	ready   wait.Signal // is set if a cascade is due
 	columns map[*cascades.Link]*parentColumns
 }
 

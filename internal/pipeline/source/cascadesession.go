@@ -25,10 +25,7 @@ func (cs *Cascades) due(now time.Time) *cascades.Cascade {
 // offerDue wakes the session that waits for a cascade, if one is due.
 func (cs *Cascades) offerDue(now time.Time) {
 	if cs.due(now) != nil {
-		select {
-		case cs.ready <- struct{}{}:
-		default:
-		}
+		cs.ready.Set()
 	}
 }
 

@@ -94,7 +94,7 @@ func (e *Engine) addFeatures(c Config) {
 		tables:    e.Tables,
 		streams:   e.streams,
 		documents: &e.documents.Set,
-		ready:     make(chan struct{}, 1),
+		ready:     wait.NewSignal(),
 	}
 	if len(c.Settings.Documents) > 0 {
 		e.Cascades.DocumentsMissedBy = e.Cascades.documentsMissedBy

@@ -1,6 +1,7 @@
 package documents
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -128,9 +129,7 @@ func errorAt(path, format string, args ...any) error {
 }
 
 func (s *Spec) check() error {
-	if s.MaxBytes == 0 {
-		s.MaxBytes = defaultMaxBytes
-	}
+	s.MaxBytes = cmp.Or(s.MaxBytes, defaultMaxBytes)
 	switch {
 	case s.Name == "" || strings.ContainsAny(s.Name, ".\x00"):
 		return fmt.Errorf("the name of a document is %q, but must be that of a table, without a dot", s.Name)

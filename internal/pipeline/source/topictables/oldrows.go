@@ -65,12 +65,7 @@ func (t *Table) keyBeyondMessage(e *Event) string {
 }
 
 func (e *Event) hasInKey(column string) bool {
-	for _, f := range e.key.Schema().Fields() {
-		if strings.EqualFold(f.Name, column) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.key.Schema().Fields(), func(f connectapi.Field) bool { return strings.EqualFold(f.Name, column) })
 }
 
 func (t *Table) noteIdentity(update *Event, column string) {
