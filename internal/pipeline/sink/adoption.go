@@ -64,7 +64,10 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 
 // adoptCurrentRows is the part of adopt for a table without past rows. It changes nothing in the target.
 func (t *storedTable) adoptCurrentRows(ctx context.Context, former *tablestate.State, d *tablestream.Definition) error {
-	if former.Live != nil && !former.IsPrepared && !t.isAltered(ctx, former.Live) {
+	// The former owner may have been lost in the middle of a step (see guard). Other columns than those of its state are then no
+	// sign that a user has created the table, and their types must not be kept.
+	mayBeHalfChanged := !t.traits.HasAtomicDDL && !former.IsSound()
+	if former.Live != nil && !former.IsPrepared && (mayBeHalfChanged || !t.isAltered(ctx, former.Live)) {
 		t.inheritRows(former)
 		return nil
 	}
