@@ -60,6 +60,9 @@ type LeaseOptions struct {
 	// After an error of OnLive the lease stays with its holder.
 	OnWait func(Holder)
 	OnLive func(Holder) error
+
+	// OnKept is called if [Lease.Release] can't delete the renewals of a lease that was in force.
+	OnKept func(error)
 }
 
 // ErrTakenOver is wrapped by the error of a lease that another run has taken.
@@ -71,6 +74,7 @@ type Lease struct {
 	term   term
 	claim  claim
 	epoch  uint32
+	onKept func(error)
 
 	listing listing // from when no earlier holder could change the store any more
 	state   *state  // of that listing; nil: there is none
@@ -98,7 +102,7 @@ func Acquire(ctx context.Context, store tierstore.Store, o LeaseOptions) (*Lease
 			return nil, err
 		}
 
-		l := &Lease{bucket: w.bucket, term: w.term, epoch: before.nextEpoch(), lost: make(chan struct{})}
+		l := &Lease{bucket: w.bucket, term: w.term, epoch: before.nextEpoch(), onKept: o.OnKept, lost: make(chan struct{})}
 		holder := o.Holder
 		holder.Since, holder.KeyID = time.Now().UTC().Truncate(time.Second), cmp.Or(holder.KeyID, w.holder.KeyID)
 		l.claim = claim{Format: leasedClaimFormat, Token: rand.Text(), Holder: &holder}
@@ -304,8 +308,12 @@ func (l *Lease) Release() {
 	defer earlier.Wait()
 	earlier.Go(func() { _ = l.deleteObsolete(ctx) }) // the next run deletes what is left
 
-	if left, err := l.bucket.list(ctx); err == nil {
-		_ = l.bucket.deleteAll(ctx, left.renewalsOf(l.claim.Token))
+	left, err := l.bucket.list(ctx)
+	if err == nil {
+		err = l.bucket.deleteAll(ctx, left.renewalsOf(l.claim.Token))
+	}
+	if err != nil && !isInDoubt && l.onKept != nil {
+		l.onKept(err)
 	}
 }
 

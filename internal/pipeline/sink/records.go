@@ -22,6 +22,10 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 	switch history := s.TopicHistory(); {
 	case s.Offset == tablestate.UnknownOffset:
 		t.jump(origin, r)
+	case origin.History == history && s.IsOffsetReused(origin.Offset, r):
+		if err := t.enterHistory(origin, r); err != nil {
+			return err
+		}
 	case origin.Offset < s.Offset && (origin.History == history || connectapi.IsEarlierHistory(origin.History, history)):
 		return nil
 	case origin.History != history:

@@ -11,7 +11,8 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 )
 
-var urlScheme = regexp.MustCompile(`^[a-z][a-z0-9+]*://`)
+// urlScheme also matches the start of a mistyped URL of a store, which must not become a folder that is lost with the run.
+var urlScheme = regexp.MustCompile(`^\s*([a-z][a-z0-9+]*://|(?i:s3|gs|azure):)`)
 
 // IsStoreURL reports whether a data directory is the URL of an object store. Earlier releases took such a URL for the path of a
 // folder, and that folder stays in use if it has data.

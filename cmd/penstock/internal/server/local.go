@@ -84,8 +84,8 @@ func prepareLocal(command *cobra.Command, listens bool, p *probes) (pipelineclie
 		delete(s.values, mqttListenKey)
 		delete(s.values, amqpListenKey)
 	}
-	s.lacksRESTListener = !listens || s.values["listeners"] == "" && !isFree(defaultRESTListener)
-	s.lacksBrokerListener = !listens || s.values["broker.listeners"] == "" && !isFree(defaultBrokerListeners)
+	s.lacksRESTListener, s.lacksBrokerListener = !listens, !listens
+	s.giveUpUsedDefaultPorts()
 
 	started, released := make(chan struct{}), make(chan struct{})
 	var running *worker.Worker // both are set when started is closed
@@ -139,6 +139,12 @@ func (s *Settings) addProvider(name, class string) {
 		s.values[providers.KeyPrefix] = strings.Join(append(names, name), ",")
 		s.values[classKey] = cmp.Or(s.values[classKey], class)
 	}
+}
+
+// giveUpUsedDefaultPorts lets the server do without a listener that the user has not asked for, and whose port is in use.
+func (s *Settings) giveUpUsedDefaultPorts() {
+	s.lacksRESTListener = s.lacksRESTListener || s.values["listeners"] == "" && !isFree(defaultRESTListener)
+	s.lacksBrokerListener = s.lacksBrokerListener || s.values["broker.listeners"] == "" && !isFree(defaultBrokerListeners)
 }
 
 func isFree(address string) bool {

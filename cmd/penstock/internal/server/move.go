@@ -56,8 +56,8 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 		return err
 	}
 
-	errUsed := fmt.Errorf("%s has a data directory already, and a move overwrites nothing. If a move of %s was interrupted, "+
-		"that copy is complete: use it, and keep only the keys of the folder. Otherwise choose another prefix",
+	errUsed := fmt.Errorf("%s has a data directory already, and a move overwrites nothing. Keep %s, and choose another prefix. "+
+		"If an interrupted move has left that copy, empty the prefix, and move the folder again",
 		r.store.URL(), folder)
 	lease, err := r.acquire(ctx, func(last *broker.LeaseHolder) error {
 		if last != nil && last.KeyID != r.holder.KeyID { // a claim with this key would lock its own runs out

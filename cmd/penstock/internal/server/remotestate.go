@@ -145,6 +145,10 @@ func (r *remoteState) acquire(ctx context.Context, check func(*broker.LeaseHolde
 			r.notef("Another run has not released %s: %s. If it is dead, this run takes over in 40 s.",
 				r.store.URL(), describeHolder(h))
 		},
+		OnKept: func(err error) {
+			r.notef("Warning: the lease of %s can't be released, so the next run waits for 40 s: %v. "+
+				"Check that the credentials allow deleting objects, or the prefix grows with each run.", r.store.URL(), err)
+		},
 		OnLive: func(h broker.LeaseHolder) error {
 			if !r.isStandby {
 				return fmt.Errorf("another run uses %s: %s. Wait for it, or stop it", r.store.URL(), describeHolder(h))
@@ -163,11 +167,12 @@ func (r *remoteState) run(ctx context.Context) (err error) {
 		return unlessEnded(ctx, err)
 	}
 	r.settings.probes.noteStarting()
+	r.settings.giveUpUsedDefaultPorts() // another program may have taken one while this run was a standby
 	defer func() {
 		if err != nil || !r.emptiesAtEnd.Load() {
 			r.lease.Release()
 		} else if err = r.lease.Erase(context.WithoutCancel(ctx)); err == nil {
-			r.notef("%s is empty now.", r.store.URL())
+			r.notef("The data directory in %s is deleted.", r.store.URL())
 		}
 	}()
 	if err := broker.Download(ctx, r.lease, r.folder); err != nil {

@@ -45,6 +45,12 @@ type Rejoin struct {
 // IsRejoining reports whether the table is searching for its place in a restored topic.
 func (s *State) IsRejoining() bool { return s.Rejoin != Rejoin{} }
 
+// IsOffsetReused reports whether a record is new although the table has passed its offset, since a later run has made it. The
+// topic was then restored without the broker's knowledge, as from an older copy of a bucket or a snapshot of a disk.
+func (s *State) IsOffsetReused(offset int64, r *tablestream.Record) bool {
+	return offset < s.Offset && s.Run != 0 && r.Run.ID > max(s.Run, s.RestoredRun) && !s.IsRejoining()
+}
+
 // RejoinAt returns what is proven when the table gets its first record of a restored topic.
 func (s *State) RejoinAt(origin connectapi.Origin, r *tablestream.Record) Rejoin {
 	if !s.isWhereRunBegins(origin, r) {

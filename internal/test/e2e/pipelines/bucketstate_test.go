@@ -3,6 +3,7 @@ package pipelines
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -95,6 +96,26 @@ func (b *stateBucket) endLease() {
 	for name := range b.sizes() {
 		if strings.Contains(name, "/lease-") {
 			must(b.t, b.client.Delete(b.t.Context(), name))
+		}
+	}
+}
+
+// backUp returns a function that gives the bucket the objects back that it has now.
+func (b *stateBucket) backUp() (restore func()) {
+	ctx, contents := b.t.Context(), map[string][]byte{}
+	for name := range b.sizes() {
+		object, _, err := b.client.Get(ctx, name, objstore.Range{})
+		must(b.t, err)
+		contents[name], err = io.ReadAll(object)
+		must(b.t, errors.Join(err, object.Close()))
+	}
+
+	return func() {
+		for name := range b.sizes() {
+			must(b.t, b.client.Delete(ctx, name))
+		}
+		for name, content := range contents {
+			must(b.t, b.client.Put(ctx, name, io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), objstore.PutOptions{}))
 		}
 	}
 }
@@ -219,7 +240,7 @@ func TestARunWithoutADiskGoesOnFromItsBucket(t *testing.T) {
 	}
 
 	s.expectExit(0, "equal", slices.Concat([]string{"verify"}, s.args)...)
-	s.expectExit(0, "is empty now", "pipeline", "delete", "shop", "--yes")
+	s.expectExit(0, "is deleted", "pipeline", "delete", "shop", "--yes")
 	if sizes := bucket.sizes(); len(sizes) > 0 {
 		t.Errorf("after the deletion the bucket has %v", sizes)
 	}
@@ -612,6 +633,33 @@ func TestTheStateOfManyShortRunsStaysSmall(t *testing.T) {
 		}
 	}
 	expectEqual(db, p.targets...)
+}
+
+func TestAnOlderCopyOfTheBucketLosesNoChange(t *testing.T) {
+	tier.In(t, tier.Full)
+	s, bucket := newCountedShop(t, mariaDB, ""), newStateBucket(t)
+	s.variables = append(s.variables, stateKey)
+	bucket.keep(s.pipeline)
+	s.once()
+	restore := bucket.backUp()
+	for range 3 {
+		s.change()
+		s.once()
+	}
+
+	restore()
+	s.change()
+	s.once()
+
+	s.check()
+}
+
+func TestAMistypedURLBecomesNoDataDirectory(t *testing.T) {
+	tier.In(t, tier.Full)
+	p := newPipeline(newDatabase(t, mariaDB), sqlite)
+	for _, p.stateURL = range []string{"s3:/state/shop", "gs:state/shop", " s3://state/shop"} {
+		p.expectExit(2, "it must be s3://bucket/prefix", p.onceArgs()...)
+	}
 }
 
 func TestKillsThatLoseTheDiskLoseNothing(t *testing.T) {
