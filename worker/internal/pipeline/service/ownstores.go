@@ -27,6 +27,9 @@ func (j *job) ownStores(ctx context.Context, plan forgetPlan) (stores []string) 
 		}
 	}
 
+	if j.runner.hasRemoteState {
+		stores = append(stores, "the data directory in the object store: as long as the broker's files, and in the bucket's old versions")
+	}
 	if len(j.pipeline.File.Models) > 0 {
 		stores = append(stores, "stored embeddings: until their daily cleanup, and the next compaction of their topic")
 	}
