@@ -66,7 +66,7 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 func (t *storedTable) adoptCurrentRows(ctx context.Context, former *tablestate.State, d *tablestream.Definition) error {
 	// The former owner may have been lost in the middle of a step (see guard). Other columns than those of its state are then no
 	// sign that a user has created the table, and their types must not be kept.
-	mayBeHalfChanged := !t.traits.HasAtomicDDL && !former.IsSound()
+	mayBeHalfChanged := former.IsHalfChanged && !former.IsSound()
 	if former.Live != nil && !former.IsPrepared && (mayBeHalfChanged || !t.isAltered(ctx, former.Live)) {
 		t.inheritRows(former)
 		return nil

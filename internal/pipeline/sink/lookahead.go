@@ -40,6 +40,7 @@ func (d *dispatcher) skipToLoad(t *topic, offset int64, r *tablestream.Record) b
 	}
 
 	t.refusal, t.replica.table.state.Offset = nil, offset
+	t.replica.table.state.PassRun(r)
 
 	// The table has skipped the changes between the two loads, so it must not count as current.
 	t.replica.table.state.NeedLoad(r.Reason)

@@ -22,7 +22,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 	switch history := s.TopicHistory(); {
 	case s.Offset == tablestate.UnknownOffset:
 		t.jump(origin, r)
-	case origin.History == history && s.IsOffsetReused(origin.Offset, r):
+	case s.IsOffsetReused(origin.Offset, r):
 		if err := t.enterHistory(origin, r); err != nil {
 			return err
 		}
@@ -101,6 +101,7 @@ func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
 // apply carries out the actions of the state machine for the table's next record. A state that is stored meanwhile still has
 // the offset of this record. So the record comes again after a crash, and the state must make its step a repeat without effect.
 func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record) error {
+	t.table.state.PassRun(r)
 	next, actions := t.progress().Next(offset, r)
 
 	// The gap is noted before the check for hidden columns below. It must count even if the table can't take the rest of the

@@ -329,6 +329,7 @@ func (t *storedTable) guard(ctx context.Context) error {
 const causeOfGuard = "a change of the target's table has begun, and has not ended"
 
 func (t *storedTable) storeGuard(ctx context.Context, guarded tablestate.State) error {
+	guarded.IsHalfChanged = true
 	if err := t.write(ctx, guarded, nil); err != nil {
 		return err
 	}

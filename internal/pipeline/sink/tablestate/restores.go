@@ -92,6 +92,14 @@ func (s *State) NoteRun(r *tablestream.Record) {
 	s.Run, s.Rules = r.Run.ID, r.Run.Rules
 }
 
+// PassRun is called before a step may store an Offset beyond a record that is not yet taken. That record must not count as new
+// when it is read again.
+func (s *State) PassRun(r *tablestream.Record) {
+	if s.Run != 0 {
+		s.Run = max(s.Run, r.Run.ID)
+	}
+}
+
 // NoteAlteration is called before the table follows a record with other columns.
 func (s *State) NoteAlteration(r *tablestream.Record) {
 	s.AlteredAt, _ = r.LastPosition() // an error is ignored, since the table fails when it applies a damaged record

@@ -64,6 +64,9 @@ type State struct {
 	Rows         int64 `json:"rows,omitempty"`
 	ExpectedRows int64 `json:"expected_rows,omitempty"`
 
+	// IsHalfChanged says that a step without atomic DDL has begun, so the table may have other columns than Live. A load clears it.
+	IsHalfChanged bool `json:"half_changed,omitempty"`
+
 	ExpectedBytes int64 `json:"-"` // of the load that has just begun
 
 	Load *RangeLoad `json:"load,omitempty"` // nil unless a load in ranges is under way. IsLoading is set only in its replay

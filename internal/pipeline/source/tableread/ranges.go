@@ -403,6 +403,8 @@ func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watch
 		ctx, cancel = context.WithTimeoutCause(ctx, large.MaxTime, errOverdue)
 		defer cancel()
 		r.pace = Throttle{RowsPerSecond: (rate + large.Readers - 1) / large.Readers, Due: began}
+	} else if readers := max(large.Readers, 1); start.Last != nil && r.request.Stretch > 1 {
+		r.pace = Throttle{RowsPerSecond: (rate + readers - 1) / readers, Due: began}
 	} else if start.Last == nil { // shorter ranges are throttled by the time between them
 		r.pace = Throttle{RowsPerSecond: rate, Due: began}
 	}
