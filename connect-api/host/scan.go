@@ -12,7 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // ErrCannotScan means that a connector lacks the optional call that reads its tables.
@@ -62,7 +62,7 @@ func (s *scanner) Scan(ctx context.Context, request []byte, send func([]byte) er
 			s.cancel()
 			return nil, err
 		}
-		if calls.IsOfLoad(request) { // other callers may keep the data
+		if loadmagic.Has(request) { // other callers may keep the data
 			received.Release()
 		}
 	}

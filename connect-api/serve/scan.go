@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // Scan serves a session in which the worker reads a replicated table.
@@ -92,7 +92,7 @@ func answerScans(ctx context.Context, scanner connectapi.Scanner, stream connect
 			return err
 		}
 
-		if calls.IsOfLoad(r.Request) { // other scanners may keep a request
+		if loadmagic.Has(r.Request) { // other scanners may keep a request
 			received.Release()
 		}
 

@@ -8,7 +8,7 @@
 //     The worker compiles it to one source connector, and to one sink connector for each target (worker/internal/pipeline).
 //     The packages in spec describe the settings that those get.
 //  2. The MySQL plugin reads the update from the binlog, and connect-api/cdc passes it to the engine in package source.
-//  3. Package source/rules selects the table, filters the row and masks the email (masks.go). The engine adds the change to the table's
+//  3. Package source/rules selects the table, filters the row and masks the email. The engine adds the change to the table's
 //     stream (connect-api/tablestream), and the worker writes that into the table's topic.
 //  4. In the plugin of each target, the engine in package sink reads the topic. Package follow tells it whether the change
 //     applies now, or has to wait for a load. The sink writes the row through the interfaces of sink/contract, and stores
@@ -30,7 +30,6 @@
 //   - columntypes converts values to the types that a file names, and namestyle spells the names of a target.
 //   - tablelimit refuses a source with too many tables.
 //   - keyhash stores the hashes by which polling finds changed rows.
-//   - copies has the settings and the requests of penstock copy, such as those of --upsert.
 //   - calls has the worker's requests to the engines, for plans, cutovers, tags, erasures and comparisons.
 //   - dbobjects describes views, routines and triggers.
 //

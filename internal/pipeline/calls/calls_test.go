@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 func TestTypedRequestsAndReleasedMessagesUnderstandEachOther(t *testing.T) {
@@ -44,7 +45,7 @@ func TestTypedRequestsAndReleasedMessagesUnderstandEachOther(t *testing.T) {
 
 func TestEachRequestHasOneName(t *testing.T) {
 	for request, want := range map[string]calls.Name{
-		calls.LoadPrefix + "x":             calls.Loads,
+		loadmagic.Prefix + "x":             calls.Loads,
 		`{"op":"objects/dump"}`:            calls.Objects,
 		`{"op":"digests"}`:                 calls.Reads,
 		`{"x":{"op":"rows"}, "op":"plan"}`: "plan",

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // A message of a load has a prefix of its own. Any other request is a JSON object whose member op has its name, beside its
@@ -23,7 +24,7 @@ var opsOfReads = []tablescan.Op{
 
 // NameOf returns the name of a request, or "" if it has none.
 func NameOf(request []byte) Name {
-	if IsOfLoad(request) {
+	if loadmagic.Has(request) {
 		return Loads
 	}
 

@@ -11,11 +11,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
 // magic begins each message. The messages share their sessions with those of package tablescan, which are JSON.
-const magic = calls.LoadPrefix
+const magic = loadmagic.Prefix
 
 // op is what a message asks for or carries.
 type op string
@@ -90,6 +90,10 @@ func rowsIn(m message) (Rows, error) {
 		return Rows{Data: m.rows[:end], Format: InNative, Count: int(binary.LittleEndian.Uint32(m.rows[end:]))}, nil
 	}
 }
+
+// IsMessage reports whether a request in a session belongs to this package. Whoever handles such a request, or a part of its
+// response, must not keep its memory.
+func IsMessage(request []byte) bool { return loadmagic.Has(request) }
 
 // AwaitsOffset reports whether the scheduler responds to a request only when the source's offset is stored (I2). The worker should
 // then store offsets without delay.

@@ -133,6 +133,7 @@ var importers = map[string][]string{
 	"internal/pipeline/load": {
 		"connect-api", "connectors", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
 	},
+	"internal/pipeline/load/loadmagic": {"connect-api"},
 	"internal/pipeline/namestyle": {
 		"internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "worker",
 	},

@@ -9,15 +9,17 @@ import (
 	"syscall"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/installation"
 )
 
-// urlScheme also matches the start of a mistyped URL of a store, which must not become a folder that is lost with the run.
-var urlScheme = regexp.MustCompile(`^\s*([a-z][a-z0-9+]*://|(?i:s3|gs|azure):)`)
+var urlScheme = regexp.MustCompile(`^[a-z][a-z0-9+]*://`)
 
 // IsStoreURL reports whether a data directory is the URL of an object store. Earlier releases took such a URL for the path of a
 // folder, and that folder stays in use if it has data.
 func IsStoreURL(dataDir string) bool {
-	if !urlScheme.MatchString(dataDir) {
+	// A mistyped URL counts too, since it must not become a folder that is lost with the run.
+	scheme, _, hasColon := strings.Cut(strings.ToLower(strings.TrimSpace(dataDir)), ":")
+	if isOfBucket := hasColon && installation.SystemOf(scheme).Kind == installation.Bucket; !isOfBucket && !urlScheme.MatchString(dataDir) {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(dataDir, "meta"))

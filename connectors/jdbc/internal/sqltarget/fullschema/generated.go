@@ -36,7 +36,7 @@ var (
 
 // tryGeneration reports whether an expression gives the values that its column has. If not, it notes a refusal.
 func (r *reconciler) tryGeneration(ctx context.Context, o ddl.Object) (keepsValues bool, _ error) {
-	differing := "FROM " + r.Quoted(r.table) + " WHERE " + ddl.DiffersFromMySQLExpression(o, r.present.Columns[o.Name])
+	differing := "FROM " + r.Quoted(r.table) + " WHERE " + ddl.DiffersFromExpression(o, r.present.Columns[o.Name])
 	cause, err := store.Attempt(ctx, r.InDDLTransaction, func(tx *batches.Transaction) error {
 		differs, err := sqldb.HasRows(ctx, tx, differing)
 		if differs {

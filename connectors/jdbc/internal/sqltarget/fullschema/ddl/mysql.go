@@ -92,9 +92,9 @@ func defineInMySQL(dialect sqldb.Dialect, c MySQLColumn, objects []Object) strin
 		parts[Identity] + parts[Invisible] + parts[Remark]
 }
 
-// DiffersFromMySQLExpression returns the condition for the rows in which a column does not have the value that its
+// DiffersFromExpression returns the condition for the rows in which a column does not have the value that its
 // Generation would store. c is the column, or nil if the table lacks it.
-func DiffersFromMySQLExpression(o Object, c *cells.Column) string {
+func DiffersFromExpression(o Object, c *cells.Column) string {
 	stored := "(" + o.SQL + ")"
 	if c != nil && slices.Contains([]string{"date", "time", "datetime", "decimal"}, c.Type) {
 		stored = "CAST(" + stored + " AS " + c.Declaration + ")"
