@@ -68,8 +68,8 @@ func stateSection(rows, rounds int) error {
 	return nil
 }
 
-func (b *stateBench) start() error {
-	bin, err := *binFolder, error(nil)
+func (b *stateBench) start() (err error) {
+	bin := *binFolder
 	if bin == "" {
 		if bin, err = testenv.Build("mysql", "iceberg", "jdbc"); err != nil {
 			return err

@@ -191,7 +191,8 @@ func TestTheRequestsForManyPartitionsOverlap(t *testing.T) {
 	writeToAll(2)
 	p.maintain(upkeep.Routine) // which leaves no delete file to be read first
 	p = reopen(p, r.options)
-	expectOverlap("the first commit of a task", http.MethodGet, partitions, func() { writeToAll(2) }) // only keys within their bounds make it read files
+	updateAll := func() { writeToAll(2) } // a file is only read for keys within its bounds
+	expectOverlap("the first commit of a task", http.MethodGet, partitions, updateAll)
 	writeToAll(4)
 	writeToAll(5)
 	expectOverlap("a compaction", http.MethodPut, partitions, func() { p.maintain(upkeep.Routine) })
