@@ -7,12 +7,12 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Each run of a pipeline repeats the definition of each table, and its topic keeps those records while the table is idle. Each is a
-// batch of its own, so the compression of batches does not notice the repetition. That of a whole pack does. Only a store with a
-// lease can have it, since other stores read single blocks of packs.
+// Each run of a pipeline repeats the definition of each table, and its topic keeps those records while the table is idle.
+// Each record is a batch of its own, so only the compression of a whole pack removes the repetition. Only a store with a
+// lease compresses its packs, since other stores read single blocks of packs.
 
-// maxCompressedFrame is the average size of frames up to which a pack is compressed. The batches of a load or a backlog are larger
-// and already compressed, so a second pass would only slow them down.
+// maxCompressedFrame is the average size of frames up to which a pack is compressed. The batches of a load or a backlog
+// are larger and already compressed, so a second pass would only slow them down.
 const maxCompressedFrame = 8 << 10
 
 // The options are valid, so there is no error.

@@ -19,9 +19,11 @@ var urlScheme = regexp.MustCompile(`^[a-z][a-z0-9+]*://`)
 func IsStoreURL(dataDir string) bool {
 	// A mistyped URL counts too, since it must not become a folder that is lost with the run.
 	scheme, _, hasColon := strings.Cut(strings.ToLower(strings.TrimSpace(dataDir)), ":")
-	if isOfBucket := hasColon && installation.SystemOf(scheme).Kind == installation.Bucket; !isOfBucket && !urlScheme.MatchString(dataDir) {
+	isOfBucket := hasColon && installation.SystemOf(scheme).Kind == installation.Bucket
+	if !isOfBucket && !urlScheme.MatchString(dataDir) {
 		return false
 	}
+
 	_, err := os.Stat(filepath.Join(dataDir, "meta"))
 	return err != nil
 }

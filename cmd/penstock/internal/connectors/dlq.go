@@ -213,8 +213,8 @@ func (d *deadLetterCommands) listReplayable(ctx context.Context, connector strin
 	}
 }
 
-// changeInParts has the user confirm a deed, makes as many calls as the ids need, and prints the outcomes. After an error it prints
-// those so far.
+// changeInParts asks the user to confirm the change, makes as many calls as the ids need, and prints the outcomes.
+// After an error it prints the outcomes so far.
 func (d *deadLetterCommands) changeInParts(
 	ctx context.Context, deed string, ids []string, change func(ids []string) (api.ReplayResult, error),
 ) error {

@@ -86,7 +86,7 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 	return emptyDataDir(folder)
 }
 
-// useKeyFile takes the key with which the folder of a move runs. It refuses another key in the variable, since runs would
+// useKeyFile reads the key of the local folder for a move. It refuses another key in the variable, since runs would
 // then work in only one of the two places.
 func (r *remoteState) useKeyFile(file string) error {
 	keyring, err := providers.ReadKeyring(file)

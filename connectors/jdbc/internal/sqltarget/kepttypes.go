@@ -102,7 +102,7 @@ func (k *constraintKeeper) fittingTypes(ctx context.Context, candidates []keptTy
 	return fitting, err
 }
 
-// retype gives some columns their old types, unless the server refuses that.
+// retype changes the columns in kept to their old types, and reports whether the server refused that.
 func (k *constraintKeeper) retype(ctx context.Context, kept []keptType) (isRefused bool, _ error) {
 	retyped, old := k.withKey(k.table, nil), make([]*cells.Column, len(k.table.Columns))
 	collations, err := k.Dialect.Collations(ctx, k.tx, k.present.Name)

@@ -100,7 +100,7 @@ type Sessions interface {
 	Checkpoint(ctx context.Context) error
 }
 
-// Errors says what the errors of the database mean, beyond their [sqldb.Class]. The methods accept any error.
+// Errors classifies the errors of the database in more detail than [sqldb.Class]. The methods accept any error.
 type Errors interface {
 	CauseOf(err error) Cause
 
@@ -362,10 +362,10 @@ type Upserts interface {
 	// UpsertStaged updates the rows that have a staged key, and inserts the other staged rows.
 	UpsertStaged(ctx context.Context, tx *batches.Transaction, m *Matching) (copies.AddedRows, error)
 
-	// AddConstraints gives a staging table constraints of the table that it will replace.
+	// AddConstraints adds constraints to a staging table. They come from the table that it will replace.
 	AddConstraints(ctx context.Context, tx *batches.Transaction, c Constraints) error
 
-	// RetypeColumns gives the columns of a staging table their Native, where old has a column at the same index.
+	// RetypeColumns changes a column of a staging table to its Native type if old has a column at the same index.
 	RetypeColumns(ctx context.Context, tx *batches.Transaction, t *replica.Table, old []*cells.Column) (refusal, err error)
 
 	// LosesOffset reports whether RetypeColumns would ignore the offset in the text of a time.
@@ -452,7 +452,7 @@ type UserTypes interface {
 type Partitions interface {
 	CreatePartitioned(ctx context.Context, tx *batches.Transaction, t *replica.Table, design *ddl.Design) error
 
-	// ArrangePartitions gives a table exactly the partitions of its design. It calls unlink before it drops one.
+	// ArrangePartitions adds and drops partitions until a table matches its design. It calls unlink before it drops one.
 	ArrangePartitions(ctx context.Context, t *replica.Table, design *ddl.Design, unlink func() error) (refusal, err error)
 
 	// IsOwnPartition reports whether a name is that of a partition of one of the pipeline's replicas.

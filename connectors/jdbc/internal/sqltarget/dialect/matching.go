@@ -16,8 +16,8 @@ import (
 // upserts would be wrong here. That of MySQL also updates a row that only another unique index matches. All of them
 // check the row that they would insert, so they refuse an update if the source lacks a column that is NOT NULL.
 
-// Matching says how the staged rows of a copy go into a table of the user. In its SQL, t is the user's table and n is
-// the staging table.
+// Matching holds the settings for writing the staged rows of a copy into a table of the user.
+// In its SQL, t is the user's table and n is the staging table.
 type Matching struct {
 	Table   *replica.Table // as the source has it
 	Present *sqldb.Table

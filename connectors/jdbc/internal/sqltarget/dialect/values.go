@@ -71,7 +71,7 @@ type Constraints struct {
 	KeyClauses []string
 }
 
-// TypeMode says how far [UserTypes.PrepareUserTypes] goes with a type that exists.
+// TypeMode selects what [UserTypes.PrepareUserTypes] may change in a type that already exists.
 type TypeMode uint8
 
 // The modes.

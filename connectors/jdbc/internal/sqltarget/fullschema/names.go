@@ -30,7 +30,7 @@ func DroppedName(name string, attempt int) string {
 	return name
 }
 
-// RenameDropped gives the copies of dropped tables new names in their namespaces. It first drops their objects of some kinds.
+// RenameDropped renames the copies of dropped tables within their namespaces. It first drops their objects of the given kinds.
 func (m *Manager) RenameDropped(ctx context.Context, dropped []*replica.Table, kinds ...ddl.Kind) error {
 	for _, t := range dropped {
 		if err := m.renameDropped(ctx, t, kinds); err != nil {

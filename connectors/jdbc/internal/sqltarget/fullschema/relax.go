@@ -163,7 +163,7 @@ func NamesWord(message, name string) bool {
 	return name != "" && regexp.MustCompile("(^|[\"'`. ])"+regexp.QuoteMeta(name)+"($|[\"'`, ])").MatchString(message)
 }
 
-// RevertColumns gives some columns their Native back. clauseFor returns the clause of ALTER TABLE for a column that may
+// RevertColumns changes columns back to their Native type. clauseFor returns the clause of ALTER TABLE for a column that may
 // have refused a row, and otherwise "". A column is left out if its Native has not helped before.
 func (m *Manager) RevertColumns(ctx context.Context, t *replica.Table, clauseFor func(*replica.Column, *dialect.Present) string) (bool, error) {
 	var present *dialect.Present
