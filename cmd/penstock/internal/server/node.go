@@ -266,7 +266,7 @@ func (n *node) runWorker(ctx context.Context) error {
 	n.log.Info("REST interface is listening",
 		"address", n.restAddress(), "plugin.path", n.settings.values["plugin.path"])
 	n.notifyReady()
-	n.settings.probes.note(probedState{health: w.Health, metrics: n.metrics})
+	n.settings.probes.noteRunning(probedState{health: w.Health, metrics: n.metrics}, n.settings.pipelinesReleased)
 	if n.settings.onStarted != nil {
 		n.settings.onStarted(w, n.broker)
 	}

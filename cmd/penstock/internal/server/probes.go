@@ -31,7 +31,9 @@ type probedState struct {
 	metrics prometheus.Gatherer
 }
 
-func (p *probes) noteStarting() { p.noteWaiting(errors.New("it is starting")) }
+var errStarting = errors.New("it is starting")
+
+func (p *probes) noteStarting() { p.noteWaiting(errStarting) }
 
 func (p *probes) noteStandby() { p.noteWaiting(rest.ErrStandby) }
 
@@ -39,6 +41,19 @@ func (p *probes) noteWaiting(cause error) {
 	build, metrics := installation.This(), prometheus.NewRegistry()
 	metrics.MustRegister(rest.BuildInfo(build.Version, build.Commit))
 	p.note(probedState{health: func(context.Context) (bool, error) { return false, cause }, metrics: metrics})
+}
+
+// noteRunning reports the health of a worker once the pipeline is applied. If the process were ready before that, a
+// command that follows the start would find no pipeline, or the pipeline of an earlier file.
+func (p *probes) noteRunning(worker probedState, applied <-chan struct{}) {
+	p.note(probedState{metrics: worker.metrics, health: func(ctx context.Context) (bool, error) {
+		select {
+		case <-applied:
+			return worker.health(ctx)
+		default:
+			return false, errStarting
+		}
+	}})
 }
 
 func (p *probes) note(state probedState) {
