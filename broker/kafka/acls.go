@@ -78,10 +78,7 @@ func sizeOfRules(rules []access.Rule) (size int64) {
 	return size
 }
 
-func (s *Server) describeACLs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeACLsRequest)
-	resp := kmsg.NewPtrDescribeACLsResponse()
-	resp.Version = req.Version
+func (s *Server) describeACLs(r *request, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) {
 	resp.Resources = []kmsg.DescribeACLsResponseResource{}
 	filter := aclFilter{
 		ResourceType:        req.ResourceType,
@@ -99,11 +96,11 @@ func (s *Server) describeACLs(r *request) kmsg.Response {
 	}
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
-		return resp
+		return
 	}
 	rules := s.access.Rules(filter.matches)
 	if !r.reserveResponse(sizeOfRules(rules)) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	places := map[access.Rule]int{} // of resources in the response
@@ -126,7 +123,6 @@ func (s *Server) describeACLs(r *request) kmsg.Response {
 			PermissionType: permissionOf(rule),
 		})
 	}
-	return resp
 }
 
 // changeEach makes the n changes of a request together, and returns an error for each. One that is refused does not keep the
@@ -155,13 +151,10 @@ func (s *Server) changeEach(r *request, op access.Operation, n int, change func(
 	return errs
 }
 
-func (s *Server) createACLs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.CreateACLsRequest)
-	resp := kmsg.NewPtrCreateACLsResponse()
-	resp.Version = req.Version
+func (s *Server) createACLs(r *request, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
 	if !r.reserveResponse(int64(len(req.Creations)) * partitionErrorBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	errs := s.changeEach(r, access.Alter, len(req.Creations), func(c *access.Changes, i int) error {
@@ -174,7 +167,6 @@ func (s *Server) createACLs(r *request) kmsg.Response {
 	for i, err := range errs {
 		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = errorCode(err), errorMessage(err)
 	}
-	return resp
 }
 
 func ruleOf(acl kmsg.CreateACLsRequestCreation) (access.Rule, error) {
@@ -193,13 +185,10 @@ func ruleOf(acl kmsg.CreateACLsRequestCreation) (access.Rule, error) {
 	return rule, nil
 }
 
-func (s *Server) deleteACLs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DeleteACLsRequest)
-	resp := kmsg.NewPtrDeleteACLsResponse()
-	resp.Version = req.Version
+func (s *Server) deleteACLs(r *request, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(req.Filters))
 	if !r.reserveResponse(int64(len(req.Filters)) * partitionErrorBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	deleted, total := make([][]access.Rule, len(req.Filters)), 0
@@ -224,7 +213,7 @@ func (s *Server) deleteACLs(r *request) kmsg.Response {
 
 	for _, rules := range deleted { // the turn has ended, and one short filter can match thousands
 		if !r.reserveResponse(sizeOfRules(rules)) {
-			return resp // it is not sent
+			return // the response is not sent
 		}
 	}
 
@@ -248,5 +237,4 @@ func (s *Server) deleteACLs(r *request) kmsg.Response {
 			})
 		}
 	}
-	return resp
 }

@@ -9,24 +9,24 @@ import (
 //
 // From version 5 on, a client can name the cluster and the node that it expects here. If this is another one, the
 // client is told to connect to its bootstrap servers again.
-func (s *Server) apiVersions(r *request) kmsg.Response {
+func (s *Server) apiVersions(r *request) response {
 	req := r.body.(*kmsg.ApiVersionsRequest)
 	if req.Version >= 3 {
 		if !isSoftwareName(req.ClientSoftwareName) || !isSoftwareName(req.ClientSoftwareVersion) {
-			return newApiVersionsResponse(req.Version, kerr.InvalidRequest.Code)
+			return response{body: newApiVersionsResponse(req.Version, kerr.InvalidRequest.Code)}
 		}
 	}
 
 	if req.Version >= 5 {
 		hasCluster, hasNode := req.ClusterID != nil, req.NodeID >= 0
 		if hasCluster != hasNode {
-			return newApiVersionsResponse(req.Version, kerr.InvalidRequest.Code)
+			return response{body: newApiVersionsResponse(req.Version, kerr.InvalidRequest.Code)}
 		}
 		if hasCluster && (*req.ClusterID != s.config.ClusterID || req.NodeID != s.config.NodeID) {
-			return newApiVersionsResponse(req.Version, kerr.RebootstrapRequired.Code)
+			return response{body: newApiVersionsResponse(req.Version, kerr.RebootstrapRequired.Code)}
 		}
 	}
-	return newApiVersionsResponse(req.Version, noError)
+	return response{body: newApiVersionsResponse(req.Version, noError)}
 }
 
 // unsupportedApiVersions returns the response to an ApiVersions with a version that is not supported. It has

@@ -18,10 +18,7 @@ const (
 )
 
 // describeCluster describes the cluster, whose only node is this broker.
-func (s *Server) describeCluster(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeClusterRequest)
-	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.Version = req.Version
+func (s *Server) describeCluster(r *request, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
 	resp.ClusterID, resp.ControllerID = s.config.ClusterID, s.config.NodeID
 	resp.EndpointType = brokerEndpoint
 	resp.ClusterAuthorizedOperations = operationsNotRequested
@@ -30,7 +27,7 @@ func (s *Server) describeCluster(r *request) kmsg.Response {
 	if req.Version >= 1 {
 		if err := checkEndpointType(req.EndpointType); err != nil {
 			resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
-			return resp
+			return
 		}
 	}
 
@@ -41,7 +38,6 @@ func (s *Server) describeCluster(r *request) kmsg.Response {
 	broker := kmsg.NewDescribeClusterResponseBroker()
 	broker.NodeID, broker.Host, broker.Port = s.config.NodeID, endpoint.Host, endpoint.Port
 	resp.Brokers = append(resp.Brokers, broker)
-	return resp
 }
 
 func checkEndpointType(endpointType int8) error {
@@ -55,10 +51,7 @@ func checkEndpointType(endpointType int8) error {
 }
 
 // findCoordinator returns this broker for every group and every transactional id.
-func (s *Server) findCoordinator(r *request) kmsg.Response {
-	req := r.body.(*kmsg.FindCoordinatorRequest)
-	resp := kmsg.NewPtrFindCoordinatorResponse()
-	resp.Version = req.Version
+func (s *Server) findCoordinator(r *request, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) {
 	resp.NodeID, resp.Port = -1, -1
 	resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{}
 
@@ -69,7 +62,7 @@ func (s *Server) findCoordinator(r *request) kmsg.Response {
 		if err == nil {
 			resp.NodeID, resp.Host, resp.Port = s.config.NodeID, endpoint.Host, endpoint.Port
 		}
-		return resp
+		return
 	}
 
 	for _, key := range distinct(req.CoordinatorKeys) {
@@ -83,7 +76,6 @@ func (s *Server) findCoordinator(r *request) kmsg.Response {
 		}
 		resp.Coordinators = append(resp.Coordinators, coordinator)
 	}
-	return resp
 }
 
 // The types of coordinators in FindCoordinator.
@@ -106,14 +98,11 @@ func (s *Server) checkCoordinatorKey(r *request, coordinatorType int8, key strin
 
 // describeLogDirs returns how many bytes each partition has. There is one directory, because all partitions
 // share one log.
-func (s *Server) describeLogDirs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeLogDirsRequest)
-	resp := kmsg.NewPtrDescribeLogDirsResponse()
-	resp.Version = req.Version
+func (s *Server) describeLogDirs(r *request, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) {
 	resp.Dirs = []kmsg.DescribeLogDirsResponseDir{}
 	if !r.isAllowedOnCluster(access.Describe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return resp
+		return
 	}
 
 	dir := kmsg.NewDescribeLogDirsResponseDir()
@@ -123,7 +112,7 @@ func (s *Server) describeLogDirs(r *request) kmsg.Response {
 	if req.Topics == nil { // all topics
 		topics := s.topics.All()
 		if !r.reserveResponse(countPartitions(topics) * logDirPartitionBytes) {
-			return resp // it is not sent
+			return // the response is not sent
 		}
 		for _, t := range topics {
 			dir.Topics = append(dir.Topics, s.describeTopicSize(t, allPartitions(t)))
@@ -135,7 +124,6 @@ func (s *Server) describeLogDirs(r *request) kmsg.Response {
 		}
 	}
 	resp.Dirs = append(resp.Dirs, dir)
-	return resp
 }
 
 func orUnknown(bytes int64, err error) int64 {
@@ -175,14 +163,11 @@ func allPartitions(t *topic.Topic) []int32 {
 }
 
 // electLeaders answers for each partition that no election is needed: this broker is always the leader.
-func (s *Server) electLeaders(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ElectLeadersRequest)
-	resp := kmsg.NewPtrElectLeadersResponse()
-	resp.Version = req.Version
+func (s *Server) electLeaders(r *request, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
 	resp.Topics = []kmsg.ElectLeadersResponseTopic{}
 	if !r.isAllowedOnCluster(access.Alter) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return resp
+		return
 	}
 
 	partitions := 0
@@ -190,7 +175,7 @@ func (s *Server) electLeaders(r *request) kmsg.Response {
 		partitions += len(req.Topics[i].Partitions)
 	}
 	if !r.reserveResponse(int64(partitions) * partitionErrorBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	// A request without topics asks for those that need an election. None does.
@@ -211,16 +196,14 @@ func (s *Server) electLeaders(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 // listPartitionReassignments returns an empty list: with one broker, no partition ever moves.
-func (s *Server) listPartitionReassignments(r *request) kmsg.Response {
-	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
-	resp.Version = r.body.GetVersion()
+func (s *Server) listPartitionReassignments(
+	r *request, _ *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse,
+) {
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	if !r.isAllowedOnCluster(access.Describe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 	}
-	return resp
 }

@@ -30,11 +30,7 @@ func (s *Server) isThisBroker(name string) bool {
 	return name == "" || strings.TrimSpace(name) == strconv.Itoa(int(s.config.NodeID))
 }
 
-func (s *Server) describeConfigs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeConfigsRequest)
-	resp := kmsg.NewPtrDescribeConfigsResponse()
-	resp.Version = req.Version
-
+func (s *Server) describeConfigs(r *request, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) {
 	req.Resources = distinctBy(req.Resources, func(resource *kmsg.DescribeConfigsRequestResource) configResource {
 		name := resource.ResourceName
 		if resource.ResourceType == kmsg.ConfigResourceTypeBroker {
@@ -43,7 +39,7 @@ func (s *Server) describeConfigs(r *request) kmsg.Response {
 		return configResource{resource.ResourceType, name}
 	})
 	if !r.reserveResponse(s.estimateConfigs(req)) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	resp.Resources = make([]kmsg.DescribeConfigsResponseResource, 0, len(req.Resources))
@@ -63,7 +59,6 @@ func (s *Server) describeConfigs(r *request) kmsg.Response {
 		}
 		resp.Resources = append(resp.Resources, respResource)
 	}
-	return resp
 }
 
 // estimateConfigs returns how much memory the response to a DescribeConfigs takes.
@@ -268,10 +263,7 @@ func (s *Server) describeBrokerSettings(
 }
 
 // alterConfigs replaces the settings of topics and groups: those that are not in the request get their defaults again.
-func (s *Server) alterConfigs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.AlterConfigsRequest)
-	resp := kmsg.NewPtrAlterConfigsResponse()
-	resp.Version = req.Version
+func (s *Server) alterConfigs(r *request, req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) {
 	resp.Resources = make([]kmsg.AlterConfigsResponseResource, 0, len(req.Resources))
 
 	alteration := s.newAlteration(r, req.ValidateOnly)
@@ -294,14 +286,10 @@ func (s *Server) alterConfigs(r *request) kmsg.Response {
 		respResource.ErrorCode, respResource.ErrorMessage = errorCode(err), errorMessage(err)
 		resp.Resources = append(resp.Resources, respResource)
 	}
-	return resp
 }
 
 // incrementalAlterConfigs changes single settings of topics and groups (KIP-339).
-func (s *Server) incrementalAlterConfigs(r *request) kmsg.Response {
-	req := r.body.(*kmsg.IncrementalAlterConfigsRequest)
-	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	resp.Version = req.Version
+func (s *Server) incrementalAlterConfigs(r *request, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) {
 	resp.Resources = make([]kmsg.IncrementalAlterConfigsResponseResource, 0, len(req.Resources))
 
 	alteration := s.newAlteration(r, req.ValidateOnly)
@@ -317,7 +305,6 @@ func (s *Server) incrementalAlterConfigs(r *request) kmsg.Response {
 		respResource.ErrorCode, respResource.ErrorMessage = errorCode(err), errorMessage(err)
 		resp.Resources = append(resp.Resources, respResource)
 	}
-	return resp
 }
 
 // changeSettings applies changes to the settings that a topic has itself, without defaults.
@@ -483,14 +470,11 @@ func (a *alteration) audit(
 }
 
 // listConfigResources returns the names of the resources that have settings (KIP-1142).
-func (s *Server) listConfigResources(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ListConfigResourcesRequest)
-	resp := kmsg.NewPtrListConfigResourcesResponse()
-	resp.Version = req.Version
+func (s *Server) listConfigResources(r *request, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) {
 	resp.ConfigResources = []kmsg.ListConfigResourcesResponseConfigResource{}
 	if !r.isAllowedOnCluster(access.DescribeConfigs) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return resp
+		return
 	}
 
 	types := distinct(req.ResourceTypes)
@@ -506,7 +490,7 @@ func (s *Server) listConfigResources(r *request) kmsg.Response {
 		if err != nil {
 			resp.ErrorCode = errorCode(err)
 			resp.ConfigResources = []kmsg.ListConfigResourcesResponseConfigResource{}
-			return resp
+			return
 		}
 		for _, name := range names {
 			resource := kmsg.NewListConfigResourcesResponseConfigResource()
@@ -514,7 +498,6 @@ func (s *Server) listConfigResources(r *request) kmsg.Response {
 			resp.ConfigResources = append(resp.ConfigResources, resource)
 		}
 	}
-	return resp
 }
 
 // configResourceNames returns the names of all resources of a type. In Kafka, classic groups and client metrics have

@@ -14,14 +14,13 @@ import (
 var scramMechanisms = []access.Mechanism{1: access.SCRAMSHA256, 2: access.SCRAMSHA512}
 
 // describeCredentials returns for which mechanisms users have a password, and nothing of the password itself.
-func (s *Server) describeCredentials(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeUserSCRAMCredentialsRequest)
-	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
-	resp.Version = req.Version
+func (s *Server) describeCredentials(
+	r *request, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse,
+) {
 	resp.Results = []kmsg.DescribeUserSCRAMCredentialsResponseResult{}
 	if !r.isAllowedOnCluster(access.Describe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return resp
+		return
 	}
 
 	var names []string
@@ -39,7 +38,7 @@ func (s *Server) describeCredentials(r *request) kmsg.Response {
 		}
 	}
 	if !r.reserveResponse(int64(len(names)) * partitionErrorBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	for _, name := range names {
@@ -54,7 +53,6 @@ func (s *Server) describeCredentials(r *request) kmsg.Response {
 			CredentialInfos: infos,
 		})
 	}
-	return resp
 }
 
 func (s *Server) credentialsOf(name string) ([]kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo, error) {
@@ -82,10 +80,7 @@ type credentialChange struct {
 }
 
 // alterCredentials sets and deletes passwords. It creates users that do not exist. The client has salted the passwords.
-func (s *Server) alterCredentials(r *request) kmsg.Response {
-	req := r.body.(*kmsg.AlterUserSCRAMCredentialsRequest)
-	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
-	resp.Version = req.Version
+func (s *Server) alterCredentials(r *request, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) {
 	resp.Results = []kmsg.AlterUserSCRAMCredentialsResponseResult{}
 
 	var names []string
@@ -103,7 +98,7 @@ func (s *Server) alterCredentials(r *request) kmsg.Response {
 		add(credentialChange{upsertion, false})
 	}
 	if !r.reserveResponse(int64(len(names)) * partitionErrorBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	errs := s.changeEach(r, access.Alter, len(names), func(c *access.Changes, i int) error {
@@ -120,7 +115,6 @@ func (s *Server) alterCredentials(r *request) kmsg.Response {
 		resp.Results = append(resp.Results,
 			kmsg.AlterUserSCRAMCredentialsResponseResult{User: names[i], ErrorCode: errorCode(err), ErrorMessage: errorMessage(err)})
 	}
-	return resp
 }
 
 func (c credentialChange) applyTo(user *access.User) error {

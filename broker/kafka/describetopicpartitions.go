@@ -16,10 +16,7 @@ const maxPagePartitions = 2000
 
 // describeTopicPartitions describes topics in pages (KIP-966), so that no response grows with the number of
 // topics. Topics are sorted by name. The cursor of a response names the first partition of the next page.
-func (s *Server) describeTopicPartitions(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeTopicPartitionsRequest)
-	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	resp.Version = req.Version
+func (s *Server) describeTopicPartitions(r *request, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse) {
 	resp.Topics = []kmsg.DescribeTopicPartitionsResponseTopic{}
 
 	remaining := int32(maxPagePartitions)
@@ -33,7 +30,7 @@ func (s *Server) describeTopicPartitions(r *request) kmsg.Response {
 		}
 		if remaining == 0 {
 			resp.NextCursor = newPageCursor(name, first)
-			return resp
+			return
 		}
 
 		t, err := s.visibleTopic(r, name)
@@ -51,11 +48,10 @@ func (s *Server) describeTopicPartitions(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, s.describePartitions(r, t, first, end))
 		if resp.NextCursor != nil {
-			return resp
+			return
 		}
 		remaining -= max(end-first, 0)
 	}
-	return resp
 }
 
 func newPageCursor(topicName string, partition int32) *kmsg.DescribeTopicPartitionsResponseNextCursor {

@@ -18,10 +18,7 @@ import (
 
 // describeProducers returns the idempotent producers of partitions, and where their open transactions begin
 // (KIP-664).
-func (s *Server) describeProducers(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeProducersRequest)
-	resp := kmsg.NewPtrDescribeProducersResponse()
-	resp.Version = req.Version
+func (s *Server) describeProducers(r *request, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) {
 	req.Topics = distinctBy(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) string { return t.Topic })
 	resp.Topics = make([]kmsg.DescribeProducersResponseTopic, 0, len(req.Topics))
 
@@ -37,7 +34,7 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 				producers, err = s.store.Producers(q, func() bool { return r.reserveResponse(producerBytes) })
 			}
 			if !r.reserveResponse(partitionErrorBytes) {
-				return resp // it is not sent
+				return // the response is not sent
 			}
 
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
@@ -51,7 +48,6 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 func describeProducer(state store.ProducerState) kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
@@ -64,10 +60,7 @@ func describeProducer(state store.ProducerState) kmsg.DescribeProducersResponseT
 	return p
 }
 
-func (s *Server) describeTransactions(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeTransactionsRequest)
-	resp := kmsg.NewPtrDescribeTransactionsResponse()
-	resp.Version = req.Version
+func (s *Server) describeTransactions(r *request, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse) {
 	ids := distinct(req.TransactionalIDs)
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, 0, len(ids))
 
@@ -79,7 +72,7 @@ func (s *Server) describeTransactions(r *request) kmsg.Response {
 
 		record, exists := s.txns.Lookup(id)
 		if !r.reserveResponse(int64(len(record.Partitions)) * txnPartitionBytes) {
-			return resp // it is not sent
+			return // the response is not sent
 		}
 		switch {
 		case !r.isAllowed(access.Describe, access.TransactionalID, id):
@@ -91,7 +84,6 @@ func (s *Server) describeTransactions(r *request) kmsg.Response {
 		}
 		resp.TransactionStates = append(resp.TransactionStates, state)
 	}
-	return resp
 }
 
 // describeTransaction fills in the state of a transactional id.
@@ -134,10 +126,7 @@ const maxPatternLength = 1024
 const maxListingTime = 5 * time.Second
 
 // listTransactions returns the transactional ids that pass all filters of the request.
-func (s *Server) listTransactions(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ListTransactionsRequest)
-	resp := kmsg.NewPtrListTransactionsResponse()
-	resp.Version = req.Version
+func (s *Server) listTransactions(r *request, req *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) {
 	resp.UnknownStateFilters = []string{}
 	resp.TransactionStates = []kmsg.ListTransactionsResponseTransactionState{}
 
@@ -145,11 +134,11 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 	resp.UnknownStateFilters = append(resp.UnknownStateFilters, unknownStates...)
 	if err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 	hasOnlyUnknownStates := len(req.StateFilters) > 0 && len(filter.states) == 0
 	if hasOnlyUnknownStates {
-		return resp
+		return
 	}
 
 	records := s.txns.List()
@@ -159,7 +148,7 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 	for i := range records {
 		if ctx.Err() != nil {
 			resp.ErrorCode, resp.TransactionStates = kerr.RequestTimedOut.Code, resp.TransactionStates[:0]
-			return resp
+			return
 		}
 
 		record := &records[i]
@@ -175,7 +164,6 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 	}
 
 	r.reserveResponse(size) // the ids are copied when the response is encoded
-	return resp
 }
 
 // transactionFilter holds the filters of a ListTransactions. One that is empty matches everything.

@@ -39,10 +39,7 @@ func (s *Server) findOffsetTopic(r *request, op access.Operation, id topic.ID, n
 }
 
 // offsetCommit commits the offsets of a group, and answers when they are durable.
-func (s *Server) offsetCommit(r *request) response {
-	req := r.body.(*kmsg.OffsetCommitRequest)
-	resp := kmsg.NewPtrOffsetCommitResponse()
-	resp.Version = req.Version
+func (s *Server) offsetCommit(r *request, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) response {
 	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 
 	commit := group.CommitRequest{
@@ -125,13 +122,10 @@ func (s *Server) isMetadataTooLarge(metadata string) bool {
 
 // offsetFetch returns the committed offsets of groups. For a partition without one the offset is -1, without
 // an error. The same holds for all partitions of a group that does not exist.
-func (s *Server) offsetFetch(r *request) kmsg.Response {
-	req := r.body.(*kmsg.OffsetFetchRequest)
-	resp := kmsg.NewPtrOffsetFetchResponse()
-	resp.Version = req.Version
+func (s *Server) offsetFetch(r *request, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	if req.Version < 8 {
 		s.offsetFetchOneGroup(r, req, resp)
-		return resp
+		return
 	}
 
 	req.Groups = distinctBy(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group })
@@ -148,7 +142,6 @@ func (s *Server) offsetFetch(r *request) kmsg.Response {
 		}
 		resp.Groups = append(resp.Groups, respGroup)
 	}
-	return resp
 }
 
 // committedOffsets returns the committed offsets of the partitions that are requested. A request without a list of
@@ -319,14 +312,11 @@ func (s *Server) offsetFetchOneGroup(r *request, req *kmsg.OffsetFetchRequest, r
 }
 
 // offsetDelete deletes committed offsets of partitions that a group does not read any more (KIP-496).
-func (s *Server) offsetDelete(r *request) kmsg.Response {
-	req := r.body.(*kmsg.OffsetDeleteRequest)
-	resp := kmsg.NewPtrOffsetDeleteResponse()
-	resp.Version = req.Version
+func (s *Server) offsetDelete(r *request, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) {
 	resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
 	if err := s.checkGroup(r, access.Delete, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 
 	var offsets []group.PartitionOffset
@@ -356,22 +346,21 @@ func (s *Server) offsetDelete(r *request) kmsg.Response {
 
 	r.turn.end()
 	if !r.reserveIndexEntries(req.Group, len(offsets)) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 	if len(offsets) > 0 {
 		if err := r.session.RecordChange("delete-offsets", "group:"+req.Group, nil, nil); err != nil {
 			resp.ErrorCode = errorCode(err)
-			return resp
+			return
 		}
 	}
 	errs, err := s.groups.DeleteOffsets(req.Group, offsets)
 	if err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 	for i, err := range errs {
 		deleted[i].ErrorCode = errorCode(err)
 	}
 	resp.Topics = respTopics
-	return resp
 }

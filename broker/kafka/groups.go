@@ -42,22 +42,19 @@ func (s *Server) checkClassicGroup(r *request, op access.Operation, groupID stri
 
 // joinGroup adds the client to a group. It waits until the group's next generation begins, if one is needed: that is
 // when all members have joined, or the time for that is over.
-func (s *Server) joinGroup(r *request) kmsg.Response {
-	req := r.body.(*kmsg.JoinGroupRequest)
-	resp := kmsg.NewPtrJoinGroupResponse()
-	resp.Version = req.Version
+func (s *Server) joinGroup(r *request, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) {
 	resp.Generation, resp.MemberID = -1, req.MemberID
 	resp.Protocol = new(string)
 	resp.Members = []kmsg.JoinGroupResponseMember{}
 	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 	if s.shareGroups.Exists(req.Group) {
 		err := fmt.Errorf("group %q is a share group: %w", req.Group, kerr.InconsistentGroupProtocol)
 		s.logIncompatibleMember(r, err)
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 
 	joinRequest := newJoinRequest(r.session, req)
@@ -68,7 +65,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 		s.logReachedLimit(r, result.Err)
 		s.logIncompatibleMember(r, result.Err)
 		resp.ErrorCode = errorCode(result.Err)
-		return resp
+		return
 	}
 
 	resp.Generation, resp.LeaderID, resp.SkipAssignment = result.Generation, result.LeaderID, result.SkipAssignment
@@ -78,7 +75,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 		size += groupMemberBytes + int64(len(member.ID)+len(member.InstanceID)+len(member.Metadata))
 	}
 	if !r.reserveResponse(size) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 	for _, member := range result.Members {
 		m := kmsg.NewJoinGroupResponseMember()
@@ -88,7 +85,6 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 		}
 		resp.Members = append(resp.Members, m)
 	}
-	return resp
 }
 
 // newJoinRequest copies everything that the group needs, so that the memory of the request can be released.
@@ -128,14 +124,11 @@ func describeClient(session *session) group.Client {
 }
 
 // syncGroup returns the client's assignment, and waits until the leader of the group has sent it.
-func (s *Server) syncGroup(r *request) kmsg.Response {
-	req := r.body.(*kmsg.SyncGroupRequest)
-	resp := kmsg.NewPtrSyncGroupResponse()
-	resp.Version = req.Version
+func (s *Server) syncGroup(r *request, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) {
 	resp.MemberAssignment = []byte{}
 	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 
 	syncRequest := group.SyncRequest{
@@ -155,40 +148,31 @@ func (s *Server) syncGroup(r *request) kmsg.Response {
 	if result.Err != nil {
 		s.logReachedLimit(r, result.Err)
 		resp.ErrorCode = errorCode(result.Err)
-		return resp
+		return
 	}
 
 	if !r.reserveResponse(int64(len(result.Assignment))) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 	resp.ProtocolType, resp.Protocol = &result.ProtocolType, &result.Protocol
 	if result.Assignment != nil {
 		resp.MemberAssignment = result.Assignment
 	}
-	return resp
 }
 
-func (s *Server) heartbeat(r *request) kmsg.Response {
-	req := r.body.(*kmsg.HeartbeatRequest)
-	resp := kmsg.NewPtrHeartbeatResponse()
-	resp.Version = req.Version
-
+func (s *Server) heartbeat(r *request, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) {
 	err := s.checkGroup(r, access.Read, req.Group)
 	if err == nil {
 		err = s.groups.Heartbeat(req.Group, req.Generation, req.MemberID, stringOrEmpty(req.InstanceID))
 	}
 	resp.ErrorCode = errorCode(err)
-	return resp
 }
 
-func (s *Server) leaveGroup(r *request) kmsg.Response {
-	req := r.body.(*kmsg.LeaveGroupRequest)
-	resp := kmsg.NewPtrLeaveGroupResponse()
-	resp.Version = req.Version
+func (s *Server) leaveGroup(r *request, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
 	resp.Members = []kmsg.LeaveGroupResponseMember{}
 	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 
 	if req.Version < 3 { // one member, whose result is that of the response
@@ -197,7 +181,7 @@ func (s *Server) leaveGroup(r *request) kmsg.Response {
 			err = errs[0]
 		}
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 
 	var members []group.MemberIdentity
@@ -210,7 +194,7 @@ func (s *Server) leaveGroup(r *request) kmsg.Response {
 	errs, err := s.groups.Leave(req.Group, members)
 	if err != nil {
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 	for i, member := range req.Members {
 		m := kmsg.NewLeaveGroupResponseMember()
@@ -218,13 +202,9 @@ func (s *Server) leaveGroup(r *request) kmsg.Response {
 		m.ErrorCode = errorCode(errs[i])
 		resp.Members = append(resp.Members, m)
 	}
-	return resp
 }
 
-func (s *Server) describeGroups(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeGroupsRequest)
-	resp := kmsg.NewPtrDescribeGroupsResponse()
-	resp.Version = req.Version
+func (s *Server) describeGroups(r *request, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	groupIDs := distinct(req.Groups)
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, 0, len(groupIDs))
 
@@ -234,11 +214,10 @@ func (s *Server) describeGroups(r *request) kmsg.Response {
 		respGroup.AuthorizedOperations = operationsNotRequested
 		respGroup.Members = []kmsg.DescribeGroupsResponseGroupMember{}
 		if !s.describeGroup(r, req, &respGroup) {
-			return resp
+			return
 		}
 		resp.Groups = append(resp.Groups, respGroup)
 	}
-	return resp
 }
 
 // describeGroup fills in the description of a group. It returns false if there is no memory for it.
@@ -288,10 +267,7 @@ const (
 	shareGroup   = "share"
 )
 
-func (s *Server) listGroups(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ListGroupsRequest)
-	resp := kmsg.NewPtrListGroupsResponse()
-	resp.Version = req.Version
+func (s *Server) listGroups(r *request, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) {
 	resp.Groups = []kmsg.ListGroupsResponseGroup{}
 
 	seesAll := r.isVisible(access.Cluster, access.ClusterName)
@@ -322,7 +298,6 @@ func (s *Server) listGroups(r *request) kmsg.Response {
 			}
 		}
 	}
-	return resp
 }
 
 // passesFilter reports whether a filter is empty or has a name, in whatever case.
@@ -330,10 +305,7 @@ func passesFilter(filter []string, name string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(item string) bool { return strings.EqualFold(item, name) })
 }
 
-func (s *Server) deleteGroups(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DeleteGroupsRequest)
-	resp := kmsg.NewPtrDeleteGroupsResponse()
-	resp.Version = req.Version
+func (s *Server) deleteGroups(r *request, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) {
 	groupIDs := distinct(req.Groups)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, 0, len(groupIDs))
 
@@ -354,7 +326,6 @@ func (s *Server) deleteGroups(r *request) kmsg.Response {
 		respGroup.ErrorCode, respGroup.ErrorMessage = errorCode(err), errorMessage(err)
 		resp.Groups = append(resp.Groups, respGroup)
 	}
-	return resp
 }
 
 // limitedUser returns the user for whom new groups and transactional ids count, or "" for a super user. A worker is a

@@ -15,10 +15,7 @@ import (
 
 // metadata describes this broker and topics. It creates topics that don't exist, if the broker and the client
 // allow it.
-func (s *Server) metadata(r *request) kmsg.Response {
-	req := r.body.(*kmsg.MetadataRequest)
-	resp := kmsg.NewPtrMetadataResponse()
-	resp.Version = req.Version
+func (s *Server) metadata(r *request, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	resp.ClusterID = &s.config.ClusterID
 	resp.ControllerID = s.config.NodeID
 	resp.AuthorizedOperations = operationsNotRequested
@@ -41,7 +38,6 @@ func (s *Server) metadata(r *request) kmsg.Response {
 	} else {
 		s.describeRequestedTopics(r, req, resp)
 	}
-	return resp
 }
 
 func (s *Server) describeAllTopics(r *request, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {

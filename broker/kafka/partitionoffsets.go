@@ -54,10 +54,7 @@ const (
 )
 
 // listOffsets returns the first or last offset of partitions, or the offset of the first record at or after a time.
-func (s *Server) listOffsets(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ListOffsetsRequest)
-	resp := kmsg.NewPtrListOffsetsResponse()
-	resp.Version = req.Version
+func (s *Server) listOffsets(r *request, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
 	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, 0, len(req.Topics))
 
 	repeated := repeatedPartitions(req)
@@ -83,7 +80,6 @@ func (s *Server) listOffsets(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 type partitionName struct {
@@ -193,10 +189,7 @@ func (s *Server) searchByTime(r *request, search func() (offset, timestamp int64
 }
 
 // offsetForLeaderEpoch returns at which offset a leader epoch of a partition ended.
-func (s *Server) offsetForLeaderEpoch(r *request) kmsg.Response {
-	req := r.body.(*kmsg.OffsetForLeaderEpochRequest)
-	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
-	resp.Version = req.Version
+func (s *Server) offsetForLeaderEpoch(r *request, req *kmsg.OffsetForLeaderEpochRequest, resp *kmsg.OffsetForLeaderEpochResponse) {
 	resp.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, 0, len(req.Topics))
 
 	for i := range req.Topics {
@@ -220,7 +213,6 @@ func (s *Server) offsetForLeaderEpoch(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 func (s *Server) endOfEpoch(
@@ -245,10 +237,7 @@ func (s *Server) endOfEpoch(
 
 // deleteRecords deletes the records of partitions below an offset (KIP-107). The offset may be in the middle of a
 // batch.
-func (s *Server) deleteRecords(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DeleteRecordsRequest)
-	resp := kmsg.NewPtrDeleteRecordsResponse()
-	resp.Version = req.Version
+func (s *Server) deleteRecords(r *request, req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) {
 	resp.Topics = make([]kmsg.DeleteRecordsResponseTopic, 0, len(req.Topics))
 
 	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
@@ -268,7 +257,6 @@ func (s *Server) deleteRecords(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 // deletePartitionRecords deletes the records of a partition below an offset, or all of them for -1. It returns the new

@@ -73,10 +73,7 @@ type batchSize struct {
 
 // produce appends record batches. It answers when they are as safe as the client asks with acks. With acks=0
 // nothing is answered. Then an error ends the connection, so that the client notices.
-func (s *Server) produce(r *request) response {
-	req := r.body.(*kmsg.ProduceRequest)
-	resp := kmsg.NewPtrProduceResponse()
-	resp.Version = req.Version
+func (s *Server) produce(r *request, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) response {
 	resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
 	p := &produceRequest{
 		server:          s,

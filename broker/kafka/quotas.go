@@ -13,22 +13,19 @@ import (
 
 // This file shows and changes quotas. throttle.go enforces them.
 
-func (s *Server) describeQuotas(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeClientQuotasRequest)
-	resp := kmsg.NewPtrDescribeClientQuotasResponse()
-	resp.Version = req.Version
+func (s *Server) describeQuotas(r *request, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) {
 	if !r.isAllowedOnCluster(access.DescribeConfigs) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return resp
+		return
 	}
 	if err := checkQuotaFilter(req.Components); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
-		return resp
+		return
 	}
 
 	quotas := slices.DeleteFunc(s.access.Quotas(), func(q access.Quota) bool { return !matchesQuotaFilter(req, q.Entity) })
 	if !r.reserveResponse(int64(len(quotas)) * configWithDetailsBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
@@ -42,7 +39,6 @@ func (s *Server) describeQuotas(r *request) kmsg.Response {
 		}
 		resp.Entries = append(resp.Entries, entry)
 	}
-	return resp
 }
 
 func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) error {
@@ -78,13 +74,10 @@ func matchesQuotaFilter(req *kmsg.DescribeClientQuotasRequest, entity access.Ent
 	return !req.Strict || len(entity) == len(req.Components)
 }
 
-func (s *Server) alterQuotas(r *request) kmsg.Response {
-	req := r.body.(*kmsg.AlterClientQuotasRequest)
-	resp := kmsg.NewPtrAlterClientQuotasResponse()
-	resp.Version = req.Version
+func (s *Server) alterQuotas(r *request, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) {
 	resp.Entries = make([]kmsg.AlterClientQuotasResponseEntry, len(req.Entries))
 	if !r.reserveResponse(int64(len(req.Entries)) * partitionErrorBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 
 	errs := s.changeEach(r, access.AlterConfigs, len(req.Entries), func(c *access.Changes, i int) error {
@@ -102,7 +95,6 @@ func (s *Server) alterQuotas(r *request) kmsg.Response {
 			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name})
 		}
 	}
-	return resp
 }
 
 // quotaChangeOf returns the limits that an entry sets, and the keys of those that it removes.

@@ -25,10 +25,8 @@ type saslState struct {
 }
 
 // saslHandshake begins a login.
-func (s *Server) saslHandshake(r *request) response {
-	req, c := r.body.(*kmsg.SASLHandshakeRequest), r.conn
-	resp := kmsg.NewPtrSASLHandshakeResponse()
-	resp.Version = req.Version
+func (s *Server) saslHandshake(r *request, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) response {
+	c := r.conn
 	resp.SupportedMechanisms = append([]string{}, c.listener.Mechanisms...)
 
 	var err error
@@ -51,10 +49,8 @@ func (s *Server) saslHandshake(r *request) response {
 }
 
 // saslAuthenticate takes one message of a login.
-func (s *Server) saslAuthenticate(r *request) response {
-	req, c := r.body.(*kmsg.SASLAuthenticateRequest), r.conn
-	resp := kmsg.NewPtrSASLAuthenticateResponse()
-	resp.Version = req.Version
+func (s *Server) saslAuthenticate(r *request, req *kmsg.SASLAuthenticateRequest, resp *kmsg.SASLAuthenticateResponse) response {
+	c := r.conn
 	resp.SASLAuthBytes = []byte{}
 
 	if c.sasl.exchange == nil {

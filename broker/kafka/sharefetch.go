@@ -24,11 +24,7 @@ const noLeaderChange = -1
 
 // shareFetch applies a member's acknowledgements, and acquires messages for it. It answers as soon as there is one,
 // whatever minimum of bytes the client has asked for.
-func (s *Server) shareFetch(r *request) response {
-	req := r.body.(*kmsg.ShareFetchRequest)
-	resp := kmsg.NewPtrShareFetchResponse()
-	resp.Version = req.Version
-
+func (s *Server) shareFetch(r *request, req *kmsg.ShareFetchRequest, resp *kmsg.ShareFetchResponse) response {
 	call, err := s.beginShareFetch(r, req)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
@@ -238,11 +234,7 @@ func (r *request) explain(err error) *string {
 }
 
 // shareAcknowledge applies a member's acknowledgements, and answers when they are durable.
-func (s *Server) shareAcknowledge(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ShareAcknowledgeRequest)
-	resp := kmsg.NewPtrShareAcknowledgeResponse()
-	resp.Version = req.Version
-
+func (s *Server) shareAcknowledge(r *request, req *kmsg.ShareAcknowledgeRequest, resp *kmsg.ShareAcknowledgeResponse) {
 	request := &sharegroup.Request{
 		Group:     stringOrEmpty(req.GroupID),
 		Member:    stringOrEmpty(req.MemberID),
@@ -262,7 +254,7 @@ func (s *Server) shareAcknowledge(r *request) kmsg.Response {
 	call, err := s.beginShareCall(r, request)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
-		return resp
+		return
 	}
 
 	resp.AcquisitionLockTimeoutMillis = int32(call.LockDuration.Milliseconds())
@@ -276,7 +268,6 @@ func (s *Server) shareAcknowledge(r *request) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 // shareSessions are the share sessions that a connection has opened. They end with it.

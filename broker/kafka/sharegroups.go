@@ -43,11 +43,7 @@ func (s *Server) findTopic(r *request, op access.Operation, name string) (*topic
 }
 
 // shareGroupHeartbeat keeps a member in its group. The answer to its first heartbeat already has its partitions.
-func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ShareGroupHeartbeatRequest)
-	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
-	resp.Version = req.Version
-
+func (s *Server) shareGroupHeartbeat(r *request, req *kmsg.ShareGroupHeartbeatRequest, resp *kmsg.ShareGroupHeartbeatResponse) {
 	// As in Kafka, missing rights are reported before the group's kind.
 	err := s.checkGroup(r, access.Read, req.GroupID)
 	for _, name := range req.SubscribedTopicNames {
@@ -77,20 +73,19 @@ func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
 	if err != nil {
 		s.logReachedLimit(r, err)
 		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
-		return resp
+		return
 	}
 
 	resp.MemberID, resp.MemberEpoch = &req.MemberID, result.Epoch
 	resp.HeartbeatIntervalMillis = int32(result.Interval.Milliseconds())
 	if result.Assignment == nil || !r.reserveResponse(assignmentBytes(result.Assignment)) {
-		return resp
+		return
 	}
 	resp.Assignment = new(kmsg.ShareGroupHeartbeatResponseAssignment)
 	for _, t := range result.Assignment {
 		resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions,
 			kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: t.ID, Partitions: firstNumbers(t.Partitions)})
 	}
-	return resp
 }
 
 // checkLane returns an error if a heartbeat names a lane that it can't have.
@@ -142,11 +137,7 @@ func firstNumbers(count int32) []int32 {
 	return numbers
 }
 
-func (s *Server) shareGroupDescribe(r *request) kmsg.Response {
-	req := r.body.(*kmsg.ShareGroupDescribeRequest)
-	resp := kmsg.NewPtrShareGroupDescribeResponse()
-	resp.Version = req.Version
-
+func (s *Server) shareGroupDescribe(r *request, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) {
 	for _, id := range distinct(req.GroupIDs) {
 		respGroup := kmsg.NewShareGroupDescribeResponseGroup()
 		respGroup.GroupID = id
@@ -158,7 +149,6 @@ func (s *Server) shareGroupDescribe(r *request) kmsg.Response {
 		}
 		resp.Groups = append(resp.Groups, respGroup)
 	}
-	return resp
 }
 
 func (s *Server) describeShareGroup(r *request, respGroup *kmsg.ShareGroupDescribeResponseGroup) error {
@@ -201,11 +191,9 @@ func (s *Server) describeShareGroup(r *request, respGroup *kmsg.ShareGroupDescri
 }
 
 // describeShareGroupOffsets returns the start offset and the lag of groups in their partitions.
-func (s *Server) describeShareGroupOffsets(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DescribeShareGroupOffsetsRequest)
-	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
-	resp.Version = req.Version
-
+func (s *Server) describeShareGroupOffsets(
+	r *request, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
+) {
 	req.Groups = distinctBy(req.Groups, func(g *kmsg.DescribeShareGroupOffsetsRequestGroup) string { return g.GroupID })
 	for _, reqGroup := range req.Groups {
 		if r.failure != nil || r.ctx.Err() != nil { // no answer is sent, and each group can take long
@@ -219,7 +207,6 @@ func (s *Server) describeShareGroupOffsets(r *request) kmsg.Response {
 		}
 		resp.Groups = append(resp.Groups, respGroup)
 	}
-	return resp
 }
 
 func (s *Server) describeShareOffsets(
@@ -284,16 +271,13 @@ func (s *Server) visibleTopicsOf(
 }
 
 // alterShareGroupOffsets makes a group without members begin at other offsets.
-func (s *Server) alterShareGroupOffsets(r *request) kmsg.Response {
-	req := r.body.(*kmsg.AlterShareGroupOffsetsRequest)
-	resp := kmsg.NewPtrAlterShareGroupOffsetsResponse()
-	resp.Version = req.Version
-	refuse := func(err error) kmsg.Response {
+func (s *Server) alterShareGroupOffsets(r *request, req *kmsg.AlterShareGroupOffsetsRequest, resp *kmsg.AlterShareGroupOffsetsResponse) {
+	refuse := func(err error) {
 		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, errorCode(err), errorMessage(err)
-		return resp
 	}
 	if err := s.checkShareGroup(r, access.Read, req.GroupID); err != nil {
-		return refuse(err)
+		refuse(err)
+		return
 	}
 
 	var starts []sharegroup.Start
@@ -316,29 +300,27 @@ func (s *Server) alterShareGroupOffsets(r *request) kmsg.Response {
 
 	r.turn.end()
 	if err := r.session.RecordChange("alter-offsets", "group:"+req.GroupID, nil, nil); err != nil {
-		return refuse(err)
+		refuse(err)
+		return
 	}
 	errs, err := s.shareGroups.Reset(req.GroupID, r.session.limitedUser(), starts)
 	if err != nil {
-		return refuse(err)
+		refuse(err)
+		return
 	}
 	for i, err := range errs {
 		results[i].ErrorCode, results[i].ErrorMessage = errorCode(err), r.explain(err)
 	}
-	return resp
 }
 
 // deleteShareGroupOffsets makes a group without members forget topics.
-func (s *Server) deleteShareGroupOffsets(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DeleteShareGroupOffsetsRequest)
-	resp := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
-	resp.Version = req.Version
-	refuse := func(err error) kmsg.Response {
+func (s *Server) deleteShareGroupOffsets(r *request, req *kmsg.DeleteShareGroupOffsetsRequest, resp *kmsg.DeleteShareGroupOffsetsResponse) {
+	refuse := func(err error) {
 		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, errorCode(err), errorMessage(err)
-		return resp
 	}
 	if err := s.checkGroup(r, access.Delete, req.GroupID); err != nil {
-		return refuse(err)
+		refuse(err)
+		return
 	}
 
 	req.Topics = distinctBy(req.Topics, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) string { return t.Topic })
@@ -357,14 +339,15 @@ func (s *Server) deleteShareGroupOffsets(r *request) kmsg.Response {
 
 	r.turn.end()
 	if err := r.session.RecordChange("delete-offsets", "group:"+req.GroupID, nil, nil); err != nil {
-		return refuse(err)
+		refuse(err)
+		return
 	}
 	errs, err := s.shareGroups.ForgetTopics(req.GroupID, ids)
 	if err != nil {
-		return refuse(err)
+		refuse(err)
+		return
 	}
 	for i, err := range errs {
 		results[i].ErrorCode, results[i].ErrorMessage = errorCode(err), r.explain(err)
 	}
-	return resp
 }

@@ -25,10 +25,7 @@ func beginWaiting(r *request, timeoutMillis int32) (context.Context, context.Can
 	return context.WithTimeout(r.ctx, time.Duration(timeoutMillis)*time.Millisecond)
 }
 
-func (s *Server) createTopics(r *request) kmsg.Response {
-	req := r.body.(*kmsg.CreateTopicsRequest)
-	resp := kmsg.NewPtrCreateTopicsResponse()
-	resp.Version = req.Version
+func (s *Server) createTopics(r *request, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	resp.Topics = make([]kmsg.CreateTopicsResponseTopic, len(req.Topics))
 
 	var specs []topic.Spec
@@ -49,7 +46,7 @@ func (s *Server) createTopics(r *request) kmsg.Response {
 
 	possibleTopics := int64(min(len(specs), topic.MaxNewPartitions))
 	if !r.reserveResponse(possibleTopics * int64(len(topic.Keys)) * configBytes) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
@@ -77,7 +74,6 @@ func (s *Server) createTopics(r *request) kmsg.Response {
 		}
 	}
 	s.logFurtherTopics("more topics created by one request", created)
-	return resp
 }
 
 // awaitChangeTurn lets only one request of each user wait for the lock of all topics. Otherwise a user with many
@@ -272,11 +268,7 @@ func (s *Server) checkReplicationFactor(topicName string, replicas int) error {
 	return nil
 }
 
-func (s *Server) deleteTopics(r *request) kmsg.Response {
-	req := r.body.(*kmsg.DeleteTopicsRequest)
-	resp := kmsg.NewPtrDeleteTopicsResponse()
-	resp.Version = req.Version
-
+func (s *Server) deleteTopics(r *request, req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
 	reqTopics := req.Topics
 	for i := range req.TopicNames { // of versions below 6
 		reqTopic := kmsg.NewDeleteTopicsRequestTopic()
@@ -300,7 +292,7 @@ func (s *Server) deleteTopics(r *request) kmsg.Response {
 	}
 
 	if !r.reserveResponse(s.auditMemory(ids)) {
-		return resp // it is not sent
+		return // the response is not sent
 	}
 	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
@@ -316,7 +308,6 @@ func (s *Server) deleteTopics(r *request) kmsg.Response {
 		}
 	}
 	s.logFurtherTopics("more topics deleted by one request", deleted)
-	return resp
 }
 
 // topicToDelete returns a topic of a request, which names it by its name or its id. It returns an error if there is no
@@ -345,10 +336,7 @@ func (s *Server) topicToDelete(r *request, reqTopic *kmsg.DeleteTopicsRequestTop
 	return t, nil
 }
 
-func (s *Server) createPartitions(r *request) kmsg.Response {
-	req := r.body.(*kmsg.CreatePartitionsRequest)
-	resp := kmsg.NewPtrCreatePartitionsResponse()
-	resp.Version = req.Version
+func (s *Server) createPartitions(r *request, req *kmsg.CreatePartitionsRequest, resp *kmsg.CreatePartitionsResponse) {
 	resp.Topics = make([]kmsg.CreatePartitionsResponseTopic, 0, len(req.Topics))
 
 	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
@@ -370,7 +358,6 @@ func (s *Server) createPartitions(r *request) kmsg.Response {
 		respTopic.ErrorCode, respTopic.ErrorMessage = errorCode(err), errorMessage(err)
 		resp.Topics = append(resp.Topics, respTopic)
 	}
-	return resp
 }
 
 // growTopic gives a topic more partitions.

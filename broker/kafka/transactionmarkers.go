@@ -36,10 +36,7 @@ type markerTarget struct {
 
 // writeTxnMarkers ends the transactions of producers in single partitions. Between Kafka's brokers this is how every
 // transaction ends. Here only administrators use it, to abort a transaction that nothing else ends.
-func (s *Server) writeTxnMarkers(r *request) response {
-	req := r.body.(*kmsg.WriteTxnMarkersRequest)
-	resp := kmsg.NewPtrWriteTxnMarkersResponse()
-	resp.Version = req.Version
+func (s *Server) writeTxnMarkers(r *request, req *kmsg.WriteTxnMarkersRequest, resp *kmsg.WriteTxnMarkersResponse) response {
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(req.Markers))
 
 	var appends []markerAppend

@@ -41,17 +41,14 @@ func newProducer(transactionalID string, producerID int64, epoch int16) txn.Prod
 
 // initProducerID returns a new producer id. For a transactional id it returns the producer id that belongs to
 // it, with a new epoch, which fences all earlier producers with this transactional id.
-func (s *Server) initProducerID(r *request) kmsg.Response {
-	req := r.body.(*kmsg.InitProducerIDRequest)
-	resp := kmsg.NewPtrInitProducerIDResponse()
-	resp.Version = req.Version
+func (s *Server) initProducerID(r *request, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {
 	resp.ProducerID, resp.ProducerEpoch = -1, -1
 	r.turn.end() // the rest waits for the disk
 
 	if req.TransactionalID == nil {
 		if !r.session.IsAllowedAny(access.Write, access.Topic) && !r.isAllowedOnCluster(access.IdempotentWrite) {
 			resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-			return resp
+			return
 		}
 
 		id, err := s.txns.NewProducerID(r.ctx)
@@ -59,7 +56,7 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 		if err == nil {
 			resp.ProducerID, resp.ProducerEpoch = id, 0
 		}
-		return resp
+		return
 	}
 
 	id := *req.TransactionalID
@@ -70,7 +67,7 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	if err != nil {
 		s.logReachedLimit(r, err)
 		resp.ErrorCode = errorCode(err)
-		return resp
+		return
 	}
 
 	producer := newProducer(id, req.ProducerID, req.ProducerEpoch)
@@ -78,18 +75,14 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	if err != nil {
 		s.logReachedLimit(r, err)
 		resp.ErrorCode = txnErrorCode(r, err)
-		return resp
+		return
 	}
 	resp.ProducerID, resp.ProducerEpoch = producer.ProducerID, producer.Epoch
-	return resp
 }
 
 // addPartitionsToTxn adds partitions to a transaction. It answers when that is written to the log, without waiting for
 // an fsync. If one of the partitions can't be added, none is, and the others are answered with OPERATION_NOT_ATTEMPTED.
-func (s *Server) addPartitionsToTxn(r *request) response {
-	req := r.body.(*kmsg.AddPartitionsToTxnRequest)
-	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
-	resp.Version = req.Version
+func (s *Server) addPartitionsToTxn(r *request, req *kmsg.AddPartitionsToTxnRequest, resp *kmsg.AddPartitionsToTxnResponse) response {
 	resp.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(req.Topics))
 
 	refusal := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
@@ -140,11 +133,7 @@ func (s *Server) addPartitionsToTxn(r *request) response {
 
 // addOffsetsToTxn adds a group to a transaction, which can then commit offsets of this group. It answers when that is
 // written to the log, without waiting for an fsync.
-func (s *Server) addOffsetsToTxn(r *request) response {
-	req := r.body.(*kmsg.AddOffsetsToTxnRequest)
-	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
-	resp.Version = req.Version
-
+func (s *Server) addOffsetsToTxn(r *request, req *kmsg.AddOffsetsToTxnRequest, resp *kmsg.AddOffsetsToTxnResponse) response {
 	err := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	if err == nil {
 		err = s.checkGroup(r, access.Read, req.Group)
@@ -166,11 +155,7 @@ func (s *Server) addOffsetsToTxn(r *request) response {
 }
 
 // endTxn commits or aborts a transaction, and answers when that is durable.
-func (s *Server) endTxn(r *request) response {
-	req := r.body.(*kmsg.EndTxnRequest)
-	resp := kmsg.NewPtrEndTxnResponse()
-	resp.Version = req.Version
-
+func (s *Server) endTxn(r *request, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnResponse) response {
 	err := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	var wait func() error
 	if err == nil {
@@ -186,10 +171,7 @@ func (s *Server) endTxn(r *request) response {
 
 // txnOffsetCommit adds offsets of a group to a transaction, and answers when they are durable. They are committed when
 // the transaction is.
-func (s *Server) txnOffsetCommit(r *request) response {
-	req := r.body.(*kmsg.TxnOffsetCommitRequest)
-	resp := kmsg.NewPtrTxnOffsetCommitResponse()
-	resp.Version = req.Version
+func (s *Server) txnOffsetCommit(r *request, req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) response {
 	resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(req.Topics))
 
 	commit := group.CommitRequest{User: r.session.limitedUser(), Group: req.Group, Generation: -1}

@@ -208,7 +208,7 @@ func TestDeletedACLsAreReservedBeforeTheyAreAnswered(t *testing.T) {
 	}
 	r := requestOfAdmin(t, s, &kmsg.DeleteACLsRequest{Version: 1, Filters: []kmsg.DeleteACLsRequestFilter{everything}})
 
-	size := int64(len(s.deleteACLs(r).AppendTo(nil)))
+	size := int64(len(findAPI(kmsg.DeleteACLs).handle(s, r).body.AppendTo(nil)))
 
 	if size < 100_000 || r.memory.responseBytes < size {
 		t.Errorf("%d bytes are reserved for a response of %d", r.memory.responseBytes, size)
@@ -235,7 +235,7 @@ func TestDeletingTopicsReservesMemoryForTheirSettingsInTheAuditLog(t *testing.T)
 	}
 	r := requestOfAdmin(t, s, &kmsg.DeleteTopicsRequest{Version: 1, TopicNames: []string{"t", "t", "t"}})
 
-	s.deleteTopics(r)
+	findAPI(kmsg.DeleteTopics).handle(s, r)
 
 	if reserved := int(r.memory.responseBytes); reserved < len(long) || reserved > 3*len(long) {
 		t.Errorf("%d bytes are reserved for a setting of %d", reserved, len(long))
