@@ -72,27 +72,23 @@ func NewAuditReport(summary audit.Summary, err error) AuditReport {
 }
 
 // Users returns all users.
-func (c *Client) Users(ctx context.Context) (users []access.UserInfo, err error) {
-	err = c.do(ctx, http.MethodGet, accessPath+"/users", nil, &users)
-	return users, err
+func (c *Client) Users(ctx context.Context) ([]access.UserInfo, error) {
+	return call[[]access.UserInfo](ctx, c, http.MethodGet, accessPath+"/users", nil)
 }
 
 // User returns a user.
-func (c *Client) User(ctx context.Context, name string) (user access.UserInfo, err error) {
-	err = c.do(ctx, http.MethodGet, userPath(name), nil, &user)
-	return user, err
+func (c *Client) User(ctx context.Context, name string) (access.UserInfo, error) {
+	return call[access.UserInfo](ctx, c, http.MethodGet, userPath(name), nil)
 }
 
 // CreateUser creates a user.
-func (c *Client) CreateUser(ctx context.Context, request NewUser) (user access.UserInfo, err error) {
-	err = c.do(ctx, http.MethodPost, accessPath+"/users", request, &user)
-	return user, err
+func (c *Client) CreateUser(ctx context.Context, request NewUser) (access.UserInfo, error) {
+	return call[access.UserInfo](ctx, c, http.MethodPost, accessPath+"/users", request)
 }
 
 // ChangeUser changes a user.
-func (c *Client) ChangeUser(ctx context.Context, name string, change UserChange) (user access.UserInfo, err error) {
-	err = c.do(ctx, http.MethodPatch, userPath(name), change, &user)
-	return user, err
+func (c *Client) ChangeUser(ctx context.Context, name string, change UserChange) (access.UserInfo, error) {
+	return call[access.UserInfo](ctx, c, http.MethodPatch, userPath(name), change)
 }
 
 // DeleteUser deletes a user. The rules that name the user stay.
@@ -101,9 +97,8 @@ func (c *Client) DeleteUser(ctx context.Context, name string) error {
 }
 
 // Rules returns all rules.
-func (c *Client) Rules(ctx context.Context) (rules []access.Rule, err error) {
-	err = c.do(ctx, http.MethodGet, accessPath+"/rules", nil, &rules)
-	return rules, err
+func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
+	return call[[]access.Rule](ctx, c, http.MethodGet, accessPath+"/rules", nil)
 }
 
 // ChangeRules removes and adds rules.
@@ -112,15 +107,13 @@ func (c *Client) ChangeRules(ctx context.Context, change RuleChange) error {
 }
 
 // TestAccess returns whether somebody may do something, and why.
-func (c *Client) TestAccess(ctx context.Context, question AccessQuestion) (decision access.Decision, err error) {
-	err = c.do(ctx, http.MethodPost, accessPath+"/test", question, &decision)
-	return decision, err
+func (c *Client) TestAccess(ctx context.Context, question AccessQuestion) (access.Decision, error) {
+	return call[access.Decision](ctx, c, http.MethodPost, accessPath+"/test", question)
 }
 
 // ExportAccess returns all users, rules and quotas.
-func (c *Client) ExportAccess(ctx context.Context) (export AccessExport, err error) {
-	err = c.do(ctx, http.MethodGet, accessPath+"/export", nil, &export)
-	return export, err
+func (c *Client) ExportAccess(ctx context.Context) (AccessExport, error) {
+	return call[AccessExport](ctx, c, http.MethodGet, accessPath+"/export", nil)
 }
 
 // ImportAccess adds the users, rules and quotas of an export.
@@ -129,15 +122,13 @@ func (c *Client) ImportAccess(ctx context.Context, export AccessExport) error {
 }
 
 // LintAccess returns a sentence for each user or rule that is probably not meant as it is.
-func (c *Client) LintAccess(ctx context.Context) (findings []string, err error) {
-	err = c.do(ctx, http.MethodGet, accessPath+"/lint", nil, &findings)
-	return findings, err
+func (c *Client) LintAccess(ctx context.Context) ([]string, error) {
+	return call[[]string](ctx, c, http.MethodGet, accessPath+"/lint", nil)
 }
 
 // VerifyAudit has the server check its audit log.
-func (c *Client) VerifyAudit(ctx context.Context) (report AuditReport, err error) {
-	err = c.do(ctx, http.MethodGet, accessPath+"/audit", nil, &report)
-	return report, err
+func (c *Client) VerifyAudit(ctx context.Context) (AuditReport, error) {
+	return call[AuditReport](ctx, c, http.MethodGet, accessPath+"/audit", nil)
 }
 
 func userPath(name string) string { return accessPath + "/users/" + url.PathEscape(name) }

@@ -12,9 +12,8 @@ type AccessKey struct {
 }
 
 // CreateAccessKey gives a user an access key, in place of the one that it has. The secret can't be read again.
-func (c *Client) CreateAccessKey(ctx context.Context, user string) (key AccessKey, err error) {
-	err = c.do(ctx, http.MethodPost, userPath(user)+"/access-key", nil, &key)
-	return key, err
+func (c *Client) CreateAccessKey(ctx context.Context, user string) (AccessKey, error) {
+	return call[AccessKey](ctx, c, http.MethodPost, userPath(user)+"/access-key", nil)
 }
 
 // DeleteAccessKey deletes the access key of a user.

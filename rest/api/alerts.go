@@ -52,15 +52,13 @@ type Silence struct {
 }
 
 // Alerts returns the alerts of all workers.
-func (c *Client) Alerts(ctx context.Context) (alerts Alerts, err error) {
-	err = c.do(ctx, http.MethodGet, "/api/v1/alerts", nil, &alerts)
-	return alerts, err
+func (c *Client) Alerts(ctx context.Context) (Alerts, error) {
+	return call[Alerts](ctx, c, http.MethodGet, "/api/v1/alerts", nil)
 }
 
 // LocalAlerts returns the alerts of the worker that is called.
-func (c *Client) LocalAlerts(ctx context.Context) (alerts Alerts, err error) {
-	err = c.do(ctx, http.MethodGet, "/api/v1/alerts?local=true", nil, &alerts)
-	return alerts, err
+func (c *Client) LocalAlerts(ctx context.Context) (Alerts, error) {
+	return call[Alerts](ctx, c, http.MethodGet, "/api/v1/alerts?local=true", nil)
 }
 
 // SilenceLocalAlert silences an alert of the worker that is called. The zero time ends the silence.

@@ -35,19 +35,16 @@ type Backup struct {
 }
 
 // StartBackup begins a backup. It does not wait for its end.
-func (c *Client) StartBackup(ctx context.Context, request BackupRequest) (backup Backup, err error) {
-	err = c.do(ctx, http.MethodPost, backupPath, request, &backup)
-	return backup, err
+func (c *Client) StartBackup(ctx context.Context, request BackupRequest) (Backup, error) {
+	return call[Backup](ctx, c, http.MethodPost, backupPath, request)
 }
 
 // LastBackup returns the status of the backup that was begun last.
-func (c *Client) LastBackup(ctx context.Context) (backup Backup, err error) {
-	err = c.do(ctx, http.MethodGet, backupPath, nil, &backup)
-	return backup, err
+func (c *Client) LastBackup(ctx context.Context) (Backup, error) {
+	return call[Backup](ctx, c, http.MethodGet, backupPath, nil)
 }
 
 // CancelBackup ends the backup that is being made, and returns its status.
-func (c *Client) CancelBackup(ctx context.Context) (backup Backup, err error) {
-	err = c.do(ctx, http.MethodDelete, backupPath, nil, &backup)
-	return backup, err
+func (c *Client) CancelBackup(ctx context.Context) (Backup, error) {
+	return call[Backup](ctx, c, http.MethodDelete, backupPath, nil)
 }

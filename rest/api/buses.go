@@ -183,15 +183,13 @@ func busPath(bus string, more ...string) string {
 }
 
 // Buses returns the buses that the caller may see.
-func (c *Client) Buses(ctx context.Context) (buses []BusStatus, err error) {
-	err = c.Get(ctx, "/buses", &buses)
-	return buses, err
+func (c *Client) Buses(ctx context.Context) ([]BusStatus, error) {
+	return call[[]BusStatus](ctx, c, http.MethodGet, "/buses", nil)
 }
 
 // Bus returns a bus with its state.
-func (c *Client) Bus(ctx context.Context, name string) (status BusStatus, err error) {
-	err = c.Get(ctx, busPath(name), &status)
-	return status, err
+func (c *Client) Bus(ctx context.Context, name string) (BusStatus, error) {
+	return call[BusStatus](ctx, c, http.MethodGet, busPath(name), nil)
 }
 
 // PutBus creates or changes a bus. Its rules stay.
@@ -205,19 +203,17 @@ func (c *Client) DeleteBus(ctx context.Context, name string) error {
 }
 
 // BusRules returns the page of rules whose names follow after one, which may be "".
-func (c *Client) BusRules(ctx context.Context, bus, after string) (page BusRules, err error) {
+func (c *Client) BusRules(ctx context.Context, bus, after string) (BusRules, error) {
 	path := busPath(bus, "rules")
 	if after != "" {
 		path += "?after=" + url.QueryEscape(after)
 	}
-	err = c.Get(ctx, path, &page)
-	return page, err
+	return call[BusRules](ctx, c, http.MethodGet, path, nil)
 }
 
 // BusRule returns a rule with the state of its targets.
-func (c *Client) BusRule(ctx context.Context, bus, name string) (status BusRuleStatus, err error) {
-	err = c.Get(ctx, busPath(bus, "rules", name), &status)
-	return status, err
+func (c *Client) BusRule(ctx context.Context, bus, name string) (BusRuleStatus, error) {
+	return call[BusRuleStatus](ctx, c, http.MethodGet, busPath(bus, "rules", name), nil)
 }
 
 // PutBusRules creates or changes rules, all or none. Other rules stay.
@@ -231,38 +227,33 @@ func (c *Client) DeleteBusRule(ctx context.Context, bus, name string) error {
 }
 
 // Publish sends events in the JSON format as one batch. It returns when those that are not refused are durable.
-func (c *Client) Publish(ctx context.Context, bus string, events ...json.RawMessage) (result PublishResult, err error) {
+func (c *Client) Publish(ctx context.Context, bus string, events ...json.RawMessage) (PublishResult, error) {
 	batch := typedBody{"application/cloudevents-batch+json", append([]json.RawMessage{}, events...)}
-	err = c.do(ctx, http.MethodPost, busPath(bus, "events"), batch, &result)
-	return result, err
+	return call[PublishResult](ctx, c, http.MethodPost, busPath(bus, "events"), batch)
 }
 
 // TestBus tries rules on a sample event.
-func (c *Client) TestBus(ctx context.Context, bus string, test BusTest) (result BusTestResult, err error) {
-	err = c.do(ctx, http.MethodPost, busPath(bus, "test"), test, &result)
-	return result, err
+func (c *Client) TestBus(ctx context.Context, bus string, test BusTest) (BusTestResult, error) {
+	return call[BusTestResult](ctx, c, http.MethodPost, busPath(bus, "test"), test)
 }
 
 // BusTrace returns what has happened to the events with an id since a time. The zero time stands for a day ago.
-func (c *Client) BusTrace(ctx context.Context, bus, id string, from time.Time) (steps []BusStep, err error) {
+func (c *Client) BusTrace(ctx context.Context, bus, id string, from time.Time) ([]BusStep, error) {
 	query := url.Values{"id": {id}}
 	if !from.IsZero() {
 		query.Set("from", from.Format(time.RFC3339Nano))
 	}
-	err = c.Get(ctx, busPath(bus, "trace")+"?"+query.Encode(), &steps)
-	return steps, err
+	return call[[]BusStep](ctx, c, http.MethodGet, busPath(bus, "trace")+"?"+query.Encode(), nil)
 }
 
 // BusDeadLetters returns the last dead letters of a bus, the newest first.
-func (c *Client) BusDeadLetters(ctx context.Context, bus string, limit int) (letters []BusDeadLetter, err error) {
-	err = c.Get(ctx, busPath(bus, "dlq")+"?limit="+strconv.Itoa(limit), &letters)
-	return letters, err
+func (c *Client) BusDeadLetters(ctx context.Context, bus string, limit int) ([]BusDeadLetter, error) {
+	return call[[]BusDeadLetter](ctx, c, http.MethodGet, busPath(bus, "dlq")+"?limit="+strconv.Itoa(limit), nil)
 }
 
 // BusReplays returns the replays of a bus.
-func (c *Client) BusReplays(ctx context.Context, bus string) (replays []BusReplayStatus, err error) {
-	err = c.Get(ctx, busPath(bus, "replays"), &replays)
-	return replays, err
+func (c *Client) BusReplays(ctx context.Context, bus string) ([]BusReplayStatus, error) {
+	return call[[]BusReplayStatus](ctx, c, http.MethodGet, busPath(bus, "replays"), nil)
 }
 
 // StartBusReplay starts a replay, whose name must be new.
@@ -276,9 +267,8 @@ func (c *Client) DeleteBusReplay(ctx context.Context, bus, name string) error {
 }
 
 // EventTypes returns the types of events that have a schema.
-func (c *Client) EventTypes(ctx context.Context, bus string) (types []EventType, err error) {
-	err = c.Get(ctx, busPath(bus, "types"), &types)
-	return types, err
+func (c *Client) EventTypes(ctx context.Context, bus string) ([]EventType, error) {
+	return call[[]EventType](ctx, c, http.MethodGet, busPath(bus, "types"), nil)
 }
 
 // RegisterEventType registers a JSON Schema for the data of a type of events.

@@ -23,45 +23,38 @@ type Client struct {
 }
 
 // Create creates a connector.
-func (c *Client) Create(ctx context.Context, request CreateRequest) (info ConnectorInfo, err error) {
-	err = c.do(ctx, http.MethodPost, "/connectors", request, &info)
-	return info, err
+func (c *Client) Create(ctx context.Context, request CreateRequest) (ConnectorInfo, error) {
+	return call[ConnectorInfo](ctx, c, http.MethodPost, "/connectors", request)
 }
 
 // PutConfig replaces the configuration of a connector, or creates the connector.
-func (c *Client) PutConfig(ctx context.Context, name string, config Config) (info ConnectorInfo, err error) {
-	err = c.do(ctx, http.MethodPut, connectorPath(name)+"/config", config, &info)
-	return info, err
+func (c *Client) PutConfig(ctx context.Context, name string, config Config) (ConnectorInfo, error) {
+	return call[ConnectorInfo](ctx, c, http.MethodPut, connectorPath(name)+"/config", config)
 }
 
 // PatchConfig changes some keys of a connector's configuration.
-func (c *Client) PatchConfig(ctx context.Context, name string, patch Patch) (info ConnectorInfo, err error) {
-	err = c.do(ctx, http.MethodPatch, connectorPath(name)+"/config", patch, &info)
-	return info, err
+func (c *Client) PatchConfig(ctx context.Context, name string, patch Patch) (ConnectorInfo, error) {
+	return call[ConnectorInfo](ctx, c, http.MethodPatch, connectorPath(name)+"/config", patch)
 }
 
 // Connectors returns the names of all connectors.
-func (c *Client) Connectors(ctx context.Context) (names []string, err error) {
-	err = c.do(ctx, http.MethodGet, "/connectors", nil, &names)
-	return names, err
+func (c *Client) Connectors(ctx context.Context) ([]string, error) {
+	return call[[]string](ctx, c, http.MethodGet, "/connectors", nil)
 }
 
 // Status returns the states of a connector and its tasks.
-func (c *Client) Status(ctx context.Context, name string) (status StateInfo, err error) {
-	err = c.do(ctx, http.MethodGet, connectorPath(name)+"/status", nil, &status)
-	return status, err
+func (c *Client) Status(ctx context.Context, name string) (StateInfo, error) {
+	return call[StateInfo](ctx, c, http.MethodGet, connectorPath(name)+"/status", nil)
 }
 
 // Offsets returns the committed offsets of a connector.
-func (c *Client) Offsets(ctx context.Context, name string) (offsets OffsetsInfo, err error) {
-	err = c.do(ctx, http.MethodGet, connectorPath(name)+"/offsets", nil, &offsets)
-	return offsets, err
+func (c *Client) Offsets(ctx context.Context, name string) (OffsetsInfo, error) {
+	return call[OffsetsInfo](ctx, c, http.MethodGet, connectorPath(name)+"/offsets", nil)
 }
 
 // Signal sends a signal to a connector. It returns when the signal is stored, not when it was carried out.
-func (c *Client) Signal(ctx context.Context, name string, signal Signal) (info SignalInfo, err error) {
-	err = c.do(ctx, http.MethodPost, connectorPath(name)+"/signals", signal, &info)
-	return info, err
+func (c *Client) Signal(ctx context.Context, name string, signal Signal) (SignalInfo, error) {
+	return call[SignalInfo](ctx, c, http.MethodPost, connectorPath(name)+"/signals", signal)
 }
 
 // DeleteOptions are the options of the deletion of a connector.
@@ -75,13 +68,12 @@ type DeleteResult struct {
 }
 
 // Delete deletes a connector. Its offsets stay.
-func (c *Client) Delete(ctx context.Context, name string, options DeleteOptions) (result DeleteResult, err error) {
+func (c *Client) Delete(ctx context.Context, name string, options DeleteOptions) (DeleteResult, error) {
 	path := connectorPath(name)
 	if options.KeepResources {
 		path += "?keep_resources=true"
 	}
-	err = c.do(ctx, http.MethodDelete, path, nil, &result)
-	return result, err
+	return call[DeleteResult](ctx, c, http.MethodDelete, path, nil)
 }
 
 // Do makes any other call that concerns a connector, without a body. It ignores the body of the answer. action is what
@@ -91,40 +83,34 @@ func (c *Client) Do(ctx context.Context, method, name, action string) error {
 }
 
 // Health returns the health of the worker. If the worker is not healthy, it returns an error that says why.
-func (c *Client) Health(ctx context.Context) (health Health, err error) {
-	err = c.do(ctx, http.MethodGet, "/health", nil, &health)
-	return health, err
+func (c *Client) Health(ctx context.Context) (Health, error) {
+	return call[Health](ctx, c, http.MethodGet, "/health", nil)
 }
 
 // Server returns the versions of the worker.
-func (c *Client) Server(ctx context.Context) (info ServerInfo, err error) {
-	err = c.do(ctx, http.MethodGet, "/", nil, &info)
-	return info, err
+func (c *Client) Server(ctx context.Context) (ServerInfo, error) {
+	return call[ServerInfo](ctx, c, http.MethodGet, "/", nil)
 }
 
 // Plugins returns all installed classes: connectors, converters, transforms and predicates.
-func (c *Client) Plugins(ctx context.Context) (plugins []PluginInfo, err error) {
-	err = c.do(ctx, http.MethodGet, "/connector-plugins?connectorsOnly=false", nil, &plugins)
-	return plugins, err
+func (c *Client) Plugins(ctx context.Context) ([]PluginInfo, error) {
+	return call[[]PluginInfo](ctx, c, http.MethodGet, "/connector-plugins?connectorsOnly=false", nil)
 }
 
 // PluginConfig returns the configuration keys of a class.
-func (c *Client) PluginConfig(ctx context.Context, class string) (keys []ConfigKey, err error) {
-	err = c.do(ctx, http.MethodGet, "/connector-plugins/"+url.PathEscape(class)+"/config", nil, &keys)
-	return keys, err
+func (c *Client) PluginConfig(ctx context.Context, class string) ([]ConfigKey, error) {
+	return call[[]ConfigKey](ctx, c, http.MethodGet, "/connector-plugins/"+url.PathEscape(class)+"/config", nil)
 }
 
 // Validate checks the configuration of a connector. What is wrong with its values is in the result, not in the error.
-func (c *Client) Validate(ctx context.Context, config Config) (result ConfigInfos, err error) {
+func (c *Client) Validate(ctx context.Context, config Config) (ConfigInfos, error) {
 	path := "/connector-plugins/" + url.PathEscape(config["connector.class"]) + "/config/validate"
-	err = c.do(ctx, http.MethodPut, path, config, &result)
-	return result, err
+	return call[ConfigInfos](ctx, c, http.MethodPut, path, config)
 }
 
 // Connector returns the configuration of a connector.
-func (c *Client) Connector(ctx context.Context, name string) (info ConnectorInfo, err error) {
-	err = c.do(ctx, http.MethodGet, connectorPath(name), nil, &info)
-	return info, err
+func (c *Client) Connector(ctx context.Context, name string) (ConnectorInfo, error) {
+	return call[ConnectorInfo](ctx, c, http.MethodGet, connectorPath(name), nil)
 }
 
 // Restart restarts a connector and its tasks.
@@ -144,9 +130,8 @@ func (c *Client) RestartTask(ctx context.Context, id TaskID) error {
 
 // ExpandedConnectors returns the configurations and states of all connectors, by their names. A connector that has no
 // state yet may be missing.
-func (c *Client) ExpandedConnectors(ctx context.Context) (connectors map[string]Expanded, err error) {
-	err = c.do(ctx, http.MethodGet, "/connectors?expand=info&expand=status", nil, &connectors)
-	return connectors, err
+func (c *Client) ExpandedConnectors(ctx context.Context) (map[string]Expanded, error) {
+	return call[map[string]Expanded](ctx, c, http.MethodGet, "/connectors?expand=info&expand=status", nil)
 }
 
 func connectorPath(name string) string { return "/connectors/" + url.PathEscape(name) }
@@ -211,4 +196,10 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 // Get makes a call for which there is no method, and decodes its answer into out. The path may have a query.
 func (c *Client) Get(ctx context.Context, path string, out any) error {
 	return c.do(ctx, http.MethodGet, path, nil, out)
+}
+
+// call is like [Client.do], and returns the decoded response.
+func call[Out any](ctx context.Context, c *Client, method, path string, in any) (out Out, err error) {
+	err = c.do(ctx, method, path, in, &out)
+	return out, err
 }

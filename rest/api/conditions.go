@@ -121,7 +121,6 @@ func (c *Client) AcknowledgeConditions(ctx context.Context, name, code string) e
 }
 
 // Resync has a source send tables again. It does not wait for that.
-func (c *Client) Resync(ctx context.Context, name string, request ResyncRequest) (info ResyncInfo, err error) {
-	err = c.do(ctx, http.MethodPost, "/api/v1"+connectorPath(name)+"/resync", request, &info)
-	return info, err
+func (c *Client) Resync(ctx context.Context, name string, request ResyncRequest) (ResyncInfo, error) {
+	return call[ResyncInfo](ctx, c, http.MethodPost, "/api/v1"+connectorPath(name)+"/resync", request)
 }

@@ -80,19 +80,16 @@ type CutoverVerified struct {
 }
 
 // StartCutover starts the cutover of a pipeline, or continues one that was interrupted. It does not wait for that.
-func (c *Client) StartCutover(ctx context.Context, name string, request CutoverRequest) (cutover Cutover, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/cutover", request, &cutover)
-	return cutover, err
+func (c *Client) StartCutover(ctx context.Context, name string, request CutoverRequest) (Cutover, error) {
+	return call[Cutover](ctx, c, http.MethodPost, pipelinePath(name)+"/cutover", request)
 }
 
 // Cutover returns the last cutover of a pipeline.
-func (c *Client) Cutover(ctx context.Context, name string) (cutover Cutover, err error) {
-	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/cutover", nil, &cutover)
-	return cutover, err
+func (c *Client) Cutover(ctx context.Context, name string) (Cutover, error) {
+	return call[Cutover](ctx, c, http.MethodGet, pipelinePath(name)+"/cutover", nil)
 }
 
 // CancelCutover ends a cutover that has not stopped its pipeline yet, and returns how far it has got.
-func (c *Client) CancelCutover(ctx context.Context, name string) (cutover Cutover, err error) {
-	err = c.do(ctx, http.MethodDelete, pipelinePath(name)+"/cutover", nil, &cutover)
-	return cutover, err
+func (c *Client) CancelCutover(ctx context.Context, name string) (Cutover, error) {
+	return call[Cutover](ctx, c, http.MethodDelete, pipelinePath(name)+"/cutover", nil)
 }

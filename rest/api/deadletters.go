@@ -69,22 +69,19 @@ type ReplayOutcome struct {
 }
 
 // DeadLetters returns a page of a connector's dead letters. The cursor of the first one is empty.
-func (c *Client) DeadLetters(ctx context.Context, name, cursor string, limit int) (page DeadLetters, err error) {
+func (c *Client) DeadLetters(ctx context.Context, name, cursor string, limit int) (DeadLetters, error) {
 	query := encodeUnlessEmpty(map[string]string{"limit": strconv.Itoa(limit), "cursor": cursor})
-	err = c.do(ctx, http.MethodGet, queuePath(name)+"?"+query, nil, &page)
-	return page, err
+	return call[DeadLetters](ctx, c, http.MethodGet, queuePath(name)+"?"+query, nil)
 }
 
 // DeadLetter returns a dead letter with its content.
-func (c *Client) DeadLetter(ctx context.Context, name, id string) (record DeadLetterRecord, err error) {
-	err = c.do(ctx, http.MethodGet, queuePath(name)+"/records/"+url.PathEscape(id), nil, &record)
-	return record, err
+func (c *Client) DeadLetter(ctx context.Context, name, id string) (DeadLetterRecord, error) {
+	return call[DeadLetterRecord](ctx, c, http.MethodGet, queuePath(name)+"/records/"+url.PathEscape(id), nil)
 }
 
 // Replay produces dead letters again.
-func (c *Client) Replay(ctx context.Context, name string, request ReplayRequest, isDryRun bool) (result ReplayResult, err error) {
-	err = c.do(ctx, http.MethodPost, queuePath(name)+"/replay?dry_run="+strconv.FormatBool(isDryRun), request, &result)
-	return result, err
+func (c *Client) Replay(ctx context.Context, name string, request ReplayRequest, isDryRun bool) (ReplayResult, error) {
+	return call[ReplayResult](ctx, c, http.MethodPost, queuePath(name)+"/replay?dry_run="+strconv.FormatBool(isDryRun), request)
 }
 
 func queuePath(connector string) string { return "/api/v1" + connectorPath(connector) + "/dlq" }

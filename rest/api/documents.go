@@ -54,7 +54,6 @@ type DocumentSample struct {
 }
 
 // PreviewPipeline returns up to count documents of each kind that a pipeline would write. It stores nothing.
-func (c *Client) PreviewPipeline(ctx context.Context, p Pipeline, count int) (preview PipelinePreview, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(p.Name)+"/preview?count="+strconv.Itoa(count), p, &preview)
-	return preview, err
+func (c *Client) PreviewPipeline(ctx context.Context, p Pipeline, count int) (PipelinePreview, error) {
+	return call[PipelinePreview](ctx, c, http.MethodPost, pipelinePath(p.Name)+"/preview?count="+strconv.Itoa(count), p)
 }

@@ -46,14 +46,12 @@ type ErasedTable struct {
 }
 
 // ForgetKeys starts a job that removes the past of some keys from all targets.
-func (c *Client) ForgetKeys(ctx context.Context, name string, request ForgetRequest) (job PipelineJob, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/forget", request, &job)
-	return job, err
+func (c *Client) ForgetKeys(ctx context.Context, name string, request ForgetRequest) (PipelineJob, error) {
+	return call[PipelineJob](ctx, c, http.MethodPost, pipelinePath(name)+"/forget", request)
 }
 
 // ExpireRows starts a job that removes the rows which are older than the keep of their targets. If none is due, it
 // returns the last one.
-func (c *Client) ExpireRows(ctx context.Context, name string) (job PipelineJob, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/expire", nil, &job)
-	return job, err
+func (c *Client) ExpireRows(ctx context.Context, name string) (PipelineJob, error) {
+	return call[PipelineJob](ctx, c, http.MethodPost, pipelinePath(name)+"/expire", nil)
 }

@@ -40,19 +40,17 @@ type GroupLetterIDs struct {
 }
 
 // GroupLetters returns a page of a share group's dead letters. The cursor is an id, or empty for the first page.
-func (c *Client) GroupLetters(ctx context.Context, group, cursor string, limit int) (page GroupLetters, err error) {
+func (c *Client) GroupLetters(ctx context.Context, group, cursor string, limit int) (GroupLetters, error) {
 	query := encodeUnlessEmpty(map[string]string{"limit": strconv.Itoa(limit), "cursor": cursor})
-	err = c.do(ctx, http.MethodGet, groupQueuePath(group)+"?"+query, nil, &page)
-	return page, err
+	return call[GroupLetters](ctx, c, http.MethodGet, groupQueuePath(group)+"?"+query, nil)
 }
 
 // ChangeGroupLetters replays or discards dead letters of a share group.
 func (c *Client) ChangeGroupLetters(
 	ctx context.Context, group string, action LetterAction, ids []string, isDryRun bool,
-) (result ReplayResult, err error) {
+) (ReplayResult, error) {
 	path := groupQueuePath(group) + "/" + string(action) + "?dry_run=" + strconv.FormatBool(isDryRun)
-	err = c.do(ctx, http.MethodPost, path, GroupLetterIDs{ids}, &result)
-	return result, err
+	return call[ReplayResult](ctx, c, http.MethodPost, path, GroupLetterIDs{ids})
 }
 
 func groupQueuePath(group string) string { return "/api/v1/groups/" + url.PathEscape(group) + "/dlq" }

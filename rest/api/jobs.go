@@ -60,13 +60,11 @@ type TagReport struct {
 }
 
 // TagPipeline starts a job that tags one moment of the source in all Iceberg tables, or that removes a tag.
-func (c *Client) TagPipeline(ctx context.Context, name string, request TagRequest) (job PipelineJob, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/tag", request, &job)
-	return job, err
+func (c *Client) TagPipeline(ctx context.Context, name string, request TagRequest) (PipelineJob, error) {
+	return call[PipelineJob](ctx, c, http.MethodPost, pipelinePath(name)+"/tag", request)
 }
 
 // PipelineJob returns one of the last jobs of a pipeline.
-func (c *Client) PipelineJob(ctx context.Context, name, id string) (job PipelineJob, err error) {
-	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/jobs/"+url.PathEscape(id), nil, &job)
-	return job, err
+func (c *Client) PipelineJob(ctx context.Context, name, id string) (PipelineJob, error) {
+	return call[PipelineJob](ctx, c, http.MethodGet, pipelinePath(name)+"/jobs/"+url.PathEscape(id), nil)
 }

@@ -45,9 +45,8 @@ type LogLine struct {
 }
 
 // Logs returns recent lines of a connector's log.
-func (c *Client) Logs(ctx context.Context, query LogQuery) (logs Logs, err error) {
-	err = c.do(ctx, http.MethodGet, "/api/v1/logs?"+query.values().Encode(), nil, &logs)
-	return logs, err
+func (c *Client) Logs(ctx context.Context, query LogQuery) (Logs, error) {
+	return call[Logs](ctx, c, http.MethodGet, "/api/v1/logs?"+query.values().Encode(), nil)
 }
 
 func (q LogQuery) values() url.Values {

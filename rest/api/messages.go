@@ -23,21 +23,18 @@ type (
 )
 
 // FindMessages returns a page of the messages of a topic.
-func (c *Client) FindMessages(ctx context.Context, topic string, q MessageQuery) (page MessagePage, err error) {
-	err = c.do(ctx, http.MethodGet, messagesPath(topic)+"?"+encodeMessageQuery(q, ""), nil, &page)
-	return page, err
+func (c *Client) FindMessages(ctx context.Context, topic string, q MessageQuery) (MessagePage, error) {
+	return call[MessagePage](ctx, c, http.MethodGet, messagesPath(topic)+"?"+encodeMessageQuery(q, ""), nil)
 }
 
 // ParkedMessages returns a page of the delayed and transactional messages that wait in a topic, or in all if that is "".
-func (c *Client) ParkedMessages(ctx context.Context, topic string, q MessageQuery) (page MessagePage, err error) {
-	err = c.do(ctx, http.MethodGet, "/api/v1/parked?"+encodeMessageQuery(q, topic), nil, &page)
-	return page, err
+func (c *Client) ParkedMessages(ctx context.Context, topic string, q MessageQuery) (MessagePage, error) {
+	return call[MessagePage](ctx, c, http.MethodGet, "/api/v1/parked?"+encodeMessageQuery(q, topic), nil)
 }
 
 // Message returns the message at a location, with its trace.
-func (c *Client) Message(ctx context.Context, topic, location string) (details MessageDetails, err error) {
-	err = c.do(ctx, http.MethodGet, messagesPath(topic)+"/"+url.PathEscape(location), nil, &details)
-	return details, err
+func (c *Client) Message(ctx context.Context, topic, location string) (MessageDetails, error) {
+	return call[MessageDetails](ctx, c, http.MethodGet, messagesPath(topic)+"/"+url.PathEscape(location), nil)
 }
 
 // DecideMessage commits, rolls back or recalls a parked message.

@@ -20,16 +20,14 @@ type (
 )
 
 // MQTTSessions returns up to limit of the sessions whose client ids have a prefix. cursor is "", or Next of the page before.
-func (c *Client) MQTTSessions(ctx context.Context, prefix, cursor string, limit int) (page MQTTSessionPage, err error) {
+func (c *Client) MQTTSessions(ctx context.Context, prefix, cursor string, limit int) (MQTTSessionPage, error) {
 	query := encodeUnlessEmpty(map[string]string{"prefix": prefix, "cursor": cursor, "limit": strconv.Itoa(limit)})
-	err = c.do(ctx, http.MethodGet, "/api/v1/mqtt/sessions?"+query, nil, &page)
-	return page, err
+	return call[MQTTSessionPage](ctx, c, http.MethodGet, "/api/v1/mqtt/sessions?"+query, nil)
 }
 
 // MQTTSession returns a session with its subscriptions, and with how many messages wait for it.
-func (c *Client) MQTTSession(ctx context.Context, k MQTTSessionKey) (session MQTTSession, err error) {
-	err = c.do(ctx, http.MethodGet, "/api/v1/mqtt/session?"+encodeMQTTKey(k), nil, &session)
-	return session, err
+func (c *Client) MQTTSession(ctx context.Context, k MQTTSessionKey) (MQTTSession, error) {
+	return call[MQTTSession](ctx, c, http.MethodGet, "/api/v1/mqtt/session?"+encodeMQTTKey(k), nil)
 }
 
 // DisconnectMQTTSession ends the connection of a session, if it has one.

@@ -52,15 +52,13 @@ type OffsetChange struct {
 // AlterOffsets changes offsets of a connector.
 func (c *Client) AlterOffsets(
 	ctx context.Context, name string, request OffsetsRequest, options OffsetsOptions,
-) (result OffsetsResult, err error) {
-	err = c.do(ctx, http.MethodPatch, options.path(name), request, &result)
-	return result, err
+) (OffsetsResult, error) {
+	return call[OffsetsResult](ctx, c, http.MethodPatch, options.path(name), request)
 }
 
 // ResetOffsets deletes all offsets of a connector.
-func (c *Client) ResetOffsets(ctx context.Context, name string, options OffsetsOptions) (result OffsetsResult, err error) {
-	err = c.do(ctx, http.MethodDelete, options.path(name), nil, &result)
-	return result, err
+func (c *Client) ResetOffsets(ctx context.Context, name string, options OffsetsOptions) (OffsetsResult, error) {
+	return call[OffsetsResult](ctx, c, http.MethodDelete, options.path(name), nil)
 }
 
 // path returns a path that Kafka Connect does not have if an option is set: it would ignore dry_run and make the change.

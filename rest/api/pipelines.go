@@ -430,59 +430,50 @@ type BarrierInfo struct {
 func pipelinePath(name string) string { return "/pipelines/" + url.PathEscape(name) }
 
 // Pipelines returns the statuses of all pipelines, without their tables.
-func (c *Client) Pipelines(ctx context.Context) (statuses []PipelineStatus, err error) {
-	err = c.do(ctx, http.MethodGet, "/pipelines", nil, &statuses)
-	return statuses, err
+func (c *Client) Pipelines(ctx context.Context) ([]PipelineStatus, error) {
+	return call[[]PipelineStatus](ctx, c, http.MethodGet, "/pipelines", nil)
 }
 
 // Pipeline returns the file of a pipeline, with masks in place of its secrets.
-func (c *Client) Pipeline(ctx context.Context, name string) (p Pipeline, err error) {
-	err = c.do(ctx, http.MethodGet, pipelinePath(name), nil, &p)
-	return p, err
+func (c *Client) Pipeline(ctx context.Context, name string) (Pipeline, error) {
+	return call[Pipeline](ctx, c, http.MethodGet, pipelinePath(name), nil)
 }
 
 // ApplyPipeline creates or changes a pipeline.
-func (c *Client) ApplyPipeline(ctx context.Context, p Pipeline) (result PipelineResult, err error) {
-	err = c.do(ctx, http.MethodPut, pipelinePath(p.Name), p, &result)
-	return result, err
+func (c *Client) ApplyPipeline(ctx context.Context, p Pipeline) (PipelineResult, error) {
+	return call[PipelineResult](ctx, c, http.MethodPut, pipelinePath(p.Name), p)
 }
 
 // PipelineStatus returns the status of a pipeline.
-func (c *Client) PipelineStatus(ctx context.Context, name string) (status PipelineStatus, err error) {
-	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/status", nil, &status)
-	return status, err
+func (c *Client) PipelineStatus(ctx context.Context, name string) (PipelineStatus, error) {
+	return call[PipelineStatus](ctx, c, http.MethodGet, pipelinePath(name)+"/status", nil)
 }
 
 // PausePipeline pauses the connectors of a pipeline.
-func (c *Client) PausePipeline(ctx context.Context, name string) (result PipelineResult, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/pause", nil, &result)
-	return result, err
+func (c *Client) PausePipeline(ctx context.Context, name string) (PipelineResult, error) {
+	return call[PipelineResult](ctx, c, http.MethodPost, pipelinePath(name)+"/pause", nil)
 }
 
 // ResumePipeline resumes a pipeline and its paused tables.
-func (c *Client) ResumePipeline(ctx context.Context, name string, request PipelineRequest) (result PipelineResult, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/resume", request, &result)
-	return result, err
+func (c *Client) ResumePipeline(ctx context.Context, name string, request PipelineRequest) (PipelineResult, error) {
+	return call[PipelineResult](ctx, c, http.MethodPost, pipelinePath(name)+"/resume", request)
 }
 
 // ResyncPipeline has tables loaded again. It does not wait for that.
-func (c *Client) ResyncPipeline(ctx context.Context, name string, request PipelineRequest) (result PipelineResult, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/resync", request, &result)
-	return result, err
+func (c *Client) ResyncPipeline(ctx context.Context, name string, request PipelineRequest) (PipelineResult, error) {
+	return call[PipelineResult](ctx, c, http.MethodPost, pipelinePath(name)+"/resync", request)
 }
 
 // SendBarrier sends a barrier through all tables of a pipeline.
-func (c *Client) SendBarrier(ctx context.Context, name string) (info BarrierInfo, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(name)+"/barrier", nil, &info)
-	return info, err
+func (c *Client) SendBarrier(ctx context.Context, name string) (BarrierInfo, error) {
+	return call[BarrierInfo](ctx, c, http.MethodPost, pipelinePath(name)+"/barrier", nil)
 }
 
 // DeletePipeline deletes a pipeline with its connectors, offsets and topics. The tables of its targets stay.
-func (c *Client) DeletePipeline(ctx context.Context, name string, request PipelineRequest) (result PipelineResult, err error) {
+func (c *Client) DeletePipeline(ctx context.Context, name string, request PipelineRequest) (PipelineResult, error) {
 	path := pipelinePath(name)
 	if request.IsForced {
 		path += "?force=true"
 	}
-	err = c.do(ctx, http.MethodDelete, path, nil, &result)
-	return result, err
+	return call[PipelineResult](ctx, c, http.MethodDelete, path, nil)
 }

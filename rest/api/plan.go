@@ -146,7 +146,6 @@ type SourceChange struct {
 }
 
 // PlanPipeline returns what applying a pipeline would do. It changes nothing.
-func (c *Client) PlanPipeline(ctx context.Context, p Pipeline) (plan PipelinePlan, err error) {
-	err = c.do(ctx, http.MethodPost, pipelinePath(p.Name)+"/plan", p, &plan)
-	return plan, err
+func (c *Client) PlanPipeline(ctx context.Context, p Pipeline) (PipelinePlan, error) {
+	return call[PipelinePlan](ctx, c, http.MethodPost, pipelinePath(p.Name)+"/plan", p)
 }

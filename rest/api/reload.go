@@ -43,21 +43,18 @@ type ReloadInfo struct {
 }
 
 // StartReload begins to build the target of a sink anew.
-func (c *Client) StartReload(ctx context.Context, name string, request ReloadRequest) (info ReloadInfo, err error) {
-	err = c.do(ctx, http.MethodPost, reloadPath(name), request, &info)
-	return info, err
+func (c *Client) StartReload(ctx context.Context, name string, request ReloadRequest) (ReloadInfo, error) {
+	return call[ReloadInfo](ctx, c, http.MethodPost, reloadPath(name), request)
 }
 
 // Reload returns the state of a sink's last reload.
-func (c *Client) Reload(ctx context.Context, name string) (info ReloadInfo, err error) {
-	err = c.do(ctx, http.MethodGet, reloadPath(name), nil, &info)
-	return info, err
+func (c *Client) Reload(ctx context.Context, name string) (ReloadInfo, error) {
+	return call[ReloadInfo](ctx, c, http.MethodGet, reloadPath(name), nil)
 }
 
 // CancelReload gives a reload up.
-func (c *Client) CancelReload(ctx context.Context, name string) (info ReloadInfo, err error) {
-	err = c.do(ctx, http.MethodDelete, reloadPath(name), nil, &info)
-	return info, err
+func (c *Client) CancelReload(ctx context.Context, name string) (ReloadInfo, error) {
+	return call[ReloadInfo](ctx, c, http.MethodDelete, reloadPath(name), nil)
 }
 
 // AcknowledgeWarnings removes the warnings about missing or wrong data from a connector's status.

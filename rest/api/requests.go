@@ -111,25 +111,21 @@ func (r NewRequest) Summary() string {
 const requestsPath = "/api/v1/requests"
 
 // SubmitRequest asks for a change.
-func (c *Client) SubmitRequest(ctx context.Context, asked NewRequest) (r Request, err error) {
-	err = c.do(ctx, http.MethodPost, requestsPath, asked, &r)
-	return r, err
+func (c *Client) SubmitRequest(ctx context.Context, asked NewRequest) (Request, error) {
+	return call[Request](ctx, c, http.MethodPost, requestsPath, asked)
 }
 
 // Requests returns a page of the requests that the caller has made or may decide: pending ones first, then the newest.
-func (c *Client) Requests(ctx context.Context, offset int) (page Page[Request], err error) {
-	err = c.do(ctx, http.MethodGet, fmt.Sprintf("%s?offset=%d", requestsPath, offset), nil, &page)
-	return page, err
+func (c *Client) Requests(ctx context.Context, offset int) (Page[Request], error) {
+	return call[Page[Request]](ctx, c, http.MethodGet, fmt.Sprintf("%s?offset=%d", requestsPath, offset), nil)
 }
 
 // Request returns one request.
-func (c *Client) Request(ctx context.Context, id string) (r Request, err error) {
-	err = c.do(ctx, http.MethodGet, requestsPath+"/"+url.PathEscape(id), nil, &r)
-	return r, err
+func (c *Client) Request(ctx context.Context, id string) (Request, error) {
+	return call[Request](ctx, c, http.MethodGet, requestsPath+"/"+url.PathEscape(id), nil)
 }
 
 // DecideRequest decides a pending request. verb is approve, reject or withdraw.
-func (c *Client) DecideRequest(ctx context.Context, id, verb, comment string) (r Request, err error) {
-	err = c.do(ctx, http.MethodPost, requestsPath+"/"+url.PathEscape(id)+"/"+url.PathEscape(verb), RequestComment{comment}, &r)
-	return r, err
+func (c *Client) DecideRequest(ctx context.Context, id, verb, comment string) (Request, error) {
+	return call[Request](ctx, c, http.MethodPost, requestsPath+"/"+url.PathEscape(id)+"/"+url.PathEscape(verb), RequestComment{comment})
 }

@@ -119,7 +119,6 @@ type OffsetMove struct {
 }
 
 // Search does one step of a search in the records of a topic.
-func (c *Client) Search(ctx context.Context, topic string, search Search) (result SearchResult, err error) {
-	err = c.do(ctx, http.MethodPost, "/api/v1/topics/"+url.PathEscape(topic)+"/search", search, &result)
-	return result, err
+func (c *Client) Search(ctx context.Context, topic string, search Search) (SearchResult, error) {
+	return call[SearchResult](ctx, c, http.MethodPost, "/api/v1/topics/"+url.PathEscape(topic)+"/search", search)
 }

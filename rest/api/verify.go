@@ -153,23 +153,20 @@ type LastVerified struct {
 }
 
 // Verify starts a verification of a pipeline. It does not wait for that.
-func (c *Client) Verify(ctx context.Context, name string, request VerifyRequest) (v Verification, err error) {
+func (c *Client) Verify(ctx context.Context, name string, request VerifyRequest) (Verification, error) {
 	path := pipelinePath(name) + "/verify"
 	if request.Server != "" {
 		path += "?server=" + url.QueryEscape(request.Server)
 	}
-	err = c.do(ctx, http.MethodPost, path, request, &v)
-	return v, err
+	return call[Verification](ctx, c, http.MethodPost, path, request)
 }
 
 // Verification returns one of the last verifications of a pipeline. Without an id it returns the latest.
-func (c *Client) Verification(ctx context.Context, name, id string) (v Verification, err error) {
-	err = c.do(ctx, http.MethodGet, pipelinePath(name)+"/verify?id="+url.QueryEscape(id), nil, &v)
-	return v, err
+func (c *Client) Verification(ctx context.Context, name, id string) (Verification, error) {
+	return call[Verification](ctx, c, http.MethodGet, pipelinePath(name)+"/verify?id="+url.QueryEscape(id), nil)
 }
 
 // CancelVerification ends a verification, or without an id the latest.
-func (c *Client) CancelVerification(ctx context.Context, name, id string) (v Verification, err error) {
-	err = c.do(ctx, http.MethodDelete, pipelinePath(name)+"/verify?id="+url.QueryEscape(id), nil, &v)
-	return v, err
+func (c *Client) CancelVerification(ctx context.Context, name, id string) (Verification, error) {
+	return call[Verification](ctx, c, http.MethodDelete, pipelinePath(name)+"/verify?id="+url.QueryEscape(id), nil)
 }
