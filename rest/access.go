@@ -34,7 +34,7 @@ func (s *Server) routeAccess(engine *gin.Engine) {
 	group.POST("/import", respond(s.importAccess))
 	group.GET("/lint", respond(func(*gin.Context) (response, error) { return success(append([]string{}, s.access.Lint()...)), nil }))
 	group.GET("/audit", respond(s.verifyAudit))
-	group.GET("/audit/events", respond(s.searchAudit))
+	group.GET("/audit/events", respond(timed(s.searchAudit)))
 }
 
 func (s *Server) users() []access.UserInfo {
@@ -245,7 +245,7 @@ func (s *Server) verifyAudit(*gin.Context) (response, error) {
 }
 
 // searchAudit answers with the last lines of the audit log of this node.
-func (s *Server) searchAudit(c *gin.Context) (response, error) {
+func (s *Server) searchAudit(ctx context.Context, c *gin.Context) (response, error) {
 	if err := checkQuery(c, "q", "before"); err != nil {
 		return response{}, err
 	}
@@ -254,8 +254,6 @@ func (s *Server) searchAudit(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, "query parameter before must be the number of a line")
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	query := audit.Query{Text: c.Query("q"), Before: before, Limit: defaultPageSize}
 	lines, err := audit.Search(ctx, s.cfg.Security.AuditDir, query)
 	return success(lines), err

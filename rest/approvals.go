@@ -20,8 +20,8 @@ import (
 // routeRequests adds the calls with which users ask for changes, and others approve them. Any worker answers them.
 func (s *Server) routeRequests(engine *gin.Engine) {
 	group := engine.Group("/api/v1/requests")
-	group.GET("", respond(s.listRequests))
-	group.POST("", respond(s.submitRequest))
+	group.GET("", respond(timed(s.listRequests)))
+	group.POST("", respond(timed(s.submitRequest)))
 	group.GET("/:request", respond(func(c *gin.Context) (response, error) {
 		r, err := s.findRequest(c)
 		return success(r), err
@@ -163,15 +163,13 @@ func (s *Server) findRequest(c *gin.Context) (api.Request, error) {
 	return api.Request{}, approvals.NotFound(r.ID)
 }
 
-func (s *Server) listRequests(c *gin.Context) (response, error) {
+func (s *Server) listRequests(ctx context.Context, c *gin.Context) (response, error) {
 	stored, storeErr := s.requestStore(c)
 	selection, err := parseSelection(c)
 	if err := cmp.Or(storeErr, err); err != nil {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	all, err := stored.List(ctx)
 	shown := []api.Request{}
 	for _, r := range all {
@@ -182,7 +180,7 @@ func (s *Server) listRequests(c *gin.Context) (response, error) {
 	return success(api.Page[api.Request]{Items: browse.Cut(selection, shown), Total: len(shown)}), err
 }
 
-func (s *Server) submitRequest(c *gin.Context) (response, error) {
+func (s *Server) submitRequest(ctx context.Context, c *gin.Context) (response, error) {
 	var asked api.NewRequest
 	stored, err := s.requestStore(c)
 	if err := cmp.Or(err, decodeOnlyBody(c, &asked)); err != nil {
@@ -192,8 +190,6 @@ func (s *Server) submitRequest(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	r, err := stored.Submit(ctx, sessionOf(c).User, asked)
 	if errors.Is(err, approvals.ErrLimit) {
 		return response{}, api.Errorf(http.StatusTooManyRequests, "%v", err)

@@ -70,15 +70,13 @@ func (s *Server) buses() (*eventbus.Service, error) {
 }
 
 func (s *Server) withBuses(handle func(busCall) (response, error)) handler {
-	return func(c *gin.Context) (response, error) {
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		buses, err := s.buses()
 		if err != nil {
 			return response{}, err
 		}
-		ctx, cancel := requestContext(c)
-		defer cancel()
 		return handle(busCall{c, ctx, buses, pathParam(c, "bus")})
-	}
+	})
 }
 
 var noContent = response{status: http.StatusNoContent}

@@ -17,18 +17,16 @@ type conditionWorker interface {
 
 var errNoConditions = api.Errorf(http.StatusNotImplemented, "this worker knows no conditions")
 
-func (s *Server) acknowledgeConditions(c *gin.Context) (response, error) {
+func (s *Server) acknowledgeConditions(ctx context.Context, c *gin.Context) (response, error) {
 	worker, knowsConditions := s.worker.(conditionWorker)
 	if !knowsConditions {
 		return response{}, errNoConditions
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	return response{status: http.StatusNoContent}, worker.AcknowledgeConditions(ctx, pathParam(c, "name"), pathParam(c, "code"))
 }
 
-func (s *Server) resync(c *gin.Context) (response, error) {
+func (s *Server) resync(ctx context.Context, c *gin.Context) (response, error) {
 	worker, knowsConditions := s.worker.(conditionWorker)
 	if !knowsConditions {
 		return response{}, errNoConditions
@@ -38,8 +36,6 @@ func (s *Server) resync(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	info, err := worker.Resync(ctx, pathParam(c, "name"), request)
 	return response{status: http.StatusAccepted, body: info}, err
 }

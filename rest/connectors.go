@@ -85,7 +85,7 @@ func (s *Server) getConfig(c *gin.Context) (response, error) {
 	return success(info.Config), err
 }
 
-func (s *Server) putConfig(c *gin.Context) (response, error) {
+func (s *Server) putConfig(ctx context.Context, c *gin.Context) (response, error) {
 	var config api.Config
 	if err := decodeBody(c, &config); err != nil {
 		return response{}, err
@@ -94,8 +94,6 @@ func (s *Server) putConfig(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, "the body must be the configuration, a flat JSON object")
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	info, isNew, err := s.worker.PutConfig(ctx, pathParam(c, "name"), config)
 	if err != nil {
 		return response{}, err
@@ -106,23 +104,18 @@ func (s *Server) putConfig(c *gin.Context) (response, error) {
 	return success(info), nil
 }
 
-func (s *Server) patchConfig(c *gin.Context) (response, error) {
+func (s *Server) patchConfig(ctx context.Context, c *gin.Context) (response, error) {
 	var patch api.Patch
 	if err := decodeBody(c, &patch); err != nil {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	info, err := s.worker.PatchConfig(ctx, pathParam(c, "name"), patch)
 	return success(info), err
 }
 
 // deleteConnector answers without a body, as Kafka Connect does, unless the user has to learn that something is left.
-func (s *Server) deleteConnector(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
-
+func (s *Server) deleteConnector(ctx context.Context, c *gin.Context) (response, error) {
 	options := api.DeleteOptions{KeepResources: isQueryTrue(c, "keep_resources")}
 	result, err := s.worker.Delete(ctx, pathParam(c, "name"), options)
 	if len(result.Warnings) > 0 {
@@ -134,24 +127,21 @@ func (s *Server) deleteConnector(c *gin.Context) (response, error) {
 // change returns a handler that calls do with the name of the connector in the path. If that succeeds, the answer has the
 // status and no body.
 func change(status int, do func(ctx context.Context, connector string) error) handler {
-	return func(c *gin.Context) (response, error) {
-		ctx, cancel := requestContext(c)
-		defer cancel()
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		return response{status: status}, do(ctx, pathParam(c, "name"))
-	}
+	})
 }
 
 // fromWorker returns a handler for calls that only other workers make. do has to verify the signature of the body.
 func fromWorker(do func(ctx context.Context, connector string, signed peer.SignedBody) error) handler {
-	return func(c *gin.Context) (response, error) {
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		body, err := readBody(c)
 		if err != nil {
 			return response{}, err
 		}
-		ctx, cancel := requestContext(c)
-		defer cancel()
+
 		return response{status: http.StatusNoContent}, do(ctx, pathParam(c, "name"), peer.NewSignedBody(c.Request.Header, body))
-	}
+	})
 }
 
 func (s *Server) getStatus(c *gin.Context) (response, error) {
@@ -171,7 +161,7 @@ func (s *Server) getActiveTopics(c *gin.Context) (response, error) {
 // maxSignalBytes limits the body of a signal.
 const maxSignalBytes = 64 << 10
 
-func (s *Server) sendSignal(c *gin.Context) (response, error) {
+func (s *Server) sendSignal(ctx context.Context, c *gin.Context) (response, error) {
 	var signal api.Signal
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, maxSignalBytes)
 	if err := decodeBody(c, &signal); err != nil {
@@ -181,15 +171,13 @@ func (s *Server) sendSignal(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, "%v", err)
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	info, err := s.worker.Signal(ctx, pathParam(c, "name"), signal)
 	return response{status: http.StatusAccepted, body: info}, err
 }
 
 // restartConnector restarts a connector without its tasks. If the query parameter includeTasks or onlyFailed is set, it
 // instead asks all workers to restart their parts of the connector, as far as the parameters say.
-func (s *Server) restartConnector(c *gin.Context) (response, error) {
+func (s *Server) restartConnector(ctx context.Context, c *gin.Context) (response, error) {
 	includeTasks, err := optionQuery(c, "includeTasks")
 	if err != nil {
 		return response{}, err
@@ -199,8 +187,6 @@ func (s *Server) restartConnector(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	name := pathParam(c, "name")
 	if !includeTasks && !onlyFailed {
 		return response{status: http.StatusNoContent}, s.worker.RestartConnector(ctx, name)
@@ -249,12 +235,11 @@ func (s *Server) getTaskStatus(c *gin.Context) (response, error) {
 	return response{}, api.Errorf(http.StatusNotFound, "No status found for task %s", id)
 }
 
-func (s *Server) restartTask(c *gin.Context) (response, error) {
+func (s *Server) restartTask(ctx context.Context, c *gin.Context) (response, error) {
 	id, err := taskParam(c)
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := requestContext(c)
-	defer cancel()
+
 	return response{status: http.StatusNoContent}, s.worker.RestartTask(ctx, id)
 }

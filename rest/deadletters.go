@@ -15,7 +15,7 @@ import (
 // replayTimeout ends a replay early enough for its outcomes to reach a worker that has forwarded the call.
 const replayTimeout = forwardTimeout - 20*time.Second
 
-func (s *Server) listDeadLetters(c *gin.Context) (response, error) {
+func (s *Server) listDeadLetters(ctx context.Context, c *gin.Context) (response, error) {
 	limit, err := parseLetterLimit(c)
 	if err != nil {
 		return response{}, err
@@ -25,20 +25,16 @@ func (s *Server) listDeadLetters(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	page, err := s.worker.DeadLetters(ctx, pathParam(c, "name"), from, limit)
 	return success(page), err
 }
 
-func (s *Server) getDeadLetter(c *gin.Context) (response, error) {
+func (s *Server) getDeadLetter(ctx context.Context, c *gin.Context) (response, error) {
 	id, err := parseLetterID(pathParam(c, "id"))
 	if err != nil {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	record, err := s.worker.DeadLetter(ctx, pathParam(c, "name"), id)
 	return success(record), err
 }

@@ -264,10 +264,7 @@ func (s *Server) workerIDOf(address string) string {
 	return s.cfg.WorkerID
 }
 
-func (s *Server) listWorkers(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
-
+func (s *Server) listWorkers(ctx context.Context, c *gin.Context) (response, error) {
 	var page api.Page[*api.WorkerInfo]
 	byID := map[string]*api.WorkerInfo{}
 	info := func(id string) *api.WorkerInfo {

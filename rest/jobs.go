@@ -24,15 +24,13 @@ type jobHandler func(context.Context, jobWorker, *gin.Context) (response, error)
 // routeJobs adds the requests for jobs. The worker that runs the source's task responds to them.
 func (s *Server) routeJobs(root *gin.RouterGroup) {
 	route := func(repeats repetition, handle jobHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toFirstSource, repeats, func(c *gin.Context) (response, error) {
+		return respond(s.forward(s.toFirstSource, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
 			worker, runsJobs := s.worker.(jobWorker)
 			if !runsJobs {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 			}
-			ctx, cancel := requestContext(c)
-			defer cancel()
 			return handle(ctx, worker, c)
-		}))
+		})))
 	}
 
 	root.POST("/:name/tag", route(onlyOnce, startJob(jobWorker.TagPipeline)))

@@ -17,7 +17,7 @@ type loadingWorker interface {
 }
 
 // serveLoads is not forwarded, since the worker that calls knows where the source runs.
-func (s *Server) serveLoads(c *gin.Context) (response, error) {
+func (s *Server) serveLoads(ctx context.Context, c *gin.Context) (response, error) {
 	worker, loads := s.worker.(loadingWorker)
 	if !loads {
 		return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
@@ -26,8 +26,6 @@ func (s *Server) serveLoads(c *gin.Context) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := requestContext(c)
-	defer cancel()
 
 	result, err := worker.ServeLoads(ctx, pathParam(c, "name"), peer.NewSignedBody(c.Request.Header, body))
 	return success(result), err

@@ -60,7 +60,7 @@ func (s *Server) listMQTTSessions(c *gin.Context) (response, error) {
 
 // onMQTTSession returns a handler that calls another with the session that the query names.
 func (s *Server) onMQTTSession(handle func(context.Context, mqttsessions.Key) (response, error)) handler {
-	return func(c *gin.Context) (r response, err error) {
+	return timed(func(ctx context.Context, c *gin.Context) (r response, err error) {
 		if err := checkQuery(c, "client_id", "user"); err != nil {
 			return r, err
 		}
@@ -69,8 +69,6 @@ func (s *Server) onMQTTSession(handle func(context.Context, mqttsessions.Key) (r
 			return r, api.Errorf(http.StatusBadRequest, "query parameter client_id is missing")
 		}
 
-		ctx, cancel := requestContext(c)
-		defer cancel()
 		if key.User == "" {
 			key.User, err = s.userOfMQTTClient(key.ClientID)
 		}
@@ -85,7 +83,7 @@ func (s *Server) onMQTTSession(handle func(context.Context, mqttsessions.Key) (r
 			err = api.Errorf(http.StatusNotFound, "No MQTT session has the client id %.200q", key.ClientID)
 		}
 		return r, err
-	}
+	})
 }
 
 // userOfMQTTClient returns the one user that has a session with a client id.

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"net/http"
 	"time"
 
@@ -11,9 +12,7 @@ import (
 	"github.com/penstockio/penstock/runtime/offsets"
 )
 
-func (s *Server) getOffsets(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
+func (s *Server) getOffsets(ctx context.Context, c *gin.Context) (response, error) {
 	committed, err := s.worker.Offsets(ctx, pathParam(c, "name"))
 	return success(committed), err
 }

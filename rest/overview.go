@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strconv"
@@ -31,8 +32,8 @@ func (s *Server) routeOverview(engine *gin.Engine) {
 	group.GET("/connectors/:name", respond(s.getDetails))
 	group.GET("/series", respond(s.getSeries))
 	group.GET("/node", respond(s.getNode))
-	group.GET("/workers", respond(s.listWorkers))
-	group.GET("/plugins", respond(s.listPluginDetails))
+	group.GET("/workers", respond(timed(s.listWorkers)))
+	group.GET("/plugins", respond(timed(s.listPluginDetails)))
 }
 
 // parseSelection returns the part of a list that a call asks for. others are further parameters of the call.
@@ -235,10 +236,7 @@ func rightsOn(session *access.Session, t access.ResourceType, name string) []str
 	return allowed
 }
 
-func (s *Server) listPluginDetails(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
-
+func (s *Server) listPluginDetails(ctx context.Context, c *gin.Context) (response, error) {
 	page := s.worker.PluginDetails(ctx)
 	if session := sessionOf(c); !session.IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
 		page.Items = slices.DeleteFunc(page.Items, func(plugin api.PluginDetails) bool {

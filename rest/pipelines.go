@@ -41,7 +41,7 @@ type pipelineHandler func(ctx context.Context, worker pipelineWorker, c *gin.Con
 // routePipelines adds the calls for pipelines. The leader answers all of them, since only it knows how their loads get on.
 func (s *Server) routePipelines(engine *gin.Engine) {
 	leader := func(repeats repetition, handle pipelineHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toLeader, repeats, func(c *gin.Context) (response, error) {
+		return respond(s.forward(s.toLeader, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
 			worker, runsPipelines := s.worker.(pipelineWorker)
 			if isList := c.Request.Method == http.MethodGet && c.Param("name") == ""; !runsPipelines && isList {
 				return success([]api.PipelineStatus{}), nil
@@ -49,10 +49,8 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 			if !runsPipelines {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 			}
-			ctx, cancel := requestContext(c)
-			defer cancel()
 			return handle(ctx, worker, c)
-		}))
+		})))
 	}
 
 	root := engine.Group("/pipelines", s.requireReady)
@@ -63,7 +61,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.DELETE("/:name", leader(onlyOnce, changePipeline(pipelineWorker.DeletePipeline)))
 	root.GET("/:name/status", leader(repeatable, getOfPipeline(pipelineWorker.PipelineStatus)))
 	root.GET("/:name/tables", leader(repeatable, listPipelineTables))
-	root.GET("/:name/series", respond(s.getPipelineSeries))
+	root.GET("/:name/series", respond(timed(s.getPipelineSeries)))
 	root.POST("/:name/pause", leader(repeatable, changePipeline(pipelineWorker.PausePipeline)))
 	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
 	root.POST("/:name/resync", leader(onlyOnce, changePipeline(pipelineWorker.ResyncPipeline)))
@@ -76,7 +74,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.POST("/:name/plan", leader(repeatable, planPipeline))
 	s.routeVerifications(root)
 	s.routeJobs(root)
-	root.POST("/:name/loads", respond(s.serveLoads))
+	root.POST("/:name/loads", respond(timed(s.serveLoads)))
 
 	engine.GET("/api/v1/table-events", s.requireReady, leader(repeatable, listTableEvents))
 }

@@ -19,7 +19,7 @@ type recordingWorker interface {
 
 // getPipelineSeries responds with the history of a pipeline. Any worker may have a part of it: the lag from the time when it was
 // the leader, the traffic of its tasks, and the rows that it has loaded.
-func (s *Server) getPipelineSeries(c *gin.Context) (response, error) {
+func (s *Server) getPipelineSeries(ctx context.Context, c *gin.Context) (response, error) {
 	if err := checkQuery(c, "span", "local"); err != nil {
 		return response{}, err
 	}
@@ -36,8 +36,6 @@ func (s *Server) getPipelineSeries(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	name := pathParam(c, "name")
 	series, err := worker.PipelineSeries(ctx, name, span)
 	if err != nil || isLocal {

@@ -1,12 +1,14 @@
 package rest
 
 import (
+	"context"
+
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Server) listPlugins(c *gin.Context) (response, error) {
+func (s *Server) listPlugins(ctx context.Context, c *gin.Context) (response, error) {
 	connectorsOnly := true
 	if _, isGiven := c.GetQuery("connectorsOnly"); isGiven {
 		var err error
@@ -15,25 +17,20 @@ func (s *Server) listPlugins(c *gin.Context) (response, error) {
 		}
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	return success(s.worker.Plugins(ctx, connectorsOnly)), nil
 }
 
-func (s *Server) getPluginConfig(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
+func (s *Server) getPluginConfig(ctx context.Context, c *gin.Context) (response, error) {
 	keys, err := s.worker.PluginConfig(ctx, pathParam(c, "class"), c.Query("version"))
 	return success(keys), err
 }
 
-func (s *Server) validateConfig(c *gin.Context) (response, error) {
+func (s *Server) validateConfig(ctx context.Context, c *gin.Context) (response, error) {
 	var config api.Config
 	if err := decodeBody(c, &config); err != nil {
 		return response{}, err
 	}
-	ctx, cancel := requestContext(c)
-	defer cancel()
+
 	infos, err := s.worker.Validate(ctx, pathParam(c, "class"), config)
 	return success(infos), err
 }

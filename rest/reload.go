@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -8,14 +9,12 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Server) startReload(c *gin.Context) (response, error) {
+func (s *Server) startReload(ctx context.Context, c *gin.Context) (response, error) {
 	var request api.ReloadRequest
 	if err := decodeBody(c, &request); err != nil {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	info, err := s.worker.StartReload(ctx, pathParam(c, "name"), request)
 	return response{status: http.StatusAccepted, body: info}, err
 }
@@ -25,9 +24,7 @@ func (s *Server) getReload(c *gin.Context) (response, error) {
 	return success(info), err
 }
 
-func (s *Server) cancelReload(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
+func (s *Server) cancelReload(ctx context.Context, c *gin.Context) (response, error) {
 	info, err := s.worker.CancelReload(ctx, pathParam(c, "name"))
 	return success(info), err
 }

@@ -133,3 +133,12 @@ func encode(v any) ([]byte, error) {
 func requestContext(c *gin.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(c.Request.Context(), requestTimeout)
 }
+
+// timed returns a handler that calls handle with the [requestContext].
+func timed(handle func(context.Context, *gin.Context) (response, error)) handler {
+	return func(c *gin.Context) (response, error) {
+		ctx, cancel := requestContext(c)
+		defer cancel()
+		return handle(ctx, c)
+	}
+}

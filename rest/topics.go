@@ -19,48 +19,42 @@ func (s *Server) routeTopics(engine *gin.Engine) {
 
 	group := engine.Group("/api/v1", s.requireReady)
 	group.GET("/topics", respond(listWith(s, browser.Topics)))
-	group.GET("/topics/:topic", respond(s.getTopic))
+	group.GET("/topics/:topic", respond(timed(s.getTopic)))
 	group.POST("/topics/:topic", respond(s.changeTopic(http.StatusCreated, browser.CreateTopic)))
 	group.PATCH("/topics/:topic", respond(s.changeTopic(http.StatusNoContent, browser.AlterTopic)))
 	group.DELETE("/topics/:topic", respond(s.deleteWith("topic", browser.DeleteTopic)))
-	group.POST("/topics/:topic/search", respond(s.searchTopic))
+	group.POST("/topics/:topic/search", respond(timed(s.searchTopic)))
 
 	group.GET("/groups", respond(listWith(s, browser.Groups)))
-	group.GET("/groups/:group", respond(s.getGroup))
-	group.PATCH("/groups/:group/offsets", respond(s.resetGroup))
+	group.GET("/groups/:group", respond(timed(s.getGroup)))
+	group.PATCH("/groups/:group/offsets", respond(timed(s.resetGroup)))
 	group.DELETE("/groups/:group", respond(s.deleteWith("group", browser.DeleteGroup)))
 }
 
 func listWith[T any](s *Server, list func(*browse.Browser, context.Context, browse.Selection) (T, error)) handler {
-	return func(c *gin.Context) (response, error) {
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		selection, err := parseSelection(c)
 		if err != nil {
 			return response{}, err
 		}
 
-		ctx, cancel := requestContext(c)
-		defer cancel()
 		page, err := list(s.worker.Browser(), ctx, selection)
 		return success(page), err
-	}
+	})
 }
 
 // deleteWith returns a handler that deletes what a parameter of the path names.
 func (s *Server) deleteWith(param string, remove func(*browse.Browser, context.Context, string) error) handler {
-	return func(c *gin.Context) (response, error) {
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		if err := checkQuery(c); err != nil {
 			return response{}, err
 		}
 
-		ctx, cancel := requestContext(c)
-		defer cancel()
 		return response{status: http.StatusNoContent}, remove(s.worker.Browser(), ctx, pathParam(c, param))
-	}
+	})
 }
 
-func (s *Server) getTopic(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
+func (s *Server) getTopic(ctx context.Context, c *gin.Context) (response, error) {
 	details, err := s.worker.Browser().Topic(ctx, pathParam(c, "topic"))
 
 	details.Producers = hideOtherProducers(sessionOf(c), s.cfg.Producers.Of(details.Name))
@@ -87,16 +81,14 @@ func hideOtherProducers(caller *access.Session, all []producers.Producer) []prod
 }
 
 func (s *Server) changeTopic(status int, apply func(*browse.Browser, context.Context, string, api.TopicChange) error) handler {
-	return func(c *gin.Context) (response, error) {
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		var change api.TopicChange
 		if err := decodeOnlyBody(c, &change); err != nil {
 			return response{}, err
 		}
 
-		ctx, cancel := requestContext(c)
-		defer cancel()
 		return response{status: status}, apply(s.worker.Browser(), ctx, pathParam(c, "topic"), change)
-	}
+	})
 }
 
 // decodeOnlyBody is decodeBody for a call without query parameters.
@@ -107,15 +99,13 @@ func decodeOnlyBody(c *gin.Context, v any) error {
 	return decodeBody(c, v)
 }
 
-func (s *Server) searchTopic(c *gin.Context) (response, error) {
+func (s *Server) searchTopic(ctx context.Context, c *gin.Context) (response, error) {
 	var search api.Search
 	if err := decodeOnlyBody(c, &search); err != nil {
 		return response{}, err
 	}
 	topic := pathParam(c, "topic")
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	result, err := s.worker.Browser().Search(ctx, topic, search)
 	if err == nil {
 		auditReading(c, topic)
@@ -123,21 +113,17 @@ func (s *Server) searchTopic(c *gin.Context) (response, error) {
 	return success(result), err
 }
 
-func (s *Server) getGroup(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
+func (s *Server) getGroup(ctx context.Context, c *gin.Context) (response, error) {
 	details, err := s.worker.Browser().Group(ctx, pathParam(c, "group"))
 	return success(details), err
 }
 
-func (s *Server) resetGroup(c *gin.Context) (response, error) {
+func (s *Server) resetGroup(ctx context.Context, c *gin.Context) (response, error) {
 	var reset api.GroupReset
 	if err := decodeOnlyBody(c, &reset); err != nil {
 		return response{}, err
 	}
 
-	ctx, cancel := requestContext(c)
-	defer cancel()
 	moves, err := s.worker.Browser().ResetGroup(ctx, pathParam(c, "group"), reset)
 	return success(moves), err
 }

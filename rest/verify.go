@@ -23,17 +23,15 @@ type verifyingWorker interface {
 // routeVerifications adds the calls that verify a pipeline. The worker that runs its source's task answers them.
 func (s *Server) routeVerifications(root *gin.RouterGroup) {
 	route := func(repeats repetition, status int, handle verifyHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toSourceTask, repeats, func(c *gin.Context) (response, error) {
+		return respond(s.forward(s.toSourceTask, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
 			worker, verifies := s.worker.(verifyingWorker)
 			if !verifies {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 			}
-			ctx, cancel := requestContext(c)
-			defer cancel()
 
 			verification, err := handle(ctx, worker, c)
 			return response{status: status, body: verification}, err
-		}))
+		})))
 	}
 
 	root.POST("/:name/verify", route(onlyOnce, http.StatusAccepted, startVerification))
