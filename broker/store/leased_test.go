@@ -16,14 +16,14 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/internal/tiered"
-	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // startLeased returns a node with a copy of the model, whose disk is downloaded from a bucket. The test does its uploads.
-func (n *tieredNode) startLeased(bucket *tierstore.Mem) *tieredNode {
+func (n *tieredNode) startLeased(bucket *memorystore.Store) *tieredNode {
 	n.t.Helper()
 	next := n.fork(bucket)
 	lease, err := tiered.Acquire(n.t.Context(), bucket, tiered.LeaseOptions{Term: time.Hour})
@@ -39,7 +39,7 @@ func (n *tieredNode) startLeased(bucket *tierstore.Mem) *tieredNode {
 func newLeasedNode(t *testing.T) *tieredNode {
 	t.Helper()
 	empty := &tieredNode{t: t, model: newModel(t, rand.New(rand.NewPCG(testenv.Seed(t), 117)), nil)}
-	return empty.startLeased(&tierstore.Mem{})
+	return empty.startLeased(&memorystore.Store{})
 }
 
 // endRun stops the store cleanly, and releases its lease.
@@ -49,7 +49,7 @@ func (n *tieredNode) endRun() {
 }
 
 // bucketAfterKill returns a copy of the bucket, as it is once the lease has lapsed.
-func (n *tieredNode) bucketAfterKill() *tierstore.Mem {
+func (n *tieredNode) bucketAfterKill() *memorystore.Store {
 	bucket := n.bucket.Clone()
 	for _, name := range namesIn(n.t, bucket) {
 		if strings.HasPrefix(name, "lease-") {
@@ -59,7 +59,7 @@ func (n *tieredNode) bucketAfterKill() *tierstore.Mem {
 	return bucket
 }
 
-func namesIn(t *testing.T, bucket *tierstore.Mem) []string {
+func namesIn(t *testing.T, bucket *memorystore.Store) []string {
 	sizes, err := bucket.Clone().List(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -135,8 +135,8 @@ func TestReadersGetOnlyWhatTheBucketHas(t *testing.T) {
 
 	// What is appended during an upload is not in it.
 	var isAppended atomic.Bool
-	n.bucket.SetFault(func(op tierstore.Op, _ string) error {
-		if op == tierstore.OpCreate && !isAppended.Swap(true) {
+	n.bucket.SetFault(func(op memorystore.Op, _ string) error {
+		if op == memorystore.OpCreate && !isAppended.Swap(true) {
 			put(t, n.store, 1, newBatch(t, 1, "c"))
 		}
 		return nil
@@ -216,8 +216,8 @@ func TestTheNextRunFinishesEmptyingABucket(t *testing.T) {
 	stop(t, n.store)
 
 	kept := n.largestObject()
-	n.bucket.SetFault(func(op tierstore.Op, name string) error {
-		if op == tierstore.OpDelete && name == kept {
+	n.bucket.SetFault(func(op memorystore.Op, name string) error {
+		if op == memorystore.OpDelete && name == kept {
 			return errBucketAway
 		}
 		return nil
@@ -236,7 +236,7 @@ func TestTheNextRunFinishesEmptyingABucket(t *testing.T) {
 }
 
 func TestRepeatedRecordsTakeLittleRoomInTheBucket(t *testing.T) {
-	n := (&tieredNode{t: t, model: &model{}}).startLeased(&tierstore.Mem{})
+	n := (&tieredNode{t: t, model: &model{}}).startLeased(&memorystore.Store{})
 	open(t, n.store, forever, 1)
 	const batches = 200
 	value := strings.Repeat("a column ", 100)
@@ -301,7 +301,7 @@ func readLeasedGolden(t *testing.T, file string) {
 }
 
 func writeLeasedGolden(t *testing.T) {
-	n := (&tieredNode{t: t, model: &model{}}).fork(&tierstore.Mem{})
+	n := (&tieredNode{t: t, model: &model{}}).fork(&memorystore.Store{})
 	holder := tiered.Holder{Name: "golden", KeyID: "0a1b2c3d"}
 	lease, err := tiered.Acquire(t.Context(), n.bucket, tiered.LeaseOptions{Holder: holder})
 	n.must(err)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/internal/tiered"
-	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/repair"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -251,7 +251,7 @@ func TestAnEmptyBucketInThePlaceOfTheOldOneIsNoticed(t *testing.T) {
 	n.settle()
 	n.checkRestore()
 
-	n.options.Tier.Store = &tierstore.Mem{}
+	n.options.Tier.Store = &memorystore.Store{}
 	n.restart()
 	if err := n.store.tier.Upload(t.Context()); err == nil || !strings.Contains(err.Error(), "check broker.tier.url") {
 		t.Errorf("with evicted segments an upload to an empty bucket returns %v", err)

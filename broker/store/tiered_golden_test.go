@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 )
 
 const tieredGoldenFile = "testdata/tiered-v1.zip"
@@ -56,8 +56,8 @@ func TestTheGoldenBucketAndItsEvictedSegmentsAreRead(t *testing.T) {
 	}
 }
 
-func newBucketOf(t *testing.T, archive *zip.ReadCloser) *tierstore.Mem {
-	bucket := &tierstore.Mem{}
+func newBucketOf(t *testing.T, archive *zip.ReadCloser) *memorystore.Store {
+	bucket := &memorystore.Store{}
 	for _, f := range archive.File {
 		if name, isObject := strings.CutPrefix(f.Name, "bucket/"); isObject {
 			content, err := fs.ReadFile(archive, f.Name)

@@ -18,14 +18,14 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/internal/tiered"
-	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 var errBucketAway = errors.New("connection refused")
 
-func failAll(tierstore.Op, string) error { return errBucketAway }
+func failAll(memorystore.Op, string) error { return errBucketAway }
 
 // tieredNode is a store with tiered storage in memory, and a model of its queues. The test does its uploads and its
 // maintenance.
@@ -33,7 +33,7 @@ type tieredNode struct {
 	*model
 	t       *testing.T
 	options Options
-	bucket  *tierstore.Mem
+	bucket  *memorystore.Store
 	machine *names
 
 	mu     sync.Mutex
@@ -43,7 +43,7 @@ type tieredNode struct {
 // keepNothing lets all batches leave the disk.
 var keepNothing = LocalRetention{Ms: -1, Bytes: 0}
 
-func tieredOptions(bucket *tierstore.Mem) Options {
+func tieredOptions(bucket *memorystore.Store) Options {
 	o := smallSegments(memOptions(disk.NewMem(), vfs.NewMem()))
 	o.Directory.ReserveBytes, o.Directory.ZeroFillAfter = -1, -1
 	o.Tier = tiered.Options{
@@ -59,7 +59,7 @@ func tieredOptions(bucket *tierstore.Mem) Options {
 
 func newTieredNode(t *testing.T, configure ...func(*Options)) *tieredNode {
 	t.Helper()
-	n := &tieredNode{t: t, bucket: &tierstore.Mem{}, remote: map[queue.ID]LocalRetention{}}
+	n := &tieredNode{t: t, bucket: &memorystore.Store{}, remote: map[queue.ID]LocalRetention{}}
 	n.model = newModel(t, rand.New(rand.NewPCG(testenv.Seed(t), 52)), nil)
 	n.options = tieredOptions(n.bucket)
 	for _, f := range configure {
@@ -142,7 +142,7 @@ func (n *tieredNode) settle() {
 func (n *tieredNode) evicted() []commitlog.Segment { return n.store.dir.Log.EvictedSegments() }
 
 // fork returns a node with a copy of the model and an empty disk, which is not started.
-func (n *tieredNode) fork(bucket *tierstore.Mem) *tieredNode {
+func (n *tieredNode) fork(bucket *memorystore.Store) *tieredNode {
 	other := &tieredNode{t: n.t, bucket: bucket, options: tieredOptions(bucket), remote: maps.Clone(n.remote)}
 	other.model = &model{t: n.t, rng: n.rng, nextQueue: n.nextQueue, queues: map[queue.ID]*modelQueue{}}
 	for q, mq := range n.queues {
@@ -163,7 +163,7 @@ func (n *tieredNode) tryRestore(acceptsDamage bool) (tiered.Restored, error) {
 }
 
 // restoreFrom returns a node that was restored from a bucket, with a copy of the model.
-func (n *tieredNode) restoreFrom(bucket *tierstore.Mem) *tieredNode {
+func (n *tieredNode) restoreFrom(bucket *memorystore.Store) *tieredNode {
 	n.t.Helper()
 	restored := n.fork(bucket)
 	_, err := restored.tryRestore(false)

@@ -16,9 +16,9 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/internal/tiered"
-	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/repair"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -91,10 +91,10 @@ func (n *tieredNode) work() {
 func (n *tieredNode) workWithFaults() {
 	var mu sync.Mutex
 	rng := rand.New(rand.NewPCG(n.rng.Uint64(), 0))
-	n.bucket.SetFault(func(tierstore.Op, string) error {
+	n.bucket.SetFault(func(memorystore.Op, string) error {
 		mu.Lock()
 		defer mu.Unlock()
-		return []error{errBucketAway, tierstore.ErrLostResponse, 9: nil}[rng.IntN(10)]
+		return []error{errBucketAway, memorystore.ErrLostResponse, 9: nil}[rng.IntN(10)]
 	})
 	n.work()
 	n.bucket.SetFault(nil)
@@ -131,7 +131,7 @@ func (n *tieredNode) cutPowerDuringWork() {
 
 	var once sync.Once
 	var diskThen *disk.Mem
-	var bucketThen *tierstore.Mem
+	var bucketThen *memorystore.Store
 	cutPower := func() { bucketThen, diskThen = n.bucket.Clone(), n.disk().Crash(rng) }
 	step := func() error {
 		if steps.Add(-1) == 0 {
@@ -140,7 +140,7 @@ func (n *tieredNode) cutPowerDuringWork() {
 		return nil
 	}
 	n.append(n.anyQueue())
-	n.bucket.SetFault(func(tierstore.Op, string) error { return step() })
+	n.bucket.SetFault(func(memorystore.Op, string) error { return step() })
 	n.disk().SetFault(func(disk.Op, string) error { return step() })
 	n.work()
 	once.Do(cutPower)
@@ -282,14 +282,14 @@ func TestAnUploadThatTimedOutButSucceededIsNotRepeated(t *testing.T) {
 	n.upload()
 	n.append(q)
 	var lost string
-	n.bucket.SetFault(func(op tierstore.Op, name string) error {
-		if op != tierstore.OpCreate {
+	n.bucket.SetFault(func(op memorystore.Op, name string) error {
+		if op != memorystore.OpCreate {
 			return nil
 		}
 		lost = name
-		return tierstore.ErrLostResponse
+		return memorystore.ErrLostResponse
 	})
-	if err := n.store.tier.Upload(t.Context()); !errors.Is(err, tierstore.ErrLostResponse) {
+	if err := n.store.tier.Upload(t.Context()); !errors.Is(err, memorystore.ErrLostResponse) {
 		t.Fatalf("the upload returns %v", err)
 	}
 
@@ -353,8 +353,8 @@ func fillManyQueues(t *testing.T) (*tieredNode, batch.Batch) {
 func TestRequestsAndDownloadsDoNotGrowWithOtherQueues(t *testing.T) {
 	n, b := fillManyQueues(t)
 	var uploads atomic.Int64
-	n.bucket.SetFault(func(op tierstore.Op, _ string) error {
-		if op == tierstore.OpCreate {
+	n.bucket.SetFault(func(op memorystore.Op, _ string) error {
+		if op == memorystore.OpCreate {
 			uploads.Add(1)
 		}
 		return nil
@@ -394,7 +394,7 @@ func TestADownloadOutlivesItsReadAndHoldsUpNoOtherQueue(t *testing.T) {
 	release := make(chan struct{})
 	finishDownloads := sync.OnceFunc(func() { close(release) })
 	defer finishDownloads()
-	n.bucket.SetFault(func(tierstore.Op, string) error {
+	n.bucket.SetFault(func(memorystore.Op, string) error {
 		downloads.Add(1)
 		<-release
 		return nil

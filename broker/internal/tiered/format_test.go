@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/internal/test/golden"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 )
 
 // framesOf returns frames with the sizes in KiB that each queue has.
@@ -105,24 +105,24 @@ func FuzzDecoding(f *testing.F) {
 }
 
 // overwritingStore ignores the condition of Create.
-type overwritingStore struct{ *tierstore.Mem }
+type overwritingStore struct{ *memorystore.Store }
 
 func (s overwritingStore) Create(ctx context.Context, name string, content [][]byte) error {
-	if err := s.Mem.Create(ctx, name, content); !errors.Is(err, fs.ErrExist) {
+	if err := s.Store.Create(ctx, name, content); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil
 }
 
 func TestAStoreWithoutConditionalWritesIsRefused(t *testing.T) {
-	err := newBucket(overwritingStore{&tierstore.Mem{}}).createClaim(t.Context(), 1, claim{Token: "A"})
+	err := newBucket(overwritingStore{&memorystore.Store{}}).createClaim(t.Context(), 1, claim{Token: "A"})
 	if err == nil || !strings.Contains(err.Error(), "If-None-Match") {
 		t.Errorf("claiming returns %v", err)
 	}
 }
 
 func TestOnlyOneOfTwoGetsAnEpoch(t *testing.T) {
-	b := newBucket(&tierstore.Mem{})
+	b := newBucket(&memorystore.Store{})
 	first, second := b.createClaim(t.Context(), 1, claim{Token: "A"}), b.createClaim(t.Context(), 1, claim{Token: "B"})
 	if first != nil || second == nil {
 		t.Errorf("the claims return %v and %v", first, second)

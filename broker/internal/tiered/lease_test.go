@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/internal/tierstore"
+	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -80,7 +81,7 @@ func acquire(t *testing.T, store tierstore.Store, o LeaseOptions) (l *Lease, wai
 
 func TestAStandbyTakesOverAtOnceAfterARelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &tierstore.Mem{}
+		store := &memorystore.Store{}
 		first, _ := acquire(t, store, LeaseOptions{})
 		time.AfterFunc(time.Hour, first.Release)
 
@@ -93,7 +94,7 @@ func TestAStandbyTakesOverAtOnceAfterARelease(t *testing.T) {
 
 func TestARunThatDoesNotWaitNamesALiveHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &tierstore.Mem{}
+		store := &memorystore.Store{}
 		first, _ := acquire(t, store, LeaseOptions{Holder: Holder{Name: "first"}})
 
 		_, err := Acquire(t.Context(), store, LeaseOptions{OnLive: func(h Holder) error { return errors.New(h.Name) }})
@@ -109,7 +110,7 @@ func TestARunThatDoesNotWaitNamesALiveHolder(t *testing.T) {
 
 func TestARunThatIsCutOffStopsAndIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &tierstore.Mem{}
+		store := &memorystore.Store{}
 		own, isAway := switchable(store)
 		first, _ := acquire(t, own, LeaseOptions{Holder: Holder{KeyID: "key"}})
 
@@ -172,7 +173,7 @@ func TestTwoRunsNeverActAtTheSameTime(t *testing.T) {
 			}
 		}
 
-		store := &tierstore.Mem{}
+		store := &memorystore.Store{}
 		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Hour)
 		defer cancel()
 		var runs sync.WaitGroup

@@ -1,5 +1,5 @@
 // Package tierstore is the storage of immutable objects that tiered storage needs, as the interface Store. Folder keeps
-// them in files, and package objstore in a bucket. Mem is for tests: it keeps them in memory, and can fail.
+// them in files, and package objstore in a bucket. Tests use package memorystore.
 //
 // A store of [Open] repeats no request. The package logs nothing. No error holds a credential.
 //

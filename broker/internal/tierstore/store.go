@@ -33,6 +33,17 @@ type Store interface {
 	Close()
 }
 
+// Op is an operation of a Store.
+type Op string
+
+// The operations.
+const (
+	OpCreate Op = "put"
+	OpRead   Op = "get"
+	OpList   Op = "list"
+	OpDelete Op = "delete"
+)
+
 // ErrTooShort means that an object has fewer bytes than were asked for.
 var ErrTooShort = objstore.ErrTooShort
 

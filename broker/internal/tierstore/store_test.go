@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -67,7 +68,7 @@ func checkIsAway(t *testing.T, s Store) {
 	}
 }
 
-func TestMemKeepsTheContract(t *testing.T) { checkContract(t, &Mem{}) }
+func TestTheStoreOfTestsKeepsTheContract(t *testing.T) { checkContract(t, &memorystore.Store{}) }
 
 func TestAFolderKeepsTheContract(t *testing.T) {
 	dir := t.TempDir()
