@@ -237,7 +237,7 @@ func (l *lake) compactUntil(done <-chan struct{}) {
 		case <-done:
 			return
 		default:
-			_, _ = upkeep.Compact(l.Context(), l.table(tableName), 1<<30) // it may lose against the tasks
+			_, _ = upkeep.Compact(l.Context(), l.table(tableName), upkeep.Options{MaxBytes: 1 << 30}) // it may lose against the tasks
 			_, _ = upkeep.ExpireSnapshots(l.Context(), l.table(tableName))
 		}
 	}

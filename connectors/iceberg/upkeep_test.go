@@ -19,7 +19,7 @@ import (
 
 func (l *lake) compact() upkeep.Compaction {
 	l.Helper()
-	result, err := upkeep.Compact(l.Context(), l.table(tableName), 1<<30)
+	result, err := upkeep.Compact(l.Context(), l.table(tableName), upkeep.Options{MaxBytes: 1 << 30})
 	must(l, err)
 	return result
 }
@@ -43,7 +43,7 @@ func TestChangesDuringACompactionAreKept(t *testing.T) {
 		compacted := l.table(tableName)
 
 		task.commit(numbered(14, fruit.update(5, "new"), fruit.delete(11, nil))...)
-		result, err := upkeep.Compact(l.Context(), compacted, 1<<30)
+		result, err := upkeep.Compact(l.Context(), compacted, upkeep.Options{MaxBytes: 1 << 30})
 		must(l, err)
 		task.commit(numbered(16, fruit.update(7, "new"))...)
 
@@ -82,7 +82,7 @@ func TestSecondCompactionOfTheSameFilesLeavesNothing(t *testing.T) {
 	stale := l.table(tableName)
 	l.compact()
 
-	result, err := upkeep.Compact(t.Context(), stale, 1<<30)
+	result, err := upkeep.Compact(t.Context(), stale, upkeep.Options{MaxBytes: 1 << 30})
 
 	must(t, err)
 	l.wantRows(want...)

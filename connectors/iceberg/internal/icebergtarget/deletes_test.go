@@ -29,7 +29,7 @@ func TestFilesWithManyDeletesAreRewrittenOneAtATime(t *testing.T) {
 	var left []int64
 	for range 3 {
 		left = append(left, p.load().Total("total-position-deletes"))
-		_, err := upkeep.Compact(t.Context(), p.load(), 1<<30)
+		_, err := upkeep.Compact(t.Context(), p.load(), upkeep.Options{MaxBytes: 1 << 30})
 		must(t, err)
 	}
 

@@ -91,7 +91,7 @@ func (p *partitioned) changeAtRandom(random *rand.Rand) {
 			must(t, err)
 		}
 	case n < 12:
-		_, err := upkeep.Compact(t.Context(), loaded, 1<<30)
+		_, err := upkeep.Compact(t.Context(), loaded, upkeep.Options{MaxBytes: 1 << 30})
 		must(t, err)
 	case n == 12:
 		p.stage(p.table)

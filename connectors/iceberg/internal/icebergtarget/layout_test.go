@@ -73,7 +73,7 @@ func (p *partitioned) expectFiles(want ...string) {
 
 func (p *partitioned) compact(from *tables.Table) upkeep.Compaction {
 	p.t.Helper()
-	result, err := upkeep.Compact(p.t.Context(), from, 1<<30)
+	result, err := upkeep.Compact(p.t.Context(), from, upkeep.Options{MaxBytes: 1 << 30})
 	must(p.t, err)
 	return result
 }

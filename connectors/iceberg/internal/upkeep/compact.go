@@ -25,19 +25,15 @@ type Compaction struct {
 // maxMovedRows bounds the rows whose new positions a compaction has to remember, at four bytes each.
 const maxMovedRows = 16 << 20
 
-// Compact merges small files, and rewrites files with many deleted rows or with an earlier layout. It begins no further file
-// when it has read maxBytes of data files.
-func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, error) {
-	return compact(ctx, t, Options{MaxBytes: maxBytes})
-}
-
 // IsUrgent reports whether a run with the urgency [Urgent] has work to do.
 func IsUrgent(ctx context.Context, t *tables.Table) (bool, error) {
 	c, err := newCompactor(ctx, t, Urgent)
 	return err == nil && (len(c.groups()) > 0 || c.hasDeletesToMerge()), err
 }
 
-func compact(ctx context.Context, t *tables.Table, o Options) (Compaction, error) {
+// Compact merges small files, and rewrites files with many deleted rows or with an earlier layout. It begins no further file
+// when it has read o.MaxBytes of data files.
+func Compact(ctx context.Context, t *tables.Table, o Options) (Compaction, error) {
 	c, err := newCompactor(ctx, t, o.Urgency)
 	if err != nil {
 		return Compaction{}, err

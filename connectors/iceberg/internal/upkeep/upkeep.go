@@ -39,7 +39,7 @@ func (r Result) String() string {
 // Run does the upkeep that a table needs. Unless it is a routine, it does nothing if no file is to be compacted. After an error,
 // the result has what was done before.
 func Run(ctx context.Context, t *tables.Table, o Options) (r Result, err error) {
-	compaction, err := compact(ctx, t, o)
+	compaction, err := Compact(ctx, t, o)
 	if err != nil || o.Urgency != Routine && compaction.RemovedFiles == 0 {
 		return r, err
 	}
