@@ -12,7 +12,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 )
 
 //tier:slowrace These tests mostly compute in one goroutine.
@@ -247,7 +247,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `kafka.topic quickstart schema.string schema.keyfield records.per.second iterations random.seed
 		task.id task.count`
 
-	undecided, err := idlekeys.Undecided[Config](idleKeys(Config{}), always)
+	undecided, err := idlekeystest.Undecided[Config](idleKeys(Config{}), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

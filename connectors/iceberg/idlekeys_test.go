@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
@@ -57,7 +58,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		}
 	}
 
-	undecided, err := idlekeys.Undecided[Config](append(s.KeyConditions(), access), always)
+	undecided, err := idlekeystest.Undecided[Config](append(s.KeyConditions(), access), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

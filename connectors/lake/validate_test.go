@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/internal/test/shapetest"
@@ -85,7 +85,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		unavailable.value.placeholder format.class`
 	conditions := idleKeys(&config.Settings{}, []*formats.Format{{}}, connectapi.RecordShape{})
 
-	undecided, err := idlekeys.Undecided[Config](conditions, always)
+	undecided, err := idlekeystest.Undecided[Config](conditions, always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

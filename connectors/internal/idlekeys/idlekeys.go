@@ -1,7 +1,7 @@
 // Package idlekeys warns of configuration keys that have no effect because of other keys.
 //
-// A connector lists its conditions in a table. A test of each connector names all other keys, and checks with [Undecided]
-// that none is forgotten. So whoever adds a key has to decide whether it is always in effect.
+// A connector lists its conditions in a table. A test of each connector names all other keys, and checks with package
+// idlekeystest that none is forgotten. So whoever adds a key has to decide whether it is always in effect.
 package idlekeys
 
 import (
@@ -84,25 +84,3 @@ func RetryTimeout(values map[string]string, reason string) Condition {
 
 // WithoutSchemas is the reason that goes with [connectapi.RecordShape.Schemaless].
 const WithoutSchemas = "with value.converter.schemas.enable=false"
-
-// Undecided returns the keys of C that are not either in a condition or among those that are always in effect, and the names
-// among the latter that are no keys. It is for tests. The names in always are separated by white space.
-func Undecided[C any](conditions []Condition, always string) (names []string, err error) {
-	definition, err := connectapi.ConfigOf[C]()
-	if err != nil {
-		return nil, err
-	}
-
-	for _, key := range definition.Keys() {
-		hasCondition := slices.ContainsFunc(conditions, func(c Condition) bool { return slices.Contains(c.Keys, key.Name) })
-		if hasCondition == slices.Contains(strings.Fields(always), key.Name) && !strings.HasPrefix(key.Name, replicaPrefix) {
-			names = append(names, key.Name)
-		}
-	}
-	for name := range strings.FieldsSeq(always) {
-		if _, isDefined := definition.Key(name); !isDefined {
-			names = append(names, name)
-		}
-	}
-	return names, nil
-}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/test/shapetest"
 )
@@ -107,7 +107,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		fields.whitelist field.exclude.list string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms
 		max.retries retry.backoff.ms trim.sensitive.log date.calendar.system`
 
-	undecided, err := idlekeys.Undecided[Config](new(settings).keyConditions(), always)
+	undecided, err := idlekeystest.Undecided[Config](new(settings).keyConditions(), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

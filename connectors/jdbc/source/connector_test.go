@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -278,7 +278,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		query query.masked query.suffix poll.interval.ms batch.max.rows query.timeout.ms query.retry.attempts
 		key.columns numeric.unconstrained timestamp.granularity date.calendar.system task.tables`
 
-	undecided, err := idlekeys.Undecided[Config](idleKeys(Config{}, sqldb.PostgreSQL), always)
+	undecided, err := idlekeystest.Undecided[Config](idleKeys(Config{}, sqldb.PostgreSQL), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 )
 
 func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
@@ -18,7 +18,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		max.retries retry.backoff.ms routing.field write.method schema.ignore field.types behavior.on.null.values
 		data.stream.type external.resource.usage topic.to.external.resource.mapping index.loss.accepted.until reload.id`
 
-	undecided, err := idlekeys.Undecided[config.Config](idleKeys(&config.Settings{}), always)
+	undecided, err := idlekeystest.Undecided[config.Config](idleKeys(&config.Settings{}), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

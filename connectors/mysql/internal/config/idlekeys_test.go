@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
@@ -27,7 +27,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		snapshot.delay.ms signal.enabled.channels notification.enabled.channels`
 	s := &Settings{Settings: &relational.Settings{Settings: &cdc.Settings{}}}
 
-	undecided, err := idlekeys.Undecided[Config](s.keyConditions(), always)
+	undecided, err := idlekeystest.Undecided[Config](s.keyConditions(), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys/idlekeystest"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -26,7 +26,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		table.independent.list include.unknown.datatypes text.fallback date.infinity.mode array.json.columns`
 	s := &Settings{Settings: &relational.Settings{Settings: &cdc.Settings{}}, Target: &server.Target{}}
 
-	undecided, err := idlekeys.Undecided[Config](s.keyConditions(), always)
+	undecided, err := idlekeystest.Undecided[Config](s.keyConditions(), always)
 
 	if err != nil || len(undecided) > 0 {
 		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
