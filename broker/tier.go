@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -206,15 +205,5 @@ func inspectTier(
 	defer objects.Close()
 
 	s, err := inspect(ctx, objects)
-	return TierStatus{
-		ClusterID:    base64.RawURLEncoding.EncodeToString(s.Cluster[:]),
-		Epoch:        s.Epoch,
-		Time:         s.Time,
-		WasStopped:   s.WasStopped,
-		Objects:      s.Objects,
-		Bytes:        s.Bytes,
-		RestoreBytes: s.RestoreBytes,
-		OtherBytes:   s.OtherBytes,
-		Damage:       s.Damage,
-	}, err
+	return TierStatus(s), err
 }

@@ -2,18 +2,18 @@ package tiered
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
-// Status says what a restore would find in an object store.
+// Status says what a restore would find in an object store. It has the same fields as broker.TierStatus.
 type Status struct {
-	Cluster    datadir.UUID
+	ClusterID  string    // as Kafka shows it
 	Epoch      uint32    // of the newest claim
 	Time       time.Time // all that was acknowledged before is there
 	WasStopped bool      // see Restored
@@ -43,7 +43,7 @@ func (b bucket) inspect(ctx context.Context) (Status, packSet, error) {
 	}
 
 	status := Status{
-		Cluster:    s.meta.ClusterUUID,
+		ClusterID:  base64.RawURLEncoding.EncodeToString(s.meta.ClusterUUID[:]),
 		Epoch:      l.newestClaim,
 		Time:       s.head.time,
 		WasStopped: s.wasStopped(&l),
