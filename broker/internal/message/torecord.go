@@ -146,3 +146,16 @@ func (h *headers) addNumber(name string, n int64) {
 	h.values = strconv.AppendInt(h.values, n, 10)
 	h.list = append(h.list, batch.Header{Key: name, Value: slices.Clip(h.values[start:])})
 }
+
+// SizeInBatch returns an upper bound for the bytes that records take in a batch.
+func SizeInBatch(records ...batch.Record) (size int) {
+	const overheadOfRecord, overheadOfHeader = 32, 10
+
+	for i := range records {
+		size += overheadOfRecord + len(records[i].Key) + len(records[i].Value)
+		for _, h := range records[i].Headers {
+			size += overheadOfHeader + len(h.Key) + len(h.Value)
+		}
+	}
+	return size
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/buffer"
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -96,7 +97,7 @@ type sharedBatch struct {
 func planRound(sends []*outgoing) (batches []*sharedBatch, count int) {
 	open, total := map[queue.ID]*sharedBatch{}, 0
 	for _, o := range sends {
-		size := sizeInBatch(o.records)
+		size := message.SizeInBatch(o.records...)
 		if total += size; count > 0 && total > maxRoundBytes {
 			break
 		}
@@ -111,19 +112,6 @@ func planRound(sends []*outgoing) (batches []*sharedBatch, count int) {
 		count++
 	}
 	return batches, count
-}
-
-// sizeInBatch returns an upper bound for the bytes that records take in a batch.
-func sizeInBatch(records []batch.Record) (size int) {
-	const overheadOfRecord, overheadOfHeader = 32, 10
-
-	for i := range records {
-		size += overheadOfRecord + len(records[i].Key) + len(records[i].Value)
-		for _, h := range records[i].Headers {
-			size += overheadOfHeader + len(h.Key) + len(h.Value)
-		}
-	}
-	return size
 }
 
 // appendRound appends batches, waits until they are durable, and answers their sends. It returns false, and has done

@@ -8,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/buffer"
+	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -71,21 +72,10 @@ type sharedBatch struct {
 	isRefused  bool // no record was appended, but some may be if they go alone
 }
 
-// sizeInBatch returns an upper bound for the bytes that a record takes in a batch.
-func sizeInBatch(r *batch.Record) int {
-	const overheadOfRecord, overheadOfHeader = 32, 10
-
-	size := overheadOfRecord + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += overheadOfHeader + len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
 // appendShared appends a message in a batch with others, and waits until it is durable. It reports false, and has appended
 // nothing, if the message has to go alone.
 func (s *Server) appendShared(c *caller, m *outgoing) (offset int64, isAppended bool, err error) {
-	size := sizeInBatch(&m.record)
+	size := message.SizeInBatch(m.record)
 	if size > maxSharedBatchBytes/4 {
 		return 0, false, nil
 	}

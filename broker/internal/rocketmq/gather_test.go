@@ -80,7 +80,7 @@ func TestSharedBatchesAreSmallAndTakeTurns(t *testing.T) {
 
 	var r *round
 	for range 120 {
-		r, _, _, _ = h.gather(m, sizeInBatch(&m.record))
+		r, _, _, _ = h.gather(m, message.SizeInBatch(m.record))
 	}
 
 	isUsed := map[int32]bool{}
