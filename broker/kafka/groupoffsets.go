@@ -99,6 +99,12 @@ func (s *Server) offsetCommit(r *request, req *kmsg.OffsetCommitRequest, resp *k
 		return response{body: resp}
 	}
 	wait, err := s.groups.CommitOffsets(commit)
+	return s.respondAfterWrite(r, resp, setResult, wait, err)
+}
+
+// respondAfterWrite returns a response that is complete when a coordinator's write has ended. If err says that the write has
+// not begun, the response is complete at once. setResult puts the outcome into the response.
+func (s *Server) respondAfterWrite(r *request, resp kmsg.Response, setResult func(error), wait func() error, err error) response {
 	if err != nil {
 		s.logReachedLimit(r, err)
 		setResult(err)

@@ -123,12 +123,7 @@ func (s *Server) addPartitionsToTxn(r *request, req *kmsg.AddPartitionsToTxnRequ
 	}
 	producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 	wait, err := s.txns.AddPartitions(producer, r.session.limitedUser(), partitions)
-	if err != nil {
-		s.logReachedLimit(r, err)
-		setResult(err)
-		return response{body: resp}
-	}
-	return response{body: resp, complete: func() { setResult(wait()) }}
+	return s.respondAfterWrite(r, resp, setResult, wait, err)
 }
 
 // addOffsetsToTxn adds a group to a transaction, which can then commit offsets of this group. It answers when that is
@@ -146,12 +141,8 @@ func (s *Server) addOffsetsToTxn(r *request, req *kmsg.AddOffsetsToTxnRequest, r
 		producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 		wait, err = s.txns.AddGroup(producer, req.Group)
 	}
-	if err != nil {
-		s.logReachedLimit(r, err)
-		resp.ErrorCode = txnErrorCode(r, err)
-		return response{body: resp}
-	}
-	return response{body: resp, complete: func() { resp.ErrorCode = txnErrorCode(r, wait()) }}
+	setResult := func(err error) { resp.ErrorCode = txnErrorCode(r, err) }
+	return s.respondAfterWrite(r, resp, setResult, wait, err)
 }
 
 // endTxn commits or aborts a transaction, and answers when that is durable.
@@ -236,10 +227,5 @@ func (s *Server) txnOffsetCommit(r *request, req *kmsg.TxnOffsetCommitRequest, r
 		producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 		wait, err = s.txns.CommitOffsets(producer, commit)
 	}
-	if err != nil {
-		s.logReachedLimit(r, err)
-		setResult(err)
-		return response{body: resp}
-	}
-	return response{body: resp, complete: func() { setResult(wait()) }}
+	return s.respondAfterWrite(r, resp, setResult, wait, err)
 }
