@@ -54,6 +54,15 @@ func (d Dialect) Quote(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
+// QuoteAll returns a list of names, each in quotes and with a prefix.
+func (d Dialect) QuoteAll(prefix string, names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = prefix + d.Quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}
+
 // Fold returns the name that the database makes of an identifier without quotes. Statements always quote their names.
 // A connector that is told not to quote folds them first, which has the same effect and is safe for any name.
 func (d Dialect) Fold(name string) string {

@@ -56,11 +56,7 @@ func (s *Store) Quoted(t *replica.Table) string {
 
 // ListOf returns the quoted names of columns, each after a prefix such as "t.".
 func (s *Store) ListOf(prefix string, names []string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = prefix + s.Quote(name)
-	}
-	return strings.Join(quoted, ", ")
+	return s.DB.Dialect.QuoteAll(prefix, names)
 }
 
 // NewIndexName returns a random, unused name.

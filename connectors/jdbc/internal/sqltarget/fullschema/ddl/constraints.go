@@ -207,7 +207,7 @@ func (d designer) addForeignKey(key tablestream.ForeignKey) {
 	}
 
 	o.SQL = fmt.Sprintf("FOREIGN KEY (%s) REFERENCES %s (%s)",
-		quoteAll(d.Dialect, o.Columns), QuoteName(d.Dialect, o.Parent), quoteAll(d.Dialect, o.ParentColumns))
+		d.Dialect.QuoteAll("", o.Columns), QuoteName(d.Dialect, o.Parent), d.Dialect.QuoteAll("", o.ParentColumns))
 	if key.Match != "" && d.Dialect == sqldb.PostgreSQL {
 		o.SQL += " MATCH " + key.Match
 	} else if key.Match != "" && len(key.Columns) > 1 {

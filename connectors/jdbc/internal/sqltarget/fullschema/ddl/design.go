@@ -129,14 +129,6 @@ func (d designer) namesOf(sources []string) (names []string) {
 	return names
 }
 
-func quoteAll(dialect sqldb.Dialect, names []string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = dialect.Quote(name)
-	}
-	return strings.Join(quoted, ", ")
-}
-
 // QuoteName returns the name of a table, a type or a sequence for a statement.
 func QuoteName(dialect sqldb.Dialect, name replica.Name) string {
 	return dialect.QuoteTable(sqldb.TableName{Schema: name.Namespace, Table: name.Table})

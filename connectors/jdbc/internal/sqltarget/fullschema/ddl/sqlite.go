@@ -29,7 +29,7 @@ func CreateInSQLite(name string, columns []sqldb.Column, key []string, objects [
 	case len(key) == 1 && len(OfKind(objects, Identity)) > 0:
 		parts = append(parts, "PRIMARY KEY ("+sqlite.Quote(key[0])+" AUTOINCREMENT)")
 	case len(key) > 0:
-		parts = append(parts, "PRIMARY KEY ("+quoteAll(sqlite, key)+")")
+		parts = append(parts, "PRIMARY KEY ("+sqlite.QuoteAll("", key)+")")
 	}
 	for _, o := range OfKind(objects, Check) {
 		parts = append(parts, "CONSTRAINT "+sqlite.Quote(o.Name)+" CHECK ("+o.SQL+")")
