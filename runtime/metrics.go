@@ -4,6 +4,8 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/runtime/internal/taskmetrics"
 )
 
 // metrics are those of all connectors of a worker.
@@ -20,43 +22,36 @@ type metrics struct {
 }
 
 func newMetrics(registry prometheus.Registerer) *metrics {
-	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
-		labels = append([]string{"connector", "task"}, labels...)
-		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
-	}
-
+	set := taskmetrics.Set{Registry: registry} // these series end at different times, so set.Forget is not used
 	m := &metrics{
 		crashes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "penstock_plugin_crashes_total",
 			Help: "Plugin processes that ended while they were needed.",
 		}, []string{"connector"}),
-		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_task_failures_total",
-			Help: "Times that a task went into the state FAILED, since it came to this worker.",
-		}, []string{"connector", "task"}),
+		failures: set.Counter("penstock_task_failures_total",
+			"Times that a task went into the state FAILED, since it came to this worker."),
 		starts: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "penstock_worker_task_starts_total",
 			Help: "Attempts to start a task on this worker, by their result: success or failure.",
 		}, []string{"result"}),
 		processes: newProcessMetrics(),
-		reports: gauge("penstock_plugin_report",
+		reports: set.Gauge("penstock_plugin_report",
 			"What a task's plugin last reported, by the names its description declares. An empty label target stands "+
 				"for the whole task.", "metric", "target"),
-		states: gauge("penstock_task_state",
+		states: set.Gauge("penstock_task_state",
 			"1 for the state of a task on this worker. An empty label task stands for the connector itself.", "state"),
-		waiting: gauge("penstock_task_waiting_seconds",
+		waiting: set.Gauge("penstock_task_waiting_seconds",
 			"How long a running task has waited for what its status names; 0: it works, or has nothing to do."),
-		lastRecord: gauge("penstock_task_last_record_timestamp_seconds",
+		lastRecord: set.Gauge("penstock_task_last_record_timestamp_seconds",
 			"When a record last got through: into its topic, or into the sink's target. Unix time."),
-		delay: gauge("penstock_sink_delay_seconds",
+		delay: set.Gauge("penstock_sink_delay_seconds",
 			"Age of the last record that was read, by its timestamp, when records were last stored in the sink's target."),
 	}
 
 	m.starts.WithLabelValues("success")
 	m.starts.WithLabelValues("failure")
 
-	registry.MustRegister(
-		m.crashes, m.failures, m.starts, m.processes, m.reports, m.states, m.waiting, m.lastRecord, m.delay)
+	registry.MustRegister(m.crashes, m.starts, m.processes)
 	return m
 }
 

@@ -1,6 +1,10 @@
 package policy
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/runtime/internal/taskmetrics"
+)
 
 // What became of a record that was skipped.
 const (
@@ -10,6 +14,8 @@ const (
 
 // Metrics are the counters of all tasks.
 type Metrics struct {
+	set *taskmetrics.Set
+
 	failures    *prometheus.CounterVec
 	skipped     *prometheus.CounterVec
 	deadLetters *prometheus.CounterVec
@@ -18,34 +24,18 @@ type Metrics struct {
 
 // NewMetrics registers the counters.
 func NewMetrics(registry prometheus.Registerer) *Metrics {
-	labels := []string{"connector", "task"}
-	m := &Metrics{
-		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_task_record_failures_total",
-			Help: "Records that failed.",
-		}, labels),
-		skipped: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_task_records_skipped_total",
-			Help: "Failed records that were skipped, as errors.tolerance=all allows.",
-		}, labels),
-		deadLetters: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_task_dead_letters_total",
-			Help: "Skipped records that went to the dead letter queue.",
-		}, labels),
-		lastSkip: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "penstock_task_last_skip_timestamp_seconds",
-			Help: "When a record was last skipped, by the outcome: dead_letter or dropped. Unix time.",
-		}, []string{"connector", "task", "outcome"}),
-	}
+	set := &taskmetrics.Set{Registry: registry}
+	return &Metrics{
+		set: set,
 
-	registry.MustRegister(m.failures, m.skipped, m.deadLetters, m.lastSkip)
-	return m
+		failures: set.Counter("penstock_task_record_failures_total", "Records that failed."),
+		skipped: set.Counter("penstock_task_records_skipped_total",
+			"Failed records that were skipped, as errors.tolerance=all allows."),
+		deadLetters: set.Counter("penstock_task_dead_letters_total", "Skipped records that went to the dead letter queue."),
+		lastSkip: set.Gauge("penstock_task_last_skip_timestamp_seconds",
+			"When a record was last skipped, by the outcome: dead_letter or dropped. Unix time.", "outcome"),
+	}
 }
 
 // Forget removes the series of a task that has ended.
-func (m *Metrics) Forget(connector, task string) {
-	m.failures.DeleteLabelValues(connector, task)
-	m.skipped.DeleteLabelValues(connector, task)
-	m.deadLetters.DeleteLabelValues(connector, task)
-	m.lastSkip.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": task})
-}
+func (m *Metrics) Forget(connector, task string) { m.set.Forget(connector, task) }

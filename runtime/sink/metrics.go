@@ -6,10 +6,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/internal/taskmetrics"
 )
 
 // Metrics are the metrics of all sink tasks of a worker.
 type Metrics struct {
+	set *taskmetrics.Set
+
 	read     *prometheus.CounterVec
 	sent     *prometheus.CounterVec
 	missed   *prometheus.CounterVec
@@ -38,52 +41,29 @@ type TaskMetrics struct {
 
 // NewMetrics registers the metrics.
 func NewMetrics(registry prometheus.Registerer) *Metrics {
-	labels := []string{"connector", "task"}
-	m := &Metrics{
-		read: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_sink_records_read_total",
-			Help: "Records read from topics.",
-		}, labels),
-		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_sink_records_sent_total",
-			Help: "Records sent to the plugin.",
-		}, labels),
-		missed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_sink_records_missed_total",
-			Help: "Records that were removed from their topics before they were read.",
-		}, labels),
-		commit: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name:    "penstock_sink_offset_commit_seconds",
-			Help:    "Time to commit consumer offsets.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
-		}, labels),
-		lag: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "penstock_sink_lag_records",
-			Help: "Records between the committed offset and the end of the partition. " +
-				"A lake commits only when it publishes a file.",
-		}, []string{"connector", "task", "topic", "partition"}),
-		progress: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "penstock_sink_progress_ratio",
-			Help: "Share of the records in the partition that are before the committed offset: " +
-				"the progress of a first load or a reload.",
-		}, []string{"connector", "task", "topic", "partition"}),
+	set := &taskmetrics.Set{Registry: registry}
+	return &Metrics{
+		set: set,
 
-		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_sink_sent_bytes_total",
-			Help: "Bytes of the batches sent to the plugin, after converters and transforms.",
-		}, labels),
-		unread: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "penstock_sink_unread_records",
-			Help: "Records in the task's partitions that it has yet to read. Unlike the lag, it does not wait for commits.",
-		}, labels),
-		failedCommits: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "penstock_sink_failed_offset_commits",
-			Help: "Commits of consumer offsets that have failed in a row; 0 if the last one has succeeded.",
-		}, labels),
+		read: set.Counter("penstock_sink_records_read_total", "Records read from topics."),
+		sent: set.Counter("penstock_sink_records_sent_total", "Records sent to the plugin."),
+		missed: set.Counter("penstock_sink_records_missed_total",
+			"Records that were removed from their topics before they were read."),
+		commit: set.Seconds("penstock_sink_offset_commit_seconds", "Time to commit consumer offsets."),
+		lag: set.Gauge("penstock_sink_lag_records",
+			"Records between the committed offset and the end of the partition. "+
+				"A lake commits only when it publishes a file.", "topic", "partition"),
+		progress: set.Gauge("penstock_sink_progress_ratio",
+			"Share of the records in the partition that are before the committed offset: "+
+				"the progress of a first load or a reload.", "topic", "partition"),
+
+		bytes: set.Counter("penstock_sink_sent_bytes_total",
+			"Bytes of the batches sent to the plugin, after converters and transforms."),
+		unread: set.Gauge("penstock_sink_unread_records",
+			"Records in the task's partitions that it has yet to read. Unlike the lag, it does not wait for commits."),
+		failedCommits: set.Gauge("penstock_sink_failed_offset_commits",
+			"Commits of consumer offsets that have failed in a row; 0 if the last one has succeeded."),
 	}
-
-	registry.MustRegister(m.read, m.sent, m.missed, m.commit, m.lag, m.progress, m.bytes, m.unread, m.failedCommits)
-	return m
 }
 
 // Task returns the metrics of one task.
@@ -103,17 +83,7 @@ func (m *Metrics) Task(connector, task string) *TaskMetrics {
 }
 
 // Forget removes the series of a task that has ended.
-func (m *Metrics) Forget(connector, task string) {
-	m.read.DeleteLabelValues(connector, task)
-	m.sent.DeleteLabelValues(connector, task)
-	m.missed.DeleteLabelValues(connector, task)
-	m.commit.DeleteLabelValues(connector, task)
-	m.bytes.DeleteLabelValues(connector, task)
-	m.unread.DeleteLabelValues(connector, task)
-	m.failedCommits.DeleteLabelValues(connector, task)
-	m.lag.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": task})
-	m.progress.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": task})
-}
+func (m *Metrics) Forget(connector, task string) { m.set.Forget(connector, task) }
 
 // setLag takes the offsets at which a partition starts and ends, and the one that is committed.
 func (m *TaskMetrics) setLag(tp connectapi.TopicPartition, start, committed, end int64) {

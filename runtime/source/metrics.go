@@ -1,9 +1,15 @@
 package source
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/runtime/internal/taskmetrics"
+)
 
 // Metrics are the metrics of all source tasks of a worker.
 type Metrics struct {
+	set *taskmetrics.Set
+
 	polled  *prometheus.CounterVec
 	written *prometheus.CounterVec
 	bytes   *prometheus.CounterVec
@@ -20,29 +26,16 @@ type TaskMetrics struct {
 
 // NewMetrics registers the metrics.
 func NewMetrics(registry prometheus.Registerer) *Metrics {
-	labels := []string{"connector", "task"}
-	m := &Metrics{
-		polled: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_source_records_polled_total",
-			Help: "Records received from the plugin.",
-		}, labels),
-		written: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_source_records_written_total",
-			Help: "Records acknowledged by the broker.",
-		}, labels),
-		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "penstock_source_polled_bytes_total",
-			Help: "Bytes of the batches received from the plugin, before transforms and converters.",
-		}, labels),
-		commit: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name:    "penstock_source_offset_commit_seconds",
-			Help:    "Time to make source offsets durable.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
-		}, labels),
-	}
+	set := &taskmetrics.Set{Registry: registry}
+	return &Metrics{
+		set: set,
 
-	registry.MustRegister(m.polled, m.written, m.bytes, m.commit)
-	return m
+		polled:  set.Counter("penstock_source_records_polled_total", "Records received from the plugin."),
+		written: set.Counter("penstock_source_records_written_total", "Records acknowledged by the broker."),
+		bytes: set.Counter("penstock_source_polled_bytes_total",
+			"Bytes of the batches received from the plugin, before transforms and converters."),
+		commit: set.Seconds("penstock_source_offset_commit_seconds", "Time to make source offsets durable."),
+	}
 }
 
 // Task returns the metrics of one task.
@@ -56,9 +49,4 @@ func (m *Metrics) Task(connector, task string) *TaskMetrics {
 }
 
 // Forget removes the series of a task that has ended.
-func (m *Metrics) Forget(connector, task string) {
-	m.polled.DeleteLabelValues(connector, task)
-	m.written.DeleteLabelValues(connector, task)
-	m.bytes.DeleteLabelValues(connector, task)
-	m.commit.DeleteLabelValues(connector, task)
-}
+func (m *Metrics) Forget(connector, task string) { m.set.Forget(connector, task) }
