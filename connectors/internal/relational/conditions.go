@@ -167,3 +167,24 @@ func (s *Status) ShowCancelledSnapshot(jobs cdc.Jobs) {
 			"run penstock connector snapshot %s with %s", s.Connector, names)
 	})
 }
+
+// Findings collects the errors and warnings of a validation.
+type Findings []error
+
+// Refuse adds an error about a key.
+func (f *Findings) Refuse(key, format string, args ...any) {
+	*f = append(*f, connectapi.ConfigError(key, fmt.Errorf(format, args...)))
+}
+
+// Warn adds a warning about a key.
+func (f *Findings) Warn(key, format string, args ...any) {
+	*f = append(*f, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
+}
+
+// Succeeded reports whether err is nil, and adds it otherwise.
+func (f *Findings) Succeeded(err error) bool {
+	if err != nil {
+		*f = append(*f, err)
+	}
+	return err == nil
+}

@@ -18,14 +18,14 @@ func (c *checker) checkTableExcludeList(captured []schema.TableID) {
 	}
 
 	all, err := c.conn.TablesAndSequences(func(schema.TableID) bool { return true })
-	if !c.succeeded(err) {
+	if !c.Succeeded(err) {
 		return
 	}
 
 	for _, pattern := range cdc.SplitPatterns(c.TableExclude) {
 		matches := c.NewMatcher(key, pattern)
 		if !slices.ContainsFunc(all, func(id schema.TableID) bool { return matches(id.String()) }) {
-			c.warn(key, "%s matches no table that the user can see; names are database.table%s",
+			c.Warn(key, "%s matches no table that the user can see; names are database.table%s",
 				pattern, suggestExclusion(matches, captured))
 		}
 	}
@@ -39,14 +39,14 @@ func (c *checker) checkDatabaseExcludeList(captured []schema.TableID) {
 	}
 
 	rows, err := c.conn.Rows(1, "SELECT schema_name FROM information_schema.schemata")
-	if !c.succeeded(err) {
+	if !c.Succeeded(err) {
 		return
 	}
 	databases := slices.Concat(append(rows, config.BuiltinDatabases)...)
 
 	for _, pattern := range cdc.SplitPatterns(c.DatabaseExclude) {
 		if matches := c.NewMatcher(key, pattern); !slices.ContainsFunc(databases, matches) {
-			c.warn(key, "%s matches no database that the user can see%s", pattern, suggestExclusion(matches, captured))
+			c.Warn(key, "%s matches no database that the user can see%s", pattern, suggestExclusion(matches, captured))
 		}
 	}
 }

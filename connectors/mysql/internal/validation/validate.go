@@ -46,20 +46,20 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	c.checkLogSettings()
 	c.checkLogPrivileges(ctx)
 	isRefusal := func(finding error) bool { return !errors.As(finding, new(*connectapi.ConfigWarning)) }
-	if s.IsReplica && slices.ContainsFunc(c.findings, isRefusal) {
-		c.refuse(pollspec.Key, "%s", pollspec.Offer)
+	if s.IsReplica && slices.ContainsFunc(c.Findings, isRefusal) {
+		c.Refuse(pollspec.Key, "%s", pollspec.Offer)
 	}
 	c.checkOperation()
 	c.checkSignalTable()
 	c.checkTables()
-	return errors.Join(append(c.findings, s.WarnOfIdleKeys(), s.Err())...)
+	return errors.Join(append(c.Findings, s.WarnOfIdleKeys(), s.Err())...)
 }
 
 // CheckLogSettings returns an error if the server does not log rows.
 func CheckLogSettings(s *config.Settings, conn *server.Conn) error {
 	c := &checker{Settings: s, conn: conn}
 	c.checkLogSettings()
-	return errors.Join(c.findings...)
+	return errors.Join(c.Findings...)
 }
 
 // CheckLoggedDatabases returns an error if the server does not log the changes of a captured table.
@@ -92,34 +92,18 @@ func CheckReplicaID(s *config.Settings, conn *server.Conn) error {
 // checker collects what is wrong with a server for a configuration.
 type checker struct {
 	*config.Settings
-	conn     *server.Conn
-	shape    connectapi.RecordShape
-	columns  map[cdc.TableID][]string // of the tables that were checked
-	types    []string                 // of those columns, as database.table.type
-	findings []error
+	relational.Findings
+	conn    *server.Conn
+	shape   connectapi.RecordShape
+	columns map[cdc.TableID][]string // of the tables that were checked
+	types   []string                 // of those columns, as database.table.type
 
 	hasDecimals bool // checkDecimals has warned
 }
 
-func (c *checker) refuse(key, format string, args ...any) {
-	c.findings = append(c.findings, connectapi.ConfigError(key, fmt.Errorf(format, args...)))
-}
-
-func (c *checker) warn(key, format string, args ...any) {
-	c.findings = append(c.findings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
-}
-
-// succeeded reports whether a question was answered, and notes the error otherwise.
-func (c *checker) succeeded(err error) bool {
-	if err != nil {
-		c.findings = append(c.findings, err)
-	}
-	return err == nil
-}
-
 func (c *checker) variable(name string) string {
 	value, err := c.conn.Variable(name)
-	c.succeeded(err)
+	c.Succeeded(err)
 	return value
 }
 
@@ -128,23 +112,23 @@ func (c *checker) checkLogSettings() {
 	theServer := "the server at " + c.Connection.Address()
 
 	if c.variable("log_bin") == "0" {
-		c.refuse(key, "%s has binary logging off (log_bin=OFF): set log-bin in its configuration and restart it", theServer)
+		c.Refuse(key, "%s has binary logging off (log_bin=OFF): set log-bin in its configuration and restart it", theServer)
 	}
 	if format := c.variable("binlog_format"); format != "ROW" && format != "" {
-		c.refuse(key, "%s logs statements, not only rows (binlog_format=%s): run SET GLOBAL binlog_format=ROW, %s",
+		c.Refuse(key, "%s logs statements, not only rows (binlog_format=%s): run SET GLOBAL binlog_format=ROW, %s",
 			theServer, format, persist)
 	}
 	if c.variable("binlog_row_image") == "MINIMAL" {
-		c.refuse(key, "%s logs partial rows (binlog_row_image=MINIMAL): run SET GLOBAL binlog_row_image=FULL, %s",
+		c.Refuse(key, "%s logs partial rows (binlog_row_image=MINIMAL): run SET GLOBAL binlog_row_image=FULL, %s",
 			theServer, persist)
 	}
 	if c.ServerID != 0 && c.variable("server_id") == strconv.FormatInt(c.ServerID, 10) {
-		c.refuse("database.server.id", "database.server.id=%d is the server's own id: %s", c.ServerID, OwnReplicaIDAdvice)
+		c.Refuse("database.server.id", "database.server.id=%d is the server's own id: %s", c.ServerID, OwnReplicaIDAdvice)
 	}
 
 	if c.variable("log_slave_updates") == "0" || c.variable("log_replica_updates") == "0" {
 		if isReplica, _ := c.conn.IsReplica(); isReplica { // on MariaDB the user may lack the privilege
-			c.refuse(key, "%s is a replica that does not log what it replicates: set log_replica_updates "+
+			c.Refuse(key, "%s is a replica that does not log what it replicates: set log_replica_updates "+
 				"(log_slave_updates on MariaDB) in its configuration and restart it. "+
 				"If it was promoted, run RESET REPLICA ALL there", theServer)
 		}
@@ -155,15 +139,15 @@ func (c *checker) checkLogSettings() {
 func (c *checker) checkLogPrivileges(ctx context.Context) {
 	end, err := c.conn.LogEnd()
 	if server.IsDenied(err) {
-		c.refuse("database.user", "the user may not read the server's binlog position. Run: %s",
+		c.Refuse("database.user", "the user may not read the server's binlog position. Run: %s",
 			c.conn.Grant("REPLICATION CLIENT", "*.*"))
 	}
 
 	_, err = c.conn.FingerprintAt(ctx, binlog.Position{File: end.File, Pos: binlog.FirstEvent})
 	if server.IsDenied(err) {
-		c.refuse("database.user", "the user may not read the binlog. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
+		c.Refuse("database.user", "the user may not read the binlog. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
 	} else if err != nil {
-		c.refuse("database.user", "reading the binlog over a second connection: %w", err)
+		c.Refuse("database.user", "reading the binlog over a second connection: %w", err)
 	}
 }
 
@@ -179,7 +163,7 @@ func (c *checker) checkLockPrivileges(captured []schema.TableID) {
 
 	grants, err := c.conn.Rows(1, "SHOW GRANTS")
 	allowsLock := func(row []string) bool { return globalLockGrant.MatchString(row[0]) }
-	if !c.succeeded(err) || slices.ContainsFunc(grants, allowsLock) {
+	if !c.Succeeded(err) || slices.ContainsFunc(grants, allowsLock) {
 		return
 	}
 
@@ -191,10 +175,10 @@ func (c *checker) checkLockPrivileges(captured []schema.TableID) {
 	switch {
 	case !slices.ContainsFunc(slices.Compact(databases), isDenied):
 	case c.IsReplica:
-		c.refuse("database.user", "tables can't be loaded, because the user may not lock them. Remove snapshot.locking.mode, or run: %s",
+		c.Refuse("database.user", "tables can't be loaded, because the user may not lock them. Remove snapshot.locking.mode, or run: %s",
 			c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
 	default:
-		c.warn("database.user", "a snapshot will fail, because the user may not lock tables. "+
+		c.Warn("database.user", "a snapshot will fail, because the user may not lock tables. "+
 			"Set snapshot.locking.mode=none, or run: %s", c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
 	}
 }
@@ -204,26 +188,26 @@ func (c *checker) checkOperation() {
 	const key = "database.hostname"
 
 	c.checkRetention()
-	if usesGTIDs, err := c.conn.UsesGTIDs(); c.succeeded(err) && !usesGTIDs {
-		c.warn(key, "the server has no GTIDs, so a failover needs a new snapshot: "+
+	if usesGTIDs, err := c.conn.UsesGTIDs(); c.Succeeded(err) && !usesGTIDs {
+		c.Warn(key, "the server has no GTIDs, so a failover needs a new snapshot: "+
 			"set gtid_mode=ON and enforce_gtid_consistency=ON in its configuration and restart it")
 	}
 	if c.variable("binlog_row_image") == "NOBLOB" {
-		c.warn(key, "BLOB and TEXT columns that an update does not change are sent as %s. "+
+		c.Warn(key, "BLOB and TEXT columns that an update does not change are sent as %s. "+
 			"Run: SET GLOBAL binlog_row_image=FULL", c.Placeholder)
 	}
 	if c.Connection.IgnoresAuthorities() {
-		c.warn("database.ssl.mode", "the server's certificate is not verified, although authorities are configured: "+
+		c.Warn("database.ssl.mode", "the server's certificate is not verified, although authorities are configured: "+
 			"set %s to verify_ca or verify_identity", settingname.Of("database.ssl.mode"))
 	}
 	if err := CheckReplicaID(c.Settings, c.conn); err != nil {
-		c.warn("database.server.id", "%v", err)
+		c.Warn("database.server.id", "%v", err)
 	}
 	c.checkGTIDSources()
 
 	for _, name := range []string{"binlog_rows_query_log_events", "binlog_annotate_row_events"} {
 		if c.SendsQueries && c.variable(name) == "0" {
-			c.warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
+			c.Warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
 		}
 	}
 }
@@ -232,15 +216,15 @@ func (c *checker) checkRetention() {
 	const key = "database.hostname"
 
 	switch r, err := c.conn.Retention(); {
-	case !c.succeeded(err):
+	case !c.Succeeded(err):
 	case r.IsHidden:
-		c.warn("database.user", "Amazon RDS purges the binlog at any time unless 'binlog retention hours' is set, and the "+
+		c.Warn("database.user", "Amazon RDS purges the binlog at any time unless 'binlog retention hours' is set, and the "+
 			"user may not read that setting. Run: %s", c.conn.Grant("SELECT", "mysql.rds_configuration"))
 	case r.IsRDS && r.Duration == 0:
-		c.warn(key, "Amazon RDS purges the binlog at any time, since 'binlog retention hours' is not set. So even a short "+
+		c.Warn(key, "Amazon RDS purges the binlog at any time, since 'binlog retention hours' is not set. So even a short "+
 			"outage may need a new snapshot. Run: %s", r.KeepForAWeek())
 	case r.Duration > 0 && r.Duration < 24*time.Hour:
-		c.warn(key, "the server keeps its binlog for only %.0f seconds, so a longer outage needs a new snapshot. Run: %s",
+		c.Warn(key, "the server keeps its binlog for only %.0f seconds, so a longer outage needs a new snapshot. Run: %s",
 			r.Duration.Seconds(), r.KeepForAWeek())
 	}
 }
@@ -261,7 +245,7 @@ func (c *checker) checkGTIDSources() {
 	}
 	isReplica, _ := c.conn.IsReplica() // on MariaDB the user may lack the privilege
 	if !isReplica || !slices.ContainsFunc(logged, c.GTIDSources) {
-		c.warn(key, "%s leaves out all changes that are made on this server, whose GTIDs have the source %s. "+
+		c.Warn(key, "%s leaves out all changes that are made on this server, whose GTIDs have the source %s. "+
 			"Unless that is meant, change or remove the setting", key, own)
 	}
 }
@@ -291,7 +275,7 @@ func (c *checker) checkSignalTable() {
 	const key = "signal.data.collection"
 	database, name, _ := strings.Cut(c.SignalTable, ".")
 	if database == "" || name == "" {
-		c.warn(key, "%s=%s names no table, so no signals are read from it; the form is database.table", key, c.SignalTable)
+		c.Warn(key, "%s=%s names no table, so no signals are read from it; the form is database.table", key, c.SignalTable)
 		return
 	}
 
@@ -299,20 +283,20 @@ func (c *checker) checkSignalTable() {
 	definition, err := c.conn.DefinitionOf(id)
 	switch table := server.QuoteTable(id); {
 	case server.IsDenied(err):
-		c.warn(key, "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT, INSERT, DELETE", table))
+		c.Warn(key, "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT, INSERT, DELETE", table))
 	case server.IsMissing(err):
-		c.warn(key, "there is no table %s. Run: CREATE TABLE %s "+
+		c.Warn(key, "there is no table %s. Run: CREATE TABLE %s "+
 			"(id VARCHAR(42) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048))", id, table)
 	case err != nil:
-		c.warn(key, "%v; the form is database.table", err)
+		c.Warn(key, "%v; the form is database.table", err)
 	case len(definition.Table.Columns) < 3:
-		c.warn(key, "table %s has %d columns, but needs three: id, type and data", id, len(definition.Table.Columns))
+		c.Warn(key, "table %s has %d columns, but needs three: id, type and data", id, len(definition.Table.Columns))
 	}
 }
 
 func (c *checker) checkTables() {
 	ids, err := c.conn.Tables(c.IsCaptured)
-	if !c.succeeded(err) {
+	if !c.Succeeded(err) {
 		return
 	}
 	c.checkIncludeLists(ids)
@@ -326,33 +310,33 @@ func (c *checker) checkTables() {
 	c.checkLockPrivileges(ids)
 
 	logsCascades, err := c.conn.LogsCascades()
-	c.succeeded(err)
+	c.Succeeded(err)
 	if err := CheckLoggedDatabases(c.Settings, c.conn); connectapi.KindOf(err) == connectapi.Config {
-		c.findings = append(c.findings, err) // checkLogPrivileges has explained other errors
+		c.Findings = append(c.Findings, err) // checkLogPrivileges has explained other errors
 	}
 
 	c.columns = map[cdc.TableID][]string{}
 	deadline := time.Now().Add(tableCheckTime)
 	for _, id := range c.conn.EachTable(ids, server.DefinitionQuery, selectAllQuery) {
-		if len(c.findings) >= maxFindings || time.Now().After(deadline) {
+		if len(c.Findings) >= maxFindings || time.Now().After(deadline) {
 			if !c.IsReplica { // a pipeline shows what is wrong with each table
-				c.warn("table.include.list", "table %s and those after it were not checked", id)
+				c.Warn("table.include.list", "table %s and those after it were not checked", id)
 			}
 			return
 		}
 
 		if sql := c.checkTable(id); !logsCascades && !c.IsReplica && server.HasCascades(sql) {
-			c.warn("table.include.list", "table %s: %s", id, CascadeWarning)
+			c.Warn("table.include.list", "table %s: %s", id, CascadeWarning)
 		}
 	}
-	c.findings = append(c.findings, c.IdlePatterns(c.columns)...)
-	c.findings = append(c.findings, c.IdleTypePatterns(c.types)...)
+	c.Findings = append(c.Findings, c.IdlePatterns(c.columns)...)
+	c.Findings = append(c.Findings, c.IdleTypePatterns(c.types)...)
 }
 
 // checkReplicas checks replica.database and replica.rules.
 func (c *checker) checkReplicas(captured []schema.TableID) {
-	if databases, err := c.conn.Databases(); c.succeeded(err) && c.Database != "" && databases[c.Database] == "" {
-		c.refuse("replica.database", "the server has no database %s. If the user can't see it, run: %s",
+	if databases, err := c.conn.Databases(); c.Succeeded(err) && c.Database != "" && databases[c.Database] == "" {
+		c.Refuse("replica.database", "the server has no database %s. If the user can't see it, run: %s",
 			c.Database, c.conn.Grant("SELECT", server.QuoteName(c.Database)+".*"))
 		return
 	}
@@ -376,7 +360,7 @@ func (c *checker) checkReplicas(captured []schema.TableID) {
 			outlines[i].Columns, outlines[i].Key = definition.Table.ColumnNames(), definition.Table.Key
 		}
 	}
-	c.succeeded(c.CheckRules(outlines))
+	c.Succeeded(c.CheckRules(outlines))
 }
 
 // checkTopics warns if two tables have the same topic, where the keys of one would overwrite those of the other.
@@ -385,7 +369,7 @@ func (c *checker) checkTopics(captured []schema.TableID) {
 	for _, id := range captured {
 		topic := c.TopicOf(schema.ToCDC(id))
 		if other, isTaken := byTopic[topic]; isTaken {
-			c.warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: "+
+			c.Warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: "+
 				"set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy", other, id, topic)
 			return
 		}
@@ -406,17 +390,17 @@ func (c *checker) checkIncludeLists(captured []schema.TableID) {
 
 	switch {
 	case len(captured) == 0 && c.TableInclude != "":
-		c.refuse(key, "no table of the server matches %s=%s%s; names are database.table. "+
+		c.Refuse(key, "no table of the server matches %s=%s%s; names are database.table. "+
 			"If the user can't see them, run: %s", key, c.TableInclude, within, grant)
 		return
 	case len(captured) == 0:
-		c.warn("database.include.list", "no table is captured yet. If the user can't see them, run: %s", grant)
+		c.Warn("database.include.list", "no table is captured yet. If the user can't see them, run: %s", grant)
 	}
 
 	for _, pattern := range cdc.SplitPatterns(c.TableInclude) {
 		matches := c.NewMatcher(key, pattern)
 		if !slices.ContainsFunc(captured, func(id schema.TableID) bool { return matches(id.String()) }) {
-			c.warn(key, "%s matches no table that the user can see%s", pattern, within)
+			c.Warn(key, "%s matches no table that the user can see%s", pattern, within)
 		}
 	}
 	if len(captured) > 0 && c.TableInclude == "" {
@@ -432,7 +416,7 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 	for _, pattern := range cdc.SplitPatterns(c.DatabaseInclude) {
 		matches := c.NewMatcher(key, pattern)
 		if !slices.ContainsFunc(captured, func(id schema.TableID) bool { return matches(id.Database) }) {
-			c.warn(key, "%s matches no database with a captured table. If it has tables, grant the user SELECT on it", pattern)
+			c.Warn(key, "%s matches no database with a captured table. If it has tables, grant the user SELECT on it", pattern)
 		}
 	}
 }
@@ -441,7 +425,7 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 func (c *checker) checkDecimals(id schema.TableID, column string) {
 	if !c.hasDecimals && !c.IsReplica && c.SendsDecimalsAsBase64(c.shape) {
 		c.hasDecimals = true
-		c.findings = append(c.findings, relational.DecimalsWarning(schema.ToCDC(id), column))
+		c.Findings = append(c.Findings, relational.DecimalsWarning(schema.ToCDC(id), column))
 	}
 }
 
@@ -471,13 +455,13 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 
 	switch {
 	case server.IsDenied(err):
-		c.refuse("database.user", "the user may not read table %s. Run: %s",
+		c.Refuse("database.user", "the user may not read table %s. Run: %s",
 			id, c.conn.Grant("SELECT", server.QuoteTable(id)))
 		return ""
 	case server.IsMissing(err):
 		return ""
 	case err != nil:
-		c.refuse(key, "%w", err)
+		c.Refuse(key, "%w", err)
 		return ""
 	}
 
@@ -489,13 +473,13 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 		}
 	}
 	for _, text := range table.Events.Warnings {
-		c.warn("column.exclude.list", "%s", text)
+		c.Warn("column.exclude.list", "%s", text)
 	}
 	if !table.Events.HasKey() && !c.IsReplica {
-		c.warn("message.key.columns", "table %s has no primary key, so its events have no key", id)
+		c.Warn("message.key.columns", "table %s has no primary key, so its events have no key", id)
 	}
 	if c.ReadsRows && c.LockingMode != "extended" && !definition.Table.IsTransactional() {
-		c.warn("snapshot.locking.mode", "table %s has the engine %s, so changes during a snapshot may be sent twice, "+
+		c.Warn("snapshot.locking.mode", "table %s has the engine %s, so changes during a snapshot may be sent twice, "+
 			"unless snapshot.locking.mode is extended", id, definition.Table.Engine)
 	}
 	return definition.SQL

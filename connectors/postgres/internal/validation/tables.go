@@ -46,13 +46,13 @@ func (c *checker) checkSignalTable() {
 	tables := c.coverage.TablesWhere(func(t *server.Table) bool { return strings.EqualFold(t.ID.String(), c.SignalTable) })
 	switch {
 	case schema == "" || name == "":
-		c.warn(key, "%s=%s names no table, so no signals are read from it; the form is schema.table", key, c.SignalTable)
+		c.Warn(key, "%s=%s names no table, so no signals are read from it; the form is schema.table", key, c.SignalTable)
 	case len(tables) == 0:
-		c.warn(key, "there is no table %s. Run: CREATE TABLE %s (id text PRIMARY KEY, type text NOT NULL, data text)",
+		c.Warn(key, "there is no table %s. Run: CREATE TABLE %s (id text PRIMARY KEY, type text NOT NULL, data text)",
 			c.SignalTable, server.QuoteTable(cdc.TableID{Namespace: schema, Name: name}))
 	case c.coverage.Main != nil && !c.coverage.MayAddTables() &&
 		c.coverage.PublicationOf(tables[0], c.coverage.PublicationNames()) == nil:
-		c.warn(key, "no signals come from table %s, since it is not published. Run %s",
+		c.Warn(key, "no signals come from table %s, since it is not published. Run %s",
 			c.SignalTable, publications.AdditionOf(c.Publication, tables[:1]))
 	}
 }
@@ -64,7 +64,7 @@ func (c *checker) checkTables() {
 
 	isComplete := len(tables) <= maxCheckedTables
 	if !isComplete && !c.IsReplica { // a pipeline shows what is wrong with each table
-		c.warn("table.include.list", "table %s and those after it were not checked", tables[maxCheckedTables].ID)
+		c.Warn("table.include.list", "table %s and those after it were not checked", tables[maxCheckedTables].ID)
 	}
 	tables = tables[:min(len(tables), maxCheckedTables)]
 
@@ -73,11 +73,11 @@ func (c *checker) checkTables() {
 		oids = append(oids, table.OID)
 	}
 	definitions, err := c.conn.Definitions(oids...)
-	if !c.succeeded(err) {
+	if !c.Succeeded(err) {
 		return
 	}
 	facts, err := c.conn.FactsOf(oids)
-	if !c.succeeded(err) {
+	if !c.Succeeded(err) {
 		return
 	}
 
@@ -98,7 +98,7 @@ func (c *checker) checkTables() {
 		t.checkReplicas(definitions)
 	}
 	if isComplete && len(tables) > 0 {
-		c.findings = slices.Concat(c.findings, c.IdlePatterns(t.columns), c.IdleTypePatterns(t.types))
+		c.Findings = slices.Concat(c.Findings, c.IdlePatterns(t.columns), c.IdleTypePatterns(t.types))
 	}
 }
 
@@ -109,7 +109,7 @@ func (c *checker) checkIncludeLists() {
 		for _, pattern := range cdc.SplitPatterns(list) {
 			matches := c.NewMatcher(key, pattern)
 			if !slices.ContainsFunc(captured, func(t *server.Table) bool { return matches(nameOf(t)) }) {
-				c.warn(key, "%s matches no captured table of database %s yet%s", pattern, c.Target.Database, advice)
+				c.Warn(key, "%s matches no captured table of database %s yet%s", pattern, c.Target.Database, advice)
 			}
 		}
 	}
@@ -118,13 +118,13 @@ func (c *checker) checkIncludeLists() {
 		func(t *server.Table) string { return t.ID.String() })
 	check("schema.include.list", c.SchemaInclude, "", func(t *server.Table) string { return t.ID.Namespace })
 	if len(captured) == 0 && c.TableInclude == "" && c.SchemaInclude == "" {
-		c.warn("database.dbname", "database %s has no captured table yet", c.Target.Database)
+		c.Warn("database.dbname", "database %s has no captured table yet", c.Target.Database)
 	}
 
 	for _, pattern := range cdc.SplitPatterns(c.TableExclude) {
 		matches := c.NewMatcher("table.exclude.list", pattern)
 		if !slices.ContainsFunc(c.coverage.Tables, func(t *server.Table) bool { return matches(t.ID.String()) }) {
-			c.warn("table.exclude.list", "%s matches no table, so it leaves none out; names are schema.table", pattern)
+			c.Warn("table.exclude.list", "%s matches no table, so it leaves none out; names are schema.table", pattern)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func (c *checker) checkForeignTables() {
 	}
 	rows, err := c.conn.Query(`SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 		WHERE relkind IN ('f', 'm', 'v') AND c.oid >= 16384 ORDER BY 1, 2`)
-	c.succeeded(err)
+	c.Succeeded(err)
 
 	var named []*server.Table
 	for _, row := range rows {
@@ -145,7 +145,7 @@ func (c *checker) checkForeignTables() {
 		}
 	}
 	if len(named) > 0 {
-		c.warn("table.include.list", "nothing is sent of %s: the WAL has no changes of views and foreign tables",
+		c.Warn("table.include.list", "nothing is sent of %s: the WAL has no changes of views and foreign tables",
 			publications.NameSome(named))
 	}
 }
@@ -156,18 +156,18 @@ func (t *tableChecker) admit(kind string) bool {
 	return t.counts[kind] <= maxFindingsOfKind
 }
 
-func (t *tableChecker) warn(key, format string, args ...any) {
+func (t *tableChecker) Warn(key, format string, args ...any) {
 	if t.admit(format) {
-		t.checker.warn(key, format, args...)
+		t.checker.Warn(key, format, args...)
 	}
 }
 
 func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
 	if facts.HasChildren && !table.IsHypertable {
-		t.warn("table.include.list", "the rows of the tables that inherit from %s are sent under their own names, if those are captured", table.ID)
+		t.Warn("table.include.list", "the rows of the tables that inherit from %s are sent under their own names, if those are captured", table.ID)
 	}
 	if table.IsPartitioned && t.Streams && !t.IsReplica {
-		t.warn("publish.via.partition.root", "no events are sent when a partition of %s is attached, detached, dropped or truncated", table.ID)
+		t.Warn("publish.via.partition.root", "no events are sent when a partition of %s is attached, detached, dropped or truncated", table.ID)
 	}
 
 	var problem string
@@ -185,7 +185,7 @@ func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
 	switch isRead := t.ReadsRows && t.IsInFirstSnapshot(table.ID); {
 	case problem == "":
 	case !isRead:
-		t.warn("database.user", "snapshots would fail, since %s", problem)
+		t.Warn("database.user", "snapshots would fail, since %s", problem)
 	case t.admit("rights"):
 		t.refuseUnlessRunning("database.user", "%s", problem)
 	}
@@ -204,7 +204,7 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	rules := t.RulesFor(table.ID, sh.Names(), relational.Lineage{Relatives: t.coverage.RelativesOf(table.OID)})
 	c, err := t.factory.NewCapture(t.conn, sh, rules)
 	if err != nil {
-		t.refuse("table.include.list", "%w", err)
+		t.Refuse("table.include.list", "%w", err)
 		return
 	}
 
@@ -216,7 +216,7 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	t.checkNames(c.Events)
 	weakKey := captures.DescribeWeakKey(sh, c)
 	if weakKey != "" && t.Streams && t.admit("weak key") {
-		t.checker.warn("message.key.columns", "%s", weakKey)
+		t.checker.Warn("message.key.columns", "%s", weakKey)
 	}
 	t.checkTypes(c, relation, d)
 	if t.Streams && !table.IsUnlogged && weakKey == "" {
@@ -240,31 +240,31 @@ func (t *tableChecker) checkReplicas(definitions map[uint32]*server.Definition) 
 
 		publication := t.coverage.PublicationOf(table, t.coverage.PublicationNames())
 		if problem := t.coverage.DescribeUnreplicable(table, publication); problem.Text != "" && !t.coverage.WillPublish(table) {
-			t.warn("replica.identity", "%s. Until then it is paused", problem.Text)
+			t.Warn("replica.identity", "%s. Until then it is paused", problem.Text)
 		}
 	}
-	t.succeeded(t.CheckRules(outlines))
+	t.Succeeded(t.CheckRules(outlines))
 
 	if t.coverage.HasTimescaleDB {
-		t.warn("publication.name", "TimescaleDB refuses create_hypertable for a table that is in a publication, and the pipeline "+
+		t.Warn("publication.name", "TimescaleDB refuses create_hypertable for a table that is in a publication, and the pipeline "+
 			"publishes new tables within seconds. Call create_hypertable in the transaction that creates the table")
 	}
 }
 
 func (t *tableChecker) checkNames(events *cdc.Table) {
 	for _, text := range events.Warnings {
-		t.warn("column.exclude.list", "%s", text)
+		t.Warn("column.exclude.list", "%s", text)
 	}
 
 	id, topic := events.ID, t.TopicOf(events.ID)
 	switch other, isTaken := t.topics[strings.ToLower(topic)]; {
 	case isTaken && t.TopicOf(other) == topic:
-		t.warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: set topic.naming.strategy="+
+		t.Warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: set topic.naming.strategy="+
 			"io.debezium.schema.SchemaUnicodeTopicNamingStrategy", other, id, topic)
 	case isTaken:
-		t.warn("table.include.list", "the names of the tables %s and %s differ only in case, so each pattern matches both", other, id)
+		t.Warn("table.include.list", "the names of the tables %s and %s differ only in case, so each pattern matches both", other, id)
 	case strings.ContainsAny(id.Namespace+id.Name, `."`):
-		t.warn("table.include.list", "the name of table %s has a dot or a quote, so patterns and signals may mean another one too. "+
+		t.Warn("table.include.list", "the name of table %s has a dot or a quote, so patterns and signals may mean another one too. "+
 			"Its topic is %s", server.QuoteTable(id), topic)
 	}
 	t.topics[strings.ToLower(topic)] = id
@@ -279,13 +279,13 @@ func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *
 		switch {
 		case !c.Rules.Sends(column.Name) || slices.Contains(c.Names(), column.Name):
 		case isStreamed:
-			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
+			t.Warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
 				"include.unknown.datatypes=true", id, column.Name, t.factory.TypeOf(column.Type).Name)
 		case t.IsReplica: // the running task names what it leaves out
 		case column.Generated == 'v':
-			t.warn("table.include.list", "column %s.%s is left out, since the WAL has no virtual columns", id, column.Name)
+			t.Warn("table.include.list", "column %s.%s is left out, since the WAL has no virtual columns", id, column.Name)
 		case column.Generated == 's':
-			t.warn("table.include.list", "column %s.%s is left out, since it is generated. From PostgreSQL 18 on, it is sent after "+
+			t.Warn("table.include.list", "column %s.%s is left out, since it is generated. From PostgreSQL 18 on, it is sent after "+
 				"%s", id, column.Name, publications.GeneratedColumnsSQL(t.Publication))
 		}
 	}
@@ -296,7 +296,7 @@ func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *
 		isDecimal := strings.HasSuffix(described.Schema.Name(), "Decimal")
 		if isDecimal && !t.IsReplica && t.SendsDecimalsAsBase64(t.shape) && t.counts["decimals"] == 0 {
 			t.counts["decimals"]++
-			t.findings = append(t.findings, relational.DecimalsWarning(id, column.Name))
+			t.Findings = append(t.Findings, relational.DecimalsWarning(id, column.Name))
 		}
 	}
 }
@@ -314,22 +314,22 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *captures.Capture, d
 
 	switch {
 	case withoutIdentity != nil:
-		t.warn(key, "table %s has no replica identity, so only its inserts can be sent. %s",
+		t.Warn(key, "table %s has no replica identity, so only its inserts can be sent. %s",
 			withoutIdentity.ID, t.coverage.IdentityAdvice(withoutIdentity))
 	case table.Identity == pgoutput.IdentityFull && notFull != nil:
-		t.warn(key, "table %s has REPLICA IDENTITY FULL, but its partition %s does not, so old rows have only their keys. Run %s",
+		t.Warn(key, "table %s has REPLICA IDENTITY FULL, but its partition %s does not, so old rows have only their keys. Run %s",
 			table.ID, notFull.ID, publications.FullIdentitySQL(notFull))
 	case !c.Events.HasKey():
-		t.warn("message.key.columns", "table %s has no primary key, so its events have no key", table.ID)
+		t.Warn("message.key.columns", "table %s has no primary key, so its events have no key", table.ID)
 	case table.Identity == pgoutput.IdentityFull:
 	case c.LacksOldKey:
-		t.warn("message.key.columns", "deletes of table %s have no key, since the WAL lacks those columns, and an update of them "+
+		t.Warn("message.key.columns", "deletes of table %s have no key, since the WAL lacks those columns, and an update of them "+
 			"leaves the row under its old key. Run %s", table.ID, makeFull)
 	case d.HasPrimaryKey && !slices.Equal(c.Key, d.Names(d.Key)):
-		t.warn(key, "the events of table %s have the key (%s), since the WAL lacks the primary key of a deleted row. For that one, run "+
+		t.Warn(key, "the events of table %s have the key (%s), since the WAL lacks the primary key of a deleted row. For that one, run "+
 			"ALTER TABLE %s REPLICA IDENTITY DEFAULT", table.ID, strings.Join(c.Key, ", "), server.QuoteTable(table.ID))
 	case t.ToastMode == "placeholder" && facts.HasLargeValues:
-		t.warn("toast.mode", "table %s has TOAST values, and an update that keeps one has a placeholder for it. Penstock's sinks know "+
+		t.Warn("toast.mode", "table %s has TOAST values, and an update that keeps one has a placeholder for it. Penstock's sinks know "+
 			"that. For other consumers set toast.mode=fetch, or run %s, which makes the server log each old row", table.ID, makeFull)
 	}
 }
@@ -337,7 +337,7 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *captures.Capture, d
 func (t *tableChecker) checkMember(table *server.Table, member server.Member, d *server.Definition) {
 	const key = "publication.name"
 	if member.HasFilter {
-		t.warn(key, "the publication has only some rows of table %s, and so have snapshots", table.ID)
+		t.Warn(key, "the publication has only some rows of table %s, and so have snapshots", table.ID)
 	}
 	if len(member.Columns) == 0 {
 		return
@@ -345,10 +345,10 @@ func (t *tableChecker) checkMember(table *server.Table, member server.Member, d 
 
 	isLeftOut := func(column int) bool { return !slices.Contains(member.Columns, d.Columns[column].Number) }
 	if table.Identity == pgoutput.IdentityFull || slices.ContainsFunc(d.IdentityKey, isLeftOut) {
-		t.warn(key, "the publication lists columns of table %s that do not cover its replica identity, so the server refuses each "+
+		t.Warn(key, "the publication lists columns of table %s that do not cover its replica identity, so the server refuses each "+
 			"UPDATE and DELETE. Run ALTER PUBLICATION %s DROP TABLE %s, and add it without a list",
 			table.ID, server.QuoteName(t.Publication), server.QuoteTable(table.ID))
 	} else {
-		t.warn(key, "the publication has only some columns of table %s, and so have snapshots", table.ID)
+		t.Warn(key, "the publication has only some columns of table %s, and so have snapshots", table.ID)
 	}
 }
