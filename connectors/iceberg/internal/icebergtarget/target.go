@@ -151,10 +151,6 @@ func explain(err error) error {
 }
 
 func (t *Target) closeIndexes() error {
-	if t.indexes == nil {
-		return nil
-	}
-
 	defer func() { t.indexes = nil }()
 	return t.indexes.Close()
 }

@@ -120,8 +120,12 @@ func (s *Store) flush(ctx context.Context) error {
 	}
 }
 
-// Close gives up a build, writes what is in memory, and closes the database.
+// Close gives up a build, writes what is in memory, and closes the database. A nil store needs no closing.
 func (s *Store) Close() error {
+	if s == nil {
+		return nil
+	}
+
 	if s.build != nil {
 		s.build.cancel()
 		<-s.build.done

@@ -72,10 +72,6 @@ func Open(options Options) *Warehouse {
 
 // Close closes the index.
 func (w *Warehouse) Close() error {
-	if w.indexes == nil {
-		return nil
-	}
-
 	defer func() { w.indexes = nil }()
 	return w.indexes.Close()
 }

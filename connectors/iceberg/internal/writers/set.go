@@ -220,10 +220,6 @@ func (t *Set) openIndexes() (_ *keyindex.Store, err error) {
 }
 
 func (t *Set) closeIndexes() error {
-	if t.indexes == nil {
-		return nil
-	}
-
 	defer func() { t.indexes = nil }()
 	return t.indexes.Close()
 }
