@@ -374,6 +374,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		OnlyPlans:         w.opts.OnlyPlans,
 		DataDir:           w.opts.DataDir,
 		HasRemoteState:    w.opts.RemoteState != nil,
+		CheckStateLease:   w.remoteState().CheckLease,
 		MaxBacklogBytes:   w.cfg.MaxBacklogBytes,
 		MaxBacklogWait:    w.cfg.MaxBacklogWait,
 		IsMaxBacklogSet:   w.cfg.Properties["pipeline.backlog.max.bytes"] != "",

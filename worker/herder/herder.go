@@ -56,6 +56,10 @@ type Config struct {
 	Lease     func() error // returns nil while this worker may act on its assignment; see group.Member.Lease
 	Rebalance func()       // asks for a rebalance
 
+	// CheckStateLease is the CheckLease of worker.RemoteState, and may be nil. While it fails the worker can't join its group,
+	// although its broker answers.
+	CheckStateLease func() error
+
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
 	NodeCheck func() error
@@ -120,7 +124,7 @@ func New(log *slog.Logger) *Herder {
 func (h *Herder) Open(cfg Config) {
 	h.cfg = cfg
 	h.peers = peer.NewClient(cfg.PeerTLS)
-	h.membership.askBroker = cfg.Configs.ReadToEnd
+	h.membership.askBroker, h.membership.checkStateLease = cfg.Configs.ReadToEnd, cfg.CheckStateLease
 	h.writeGate = newWriteGate(h.loop.ctx, cfg, h.membership, h.log)
 	h.statusWriter = newStatusWriter(cfg.Statuses, cfg.WorkerID, cfg.Lease, h.log)
 

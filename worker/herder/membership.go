@@ -42,6 +42,8 @@ type membership struct {
 	// askBroker returns nil if the broker answers. workerCtx ends when the worker stops.
 	askBroker func(context.Context) error
 	workerCtx context.Context
+
+	checkStateLease func() error // see Config.CheckStateLease
 }
 
 type membershipState int
@@ -191,6 +193,12 @@ func outOfGroupError(cause error) error {
 // Leader returns the URL of the worker that writes configurations, or "" if it is this one. After an error of kind
 // [errs.Failed] it makes no sense to wait; after other errors the leader will be known soon.
 func (m *membership) Leader(ctx context.Context) (url string, err error) {
+	if m.checkStateLease != nil {
+		if err := m.checkStateLease(); err != nil {
+			return "", errs.Errorf(errs.Failed, "Nothing runs until the object store with the data directory is back: %v", err)
+		}
+	}
+
 	m.awaitBroker(ctx)
 	return m.leader()
 }

@@ -66,7 +66,10 @@ func (s *Session) FollowWith(
 		}
 
 		// On a machine that has stalled, the worker has to join its group again. That must not end the pipeline.
-		failingSince = cmp.Or(failingSince, asked)
+		// Neither must an outage of the object store with the data directory.
+		if failingSince.IsZero() || s.OwnServer != nil && s.OwnServer.Store != nil && s.OwnServer.Store.IsAway() {
+			failingSince = asked
+		}
 		switch {
 		case hasEnded || exit.CodeOf(err) == exit.NotFound || err != nil && asked.Sub(failingSince) > UnreachablePatience:
 			return last, err

@@ -64,6 +64,9 @@ type StateStore interface {
 	// LiveRun describes the run that uses the store, and is "" if none does. That can take 40 seconds to find out.
 	LiveRun(ctx context.Context) (string, error)
 
+	// IsAway reports whether the running server can't reach the store. The server itself decides how long it waits for that.
+	IsAway() bool
+
 	// EmptyAtEnd has the server empty the store when it has stopped.
 	EmptyAtEnd()
 }

@@ -42,6 +42,7 @@ type remoteState struct {
 
 	lease        *broker.Lease                 // nil for a copy
 	broker       atomic.Pointer[broker.Broker] // nil until it runs
+	isAway       atomic.Bool
 	emptiesAtEnd atomic.Bool
 }
 
@@ -220,6 +221,7 @@ func (r *remoteState) watch(ctx context.Context) error {
 		if b := r.broker.Load(); b != nil {
 			err = b.CheckUploads()
 		}
+		r.isAway.Store(err != nil)
 		switch {
 		case err == nil && !awaySince.IsZero():
 			awaySince = time.Time{}
@@ -265,6 +267,9 @@ func (r *remoteState) LiveRun(ctx context.Context) (string, error) {
 	}
 	return describeHolder(*holder), nil
 }
+
+// IsAway implements [pipelineclient.StateStore].
+func (r *remoteState) IsAway() bool { return r.isAway.Load() }
 
 // EmptyAtEnd implements [pipelineclient.StateStore].
 func (r *remoteState) EmptyAtEnd() { r.emptiesAtEnd.Store(true) }

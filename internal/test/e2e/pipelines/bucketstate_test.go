@@ -588,13 +588,17 @@ func TestAPipelineWaitsForItsBucket(t *testing.T) {
 	s.start()
 	s.change()
 	s.awaitMirror()
+	address := s.running.Args[slices.Index(s.running.Args, "--rest-listen")+1]
 
+	// The outage outlasts the lease, and then the patience of a command with a server that gives no status.
 	isCutOff.Store(true)
 	var position string
 	must(t, s.db.QueryRow("SELECT pg_current_wal_lsn()").Scan(&position))
-	for away := time.Now(); time.Since(away) < 2*30*time.Second; time.Sleep(500 * time.Millisecond) { // it outlasts the lease
+	for away := time.Now(); time.Since(away) < 200*time.Second; time.Sleep(500 * time.Millisecond) {
 		s.change()
 	}
+	awaitResponse(t, address+"/metrics", http.StatusOK, "penstock_worker_joined 0") // which is an alert
+	awaitResponse(t, address+"/pipelines", http.StatusInternalServerError, "until the object store")
 	if last := s.lastInMirror(); last != 1 {
 		t.Errorf("the mirror has got change %d, which the bucket lacks", last)
 	}
