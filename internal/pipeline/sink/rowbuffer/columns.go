@@ -5,9 +5,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 )
 
-// hashBytes is how much of its SHA-256 identifies a row without a key.
-const hashBytes = 16
-
 // Fit replaces the vectors of fitted by those of a batch, in the forms of the source's columns. It reports false unless the columns take
 // all values as they are.
 func (enc *Encoder) Fit(fitted, b *columns.Batch) bool {
@@ -45,17 +42,4 @@ func parseInstants(v *columns.Vector, t *table.Type) bool {
 
 	*v = parsed
 	return true
-}
-
-// AppendHashes appends the hash of each row in a batch of exact vectors. It is the hash that a change of the row will have.
-func (enc *Encoder) AppendHashes(hashes *columns.Vector, b *columns.Batch) {
-	var scratch []byte
-	var text [2 * hashBytes]byte
-	for row := range b.Rows {
-		enc.hashed = enc.hashed[:0]
-		for _, i := range enc.byID {
-			enc.hashValue(i, b.Vectors[i].ValueAt(row, enc.Shape.Columns[i].Schema.Schema, &scratch))
-		}
-		hashes.AppendBytes(enc.appendHash(text[:0]))
-	}
 }

@@ -1,8 +1,6 @@
 package rowbuffer
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 
@@ -207,33 +205,6 @@ func (enc *Encoder) indexOf(role contract.Role) int {
 		}
 	}
 	return none
-}
-
-// hash returns the row's value for the column with RoleHash. It stays when a column is renamed, moved, or added with null.
-func (enc *Encoder) hash() []byte { return enc.hashWith(enc.originals) }
-
-// hashWith returns the hash of the row, in which some originals take the places of their fields.
-func (enc *Encoder) hashWith(originals tablestream.Originals) []byte {
-	enc.hashed = enc.hashed[:0]
-	for _, i := range enc.byID {
-		if o, exists := originals.Of(i); exists {
-			enc.hashed = connectapi.AppendBytes(connectapi.AppendInt(enc.hashed, -int64(enc.Shape.Columns[i].ID)), o.Data)
-		} else {
-			enc.hashValue(i, enc.values[i])
-		}
-	}
-	return enc.appendHash(nil)
-}
-
-func (enc *Encoder) hashValue(column int, v connectapi.Value) {
-	if !v.IsNull() {
-		enc.hashed = connectapi.AppendBytes(connectapi.AppendInt(enc.hashed, int64(enc.Shape.Columns[column].ID)), v.Encoded())
-	}
-}
-
-func (enc *Encoder) appendHash(dst []byte) []byte {
-	sum := sha256.Sum256(enc.hashed)
-	return hex.AppendEncode(dst, sum[:hashBytes])
 }
 
 // appendRow appends the row, and passes on a condition for each value that it replaces.
