@@ -130,7 +130,7 @@ func TestADamagedMessageIsRefusedOrCanBeRead(t *testing.T) {
 
 func TestATextIsRefusedWhereverItsInvalidByteIs(t *testing.T) {
 	v := columns.NewVector(table.TypeOf(connectapi.StringSchema), true)
-	for size := range 26 {
+	for size := range 140 {
 		for at := range size {
 			text := bytes.Repeat([]byte("a"), size)
 			if text[at] = 0x80; v.AppendText(text) {

@@ -186,7 +186,9 @@ func (v *Vector) AppendBytes(value []byte) bool {
 
 // AppendText appends a value to a vector of the form Text.
 func (v *Vector) AppendText(text []byte) bool {
-	return (isASCII(text) || utf8.Valid(text)) && v.AppendBytes(text)
+	const maxShortBytes = 128
+	isPlain := len(text) <= maxShortBytes && isASCII(text)
+	return (isPlain || utf8.Valid(text)) && v.AppendBytes(text)
 }
 
 // isASCII is faster than utf8.Valid for short texts, since it has no branch that depends on their bytes.
