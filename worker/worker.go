@@ -25,7 +25,6 @@ import (
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/kafka/table"
-	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/runtime/tracing"
@@ -33,7 +32,6 @@ import (
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
 	"github.com/penstockio/penstock/worker/herder"
-	"github.com/penstockio/penstock/worker/internal/pipeline"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -75,6 +73,9 @@ type Options struct {
 
 	// ExpectedPipeline is about to be applied, so its plugins start while the worker does. It may be nil.
 	ExpectedPipeline *api.Pipeline
+
+	// Plugins were started with the same configuration and options, and the worker takes them over. It may be nil.
+	Plugins *Plugins
 
 	// BackupDirs hold copies of the data directory, so no reference may read them either.
 	BackupDirs []string
@@ -136,7 +137,7 @@ type Worker struct {
 	opts Options
 	log  *slog.Logger
 
-	plugins      *plugins.Registry
+	plugins      *Plugins
 	clients      *kafka.Clients
 	secrets      providers.Resolver
 	schemas      *registry.Registry
@@ -184,16 +185,10 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	if w.clients, err = kafka.New(clientConfig, w.logger("kafka")); err != nil {
 		return nil, err
 	}
-	if w.plugins, err = plugins.New(cfg.PluginPath, w.logger("runtime")); err != nil {
-		return nil, err
-	}
-	w.plugins.Inherit(cfg.PluginEnvironment)
-	w.plugins.SetHashFolder(w.hashFolder())
-	w.plugins.SetJava(cfg.Java)
-	w.plugins.SetProgramDir(w.opts.ProgramDir)
-	if w.opts.StartsOnlyNeededPlugins {
-		w.plugins.DescribeOnDemand()
-		w.plugins.KeepSpares()
+	if w.plugins = opts.Plugins; w.plugins == nil {
+		if w.plugins, err = newPlugins(cfg, opts); err != nil {
+			return nil, err
+		}
 	}
 	w.schemas = registry.New(w.clients, cfg.SchemaTopic, w.logger("schemas"))
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
@@ -266,17 +261,13 @@ func (w *Worker) logger(name string) *slog.Logger {
 // ends. Then it stops everything and leaves the group. It returns an error if the worker could not start.
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.schemas.Close()
-	defer func() { _ = w.plugins.Close() }() // nothing is lost if a socket folder can't be removed
-	if file := w.opts.ExpectedPipeline; file != nil {
-		w.plugins.SetLease(w.cfg.SessionTimeout, w.checkLeaseOnceReady) // their processes may run tasks later
-		w.plugins.ExpectURLs(pipeline.URLKinds(*file))
-	}
+	defer w.plugins.Close()
 
 	var pluginScan sync.WaitGroup
 	defer pluginScan.Wait()
 	scanCtx, stopScan := context.WithCancel(ctx)
 	defer stopScan()
-	pluginScan.Go(func() { w.plugins.Run(scanCtx) })
+	pluginScan.Go(func() { w.plugins.registry.Run(scanCtx) })
 	defer w.renewTokens(ctx)()
 
 	tracer, err := tracing.Start(ctx, tracing.Config{
@@ -329,7 +320,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.plugins.SetLease(w.cfg.SessionTimeout, member.Lease)
+	w.plugins.useLeaseOf(member, w.cfg.SessionTimeout)
 	rt := w.newRuntime(topics, member, defaults)
 	requestTopic := w.cfg.AccessTopic
 	requestTopic.Name = w.opts.Access.RequestTopic()
@@ -400,18 +391,6 @@ func (w *Worker) Run(ctx context.Context) error {
 	return <-memberEnded
 }
 
-// checkLeaseOnceReady is like [group.Member.Lease], but returns nil while the worker starts, when no task runs.
-func (w *Worker) checkLeaseOnceReady() error {
-	w.mu.Lock()
-	member := w.member
-	w.mu.Unlock()
-
-	if member == nil {
-		return nil
-	}
-	return member.Lease()
-}
-
 func (w *Worker) remoteState() *RemoteState { return cmp.Or(w.opts.RemoteState, &RemoteState{}) }
 
 func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
@@ -471,7 +450,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 	if w.cfg.TopicTracking {
 		cfg.TopicTracker = w.Herder
 	}
-	return runtime.New(cfg, w.plugins, w.clients, sourceOffsets{topics.offsets}, w.logger("runtime"), w.opts.Registry)
+	return runtime.New(cfg, w.plugins.registry, w.clients, sourceOffsets{topics.offsets}, w.logger("runtime"), w.opts.Registry)
 }
 
 func (w *Worker) internalTopics() []string {

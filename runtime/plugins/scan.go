@@ -69,6 +69,9 @@ func (r *Registry) Run(ctx context.Context) {
 	}
 }
 
+// StartScan scans the folders once, and does not wait until the new files are described.
+func (r *Registry) StartScan() { r.scan() }
+
 // Scan scans the folders, and waits until all new files are described.
 func (r *Registry) Scan(ctx context.Context) {
 	r.need("")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -39,7 +40,8 @@ type node struct {
 	audit    *audit.Log
 	security broker.Security // it is also that of a node without a broker
 
-	broker *broker.Broker // nil: the node runs none
+	broker  *broker.Broker  // nil: the node runs none
+	plugins *worker.Plugins // nil unless they have started before the worker
 
 	// restConfig has the listeners, which are opened first. server is nil until it serves them.
 	restConfig rest.Config
@@ -121,6 +123,9 @@ func runNode(ctx context.Context, s *Settings, p parts) (err error) {
 	}
 	if err := n.readRESTSecurity(); err != nil {
 		return err
+	}
+	if p.broker && p.worker {
+		defer n.startExpectedPlugins()()
 	}
 	if p.broker {
 		if err := n.startBroker(ctx); err != nil {
@@ -297,9 +302,30 @@ func (n *node) runWorker(ctx context.Context) error {
 	}
 }
 
-func (n *node) newWorker() (*worker.Worker, error) {
-	properties := n.settings.values
+// startExpectedPlugins starts the plugins of the pipeline that the command will apply, so that they get ready while the broker
+// waits for its disk. After an error it leaves that to the worker, which reports the error.
+func (n *node) startExpectedPlugins() (stop func()) {
+	if n.settings.expectedPipeline == nil {
+		return func() {}
+	}
+
+	properties := maps.Clone(n.settings.values)
 	properties["plugin.path"] = n.settings.pluginPath()
+	options := n.workerOptions()
+	options.DataDir = n.settings.Get("data-dir", DefaultDataDir)
+
+	cfg, err := worker.ParseConfig(properties)
+	if err == nil {
+		n.plugins, err = worker.StartPlugins(cfg, options)
+	}
+	if err != nil {
+		return func() {}
+	}
+	return n.plugins.Close
+}
+
+// workerOptions returns the options that do not depend on the broker.
+func (n *node) workerOptions() worker.Options {
 	build := installation.This()
 	options := worker.Options{
 		WorkerID:          n.restConfig.WorkerID,
@@ -313,6 +339,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		LogLevelRequested: n.logLevelRequested,
 		PipelinesReleased: n.settings.pipelinesReleased,
 		ExpectedPipeline:  n.settings.expectedPipeline,
+		Plugins:           n.plugins,
 		OnlyPlans:         n.settings.onlyPlans,
 		AlwaysSeals:       n.settings.isForOnePipeline, // the directory of a server may have other workers, which lack its key,
 	}
@@ -320,6 +347,12 @@ func (n *node) newWorker() (*worker.Worker, error) {
 	if n.settings.origins["plugin.path"] != flagOrigin {
 		options.ProgramDir = installation.ProgramDir()
 	}
+	return options
+}
+
+func (n *node) newWorker() (*worker.Worker, error) {
+	properties, options := n.settings.values, n.workerOptions()
+	properties["plugin.path"] = n.settings.pluginPath()
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()
 		useOneReplica(properties)
