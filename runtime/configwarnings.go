@@ -3,8 +3,10 @@ package runtime
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -79,12 +81,16 @@ func (r *Runner) configFindings(
 		return nil, false
 	}
 	r.logFilter.Add(resolved, class.Config)
-	answer, err := process.Validate(r.rt.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values)
-	if err != nil {
-		return nil, false
+	findings, isKnown := r.rt.validated.take(process, resolved.Values)
+	if !isKnown {
+		answer, err := process.Validate(r.rt.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values)
+		if err != nil {
+			return nil, false
+		}
+		findings = answer.Findings
 	}
 
-	for _, finding := range answer.Findings {
+	for _, finding := range findings {
 		for _, texts := range [][]string{finding.Errors, finding.Warnings} {
 			for i, text := range texts {
 				text = withLabel(settingname.In(resolved.Values), finding.Key, resolved.Hide(text))
@@ -92,7 +98,34 @@ func (r *Runner) configFindings(
 			}
 		}
 	}
-	return answer.Findings, true
+	return findings, true
+}
+
+// validatedProcesses has what plugin processes have found in their last validation. A spare process runs its connector a moment
+// after it has validated the configuration. To ask it again would repeat all its logins and queries while the tasks start.
+type validatedProcesses struct {
+	last sync.Map // of *host.Process to validated
+}
+
+type validated struct {
+	config   map[string]string
+	findings []connectapi.Finding
+}
+
+// remember keeps the findings about a resolved configuration until they are taken, or the process ends.
+func (v *validatedProcesses) remember(process *host.Process, config map[string]string, findings []connectapi.Finding) {
+	v.last.Store(process, validated{maps.Clone(config), findings})
+	go func() {
+		<-process.Done()
+		v.last.Delete(process)
+	}()
+}
+
+// take returns the findings of a process if they are about a configuration, and forgets them.
+func (v *validatedProcesses) take(process *host.Process, config map[string]string) (_ []connectapi.Finding, isKnown bool) {
+	stored, _ := v.last.LoadAndDelete(process)
+	last, exists := stored.(validated)
+	return last.findings, exists && maps.Equal(last.config, config)
 }
 
 // joinWarnings returns the first warnings, one in each line.

@@ -104,6 +104,8 @@ type environment struct {
 	offsets OffsetTopic
 	budgets *budget.Budgets
 	log     *slog.Logger
+
+	validated validatedProcesses
 }
 
 // supervisor makes the runners of connectors, and holds what they measure.

@@ -322,6 +322,7 @@ func (val *validator) validateWithPlugin(ctx context.Context, v *Validation, res
 
 	answer, err := process.Validate(val.withShapeOf(ctx, cfg), v.Class.Name, cfg)
 	if err == nil && OwnerOf(cfg).User == "" {
+		val.validated.remember(process, cfg, answer.Findings)
 		val.plugins.Release(ctx, process, v.Class)
 	} else {
 		_ = process.Stop(ctx) // only its answer matters, not how it ends
