@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -48,6 +49,8 @@ type task struct {
 	factory  *captures.Factory
 	counts   streamCounts
 
+	firstConn atomic.Pointer[server.Conn] // that open has made, until Connect takes it
+
 	surveyedNames map[uint32]cdc.TableID // see surveyHiddenColumns
 
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
@@ -84,11 +87,9 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.Target.Connect(ctx)
-	if err == nil {
-		err = validation.CheckServer(s, conn)
-		conn.Close()
-	}
+	lasting, abort := context.WithCancel(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, abort)()
+	conn, err := connectAndCheck(lasting, s)
 	if server.IsTransient(err) && s.Retries < 0 {
 		return nil, connectapi.NotConnectedError(err) // the worker then tries without limit
 	}
@@ -98,8 +99,10 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 
 	t := newTask(s, host)
 	if err := t.loadOffset(host.Committed()[s.Partition()]); err != nil {
+		conn.Close()
 		return nil, err
 	}
+	t.firstConn.Store(conn)
 
 	t.driver.Start(ctx)
 	ctx, t.stopMonitor = context.WithCancel(context.WithoutCancel(ctx))
@@ -107,6 +110,19 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 		t.monitoring.Go(func() { t.monitor.Run(ctx) })
 	}
 	return t, nil
+}
+
+// connectAndCheck returns a session on a server that can do what the settings ask for.
+func connectAndCheck(ctx context.Context, s *config.Settings) (*server.Conn, error) {
+	conn, err := s.Target.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := validation.CheckServer(s, conn); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 func newTask(s *config.Settings, host connectapi.SourceContext) *task {
@@ -175,6 +191,9 @@ func (t *task) Close(ctx context.Context) error {
 	t.stopMonitor()
 	err := t.driver.Close(ctx)
 	t.monitoring.Wait()
+	if unused := t.firstConn.Swap(nil); unused != nil {
+		unused.Close()
+	}
 	if err != nil || !t.settings.DropsOnStop || !t.settings.Streams {
 		return err
 	}
@@ -189,14 +208,12 @@ func (t *task) Close(ctx context.Context) error {
 
 // Connect implements [cdc.Database].
 func (t *task) Connect(ctx context.Context) (err error) {
-	if t.conn, err = t.settings.Target.Connect(ctx); err != nil {
-		return err
+	if t.conn = t.firstConn.Swap(nil); t.conn != nil {
+		context.AfterFunc(ctx, t.conn.Abort)
+		return nil
 	}
 
-	// The server may have been restarted with other settings, or be another one.
-	if err = validation.CheckServer(t.settings, t.conn); err != nil {
-		t.conn.Close()
-	}
+	t.conn, err = connectAndCheck(ctx, t.settings) // the server may have been restarted with other settings, or be another one
 	return err
 }
 

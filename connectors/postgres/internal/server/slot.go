@@ -151,9 +151,18 @@ func (c *Conn) UnflushedEnd() (pgoutput.LSN, time.Duration, error) {
 	return row.lsn(), rounds * time.Duration(row.number()) * time.Millisecond, nil
 }
 
-// Setting returns a setting of the server in its base unit, or "" if this version does not have it.
-func (c *Conn) Setting(name string) (string, error) {
-	return c.Value("SELECT setting FROM pg_settings WHERE name = " + QuoteText(name))
+// Settings returns the settings of the server by their names, in their base units. The server lists all of them even
+// for a query that asks for one.
+func (c *Conn) Settings() (map[string]string, error) {
+	rows, err := c.Query("SELECT name, setting FROM pg_settings")
+
+	settings := map[string]string{}
+	for _, row := range rows {
+		f := fields(row)
+		name := f.text()
+		settings[name] = f.text()
+	}
+	return settings, err
 }
 
 // The text of a query is left out, since it may contain secrets. The details of other users' sessions may be hidden.

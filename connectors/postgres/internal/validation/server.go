@@ -98,6 +98,8 @@ type checker struct {
 	shape     connectapi.RecordShape
 	coverage  *publications.Coverage
 	isRunning bool // this connector reads its slot
+
+	serverSettings map[string]string // nil until one is needed
 }
 
 // refuseUnlessRunning is for problems with single tables. Whoever creates a table must not keep others from changing a
@@ -117,9 +119,12 @@ func (c *checker) value(query string) string {
 }
 
 func (c *checker) setting(name string) string {
-	value, err := c.conn.Setting(name)
-	c.Succeeded(err)
-	return value
+	if c.serverSettings == nil {
+		var err error
+		c.serverSettings, err = c.conn.Settings()
+		c.Succeeded(err)
+	}
+	return c.serverSettings[name]
 }
 
 func number(text string) int64 {
@@ -138,7 +143,7 @@ func (c *checker) checkServer() {
 	theServer := fmt.Sprintf("the server at %s", c.conn.Address())
 	isVersion := fmt.Sprintf("%s is PostgreSQL %d", theServer, c.conn.Version)
 
-	if level := c.setting("wal_level"); level != "logical" && level != "" {
+	if level := c.value("SELECT current_setting('wal_level')"); level != "logical" && level != "" {
 		c.Refuse("database.hostname", "%s has wal_level=%s, so its WAL has no rows. Run ALTER SYSTEM SET wal_level = logical, and "+
 			"restart it (Amazon RDS: rds.logical_replication=1; Cloud SQL: cloudsql.logical_decoding=on)", theServer, level)
 		c.offerPolling()
