@@ -271,11 +271,11 @@ func (c *Catalog) Traffic() *traffic.Counter { return c.clients.Traffic() }
 func (c *Catalog) IsS3Tables() bool { return c.isS3Tables }
 
 // tableName matches the names that all catalogs and file systems take.
-var tableName = regexp.MustCompile(`^[\w$-]{1,200}(\.[\w$-]{1,200})+$`)
+var tableName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w$-]{1,200}(\.[\w$-]{1,200})+$`) })
 
 // CheckName returns an error unless a name is of the form namespace.table.
 func CheckName(name string) error {
-	if !tableName.MatchString(name) {
+	if !tableName().MatchString(name) {
 		return fmt.Errorf("%.300q is not the name of a table: write namespace.table with letters, digits, _ and -", name)
 	}
 	return nil
