@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -81,8 +80,7 @@ type heldPiece struct {
 
 	// These are set if data lies in a ring.
 	ring      *ring
-	slot      uint32
-	reference []byte // the message of opShared
+	reference sharedPiece
 }
 
 type copier struct {
@@ -257,7 +255,7 @@ func (c *copier) read(j *job, running *sync.WaitGroup) *Failure {
 func (c *copier) pass(j *job, m message, data []byte) (err error) {
 	held := heldPiece{data: data}
 	if m.op == opShared {
-		if held, m, err = c.resolve(m, data); err != nil {
+		if held, m, err = c.resolve(m); err != nil {
 			return err
 		}
 	}
@@ -280,13 +278,13 @@ func (c *copier) pass(j *job, m message, data []byte) (err error) {
 }
 
 // resolve returns the piece in the ring that a message of opShared refers to, and its message.
-func (c *copier) resolve(m message, reference []byte) (held heldPiece, _ message, err error) {
+func (c *copier) resolve(m message) (held heldPiece, _ message, err error) {
 	var p sharedPiece
 	if err := json.Unmarshal(m.body, &p); err != nil {
 		return held, m, err
 	}
 
-	held = heldPiece{ring: c.ring, slot: p.Slot, reference: slices.Clone(reference)}
+	held = heldPiece{ring: c.ring, reference: p}
 	if held.data, err = c.ring.message(p); err == nil {
 		m, err = decode(held.data)
 	}
@@ -312,7 +310,7 @@ func (c *copier) recycle(p heldPiece) {
 	c.room.Release(weightOf(p.data))
 	switch {
 	case p.ring != nil:
-		p.ring.free(p.slot)
+		p.ring.free(p.reference.Slot)
 	case cap(p.data) == spareBytes:
 		select {
 		case c.spares <- p.data[:0]:

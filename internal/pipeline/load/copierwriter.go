@@ -109,14 +109,9 @@ func (w *copierWriter) write(j *job) (wantsMore bool, failure *Failure) {
 	}
 	for p := range j.pieces {
 		w.outcome.HasWritten = true
-		if _, failure := w.passToAll(j.ctx, p, writeTimeout); failure != nil {
-			w.abandon(p)
-			if p.op == opNative && failure.Kind == TargetFailed {
-				failure = w.fallBackToRows(j, failure)
-			}
+		if failure := w.writePieces(j, withWaiting(p, j.pieces)); failure != nil {
 			return false, failure
 		}
-		w.recycle(p)
 	}
 	if j.failure != nil {
 		return false, j.failure
@@ -132,6 +127,33 @@ func (w *copierWriter) write(j *job) (wantsMore bool, failure *Failure) {
 	}
 	j.isWritten.Store(failure == nil)
 	return wantsMore, failure
+}
+
+// withWaiting returns a piece, and some that have already come after it.
+func withWaiting(first heldPiece, waiting <-chan heldPiece) []heldPiece {
+	pieces := []heldPiece{first}
+	for len(pieces) < piecesAtOnce && len(waiting) > 0 {
+		pieces = append(pieces, <-waiting)
+	}
+	return pieces
+}
+
+// writePieces passes pieces of a job to the targets, and frees their memory.
+func (w *copierWriter) writePieces(j *job, pieces []heldPiece) *Failure {
+	_, failure := w.passToAll(j.ctx, pieces, writeTimeout)
+	for _, p := range pieces {
+		if failure == nil {
+			w.recycle(p)
+		} else {
+			w.abandon(p)
+		}
+	}
+
+	isNative := func(p heldPiece) bool { return p.op == opNative }
+	if failure != nil && failure.Kind == TargetFailed && slices.ContainsFunc(pieces, isNative) {
+		return w.fallBackToRows(j, failure)
+	}
+	return failure
 }
 
 // openTargets begins a commit in each target. A sink prepares a table a moment after its load has begun, so this waits for that.
@@ -197,24 +219,44 @@ func (w *copierWriter) end(ctx context.Context) {
 
 func refuseData([]byte) error { return errors.New("the writer has sent data that was not asked for") }
 
-// sendTo passes a message to a writer, by its reference if that can map the ring.
-func (p heldPiece) sendTo(ctx context.Context, s *session) (result writeResult, err error) {
-	if p.ring != nil {
-		if err := s.request(ctx, p.reference, refuseData, &result); err != nil || !result.LacksRing {
-			return result, err
-		}
+// sendPieces passes messages to a writer until one fails. It returns the last result.
+func (s *session) sendPieces(ctx context.Context, pieces []heldPiece) (result writeResult, err error) {
+	for len(pieces) > 0 && err == nil && result.Failure == nil {
+		var count int
+		result, count, err = s.sendFirstPieces(ctx, pieces)
+		pieces = pieces[count:]
 	}
-
-	err = s.request(ctx, p.data, refuseData, &result)
 	return result, err
 }
 
-func (w *copierWriter) sendToAll(ctx context.Context, message []byte, timeout time.Duration) ([]writeResult, *Failure) {
-	return w.passToAll(ctx, heldPiece{data: message}, timeout)
+// sendFirstPieces sends at least one piece in one request, and returns their number. It sends references if the writer can map the ring.
+func (s *session) sendFirstPieces(ctx context.Context, pieces []heldPiece) (result writeResult, count int, err error) {
+	first := pieces[0]
+	if first.ring != nil {
+		reference := first.reference
+		reference.More = nil
+		for count = 1; s.takesMore && count < len(pieces) && pieces[count].ring == first.ring; count++ {
+			reference.More = append(reference.More, pieces[count].reference)
+		}
+
+		if err := s.request(ctx, encode(nil, opShared, reference), refuseData, &result); err != nil {
+			return result, count, err
+		}
+		if s.takesMore = result.TakesMore; !result.LacksRing {
+			return result, count, nil
+		}
+	}
+
+	err = s.request(ctx, first.data, refuseData, &result)
+	return result, 1, err
 }
 
-// passToAll sends a message to all targets of the present commit at once. It returns their results, or the first failure.
-func (w *copierWriter) passToAll(ctx context.Context, p heldPiece, timeout time.Duration) ([]writeResult, *Failure) {
+func (w *copierWriter) sendToAll(ctx context.Context, message []byte, timeout time.Duration) ([]writeResult, *Failure) {
+	return w.passToAll(ctx, []heldPiece{{data: message}}, timeout)
+}
+
+// passToAll sends messages to all targets of the present commit at once. It returns their last results, or the first failure.
+func (w *copierWriter) passToAll(ctx context.Context, pieces []heldPiece, timeout time.Duration) ([]writeResult, *Failure) {
 	if ctx.Err() != nil || !w.holdsLeases() {
 		return nil, Fail(Released, errRevoked)
 	}
@@ -228,7 +270,7 @@ func (w *copierWriter) passToAll(ctx context.Context, p heldPiece, timeout time.
 		s := w.sessionOf(target)
 		sending.Go(func() {
 			began := time.Now()
-			result, err := p.sendTo(requestCtx, s)
+			result, err := s.sendPieces(requestCtx, pieces)
 			if err != nil {
 				result.Failure = Fail(TargetAway, err)
 			}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -106,6 +107,9 @@ type Output struct {
 	earlier int64 // the rows before the present message
 	bytes   int64
 	waited  time.Duration
+
+	unsent  [][]byte // references to pieces in the ring
+	isPaced bool     // the read has a rate limit, so its pieces are far apart
 }
 
 // Waited returns how long Add has waited for the copier. That time does not count toward [Report.Seconds].
@@ -177,17 +181,32 @@ func (o *Output) flush() error {
 	}
 
 	message, ring := o.Rows, &o.session.ring
-	if isInSlot := o.slot != 0 && cap(o.Rows) == o.room; isInSlot { // append moves a message that outgrows its slot
+	isInSlot := o.slot != 0 && cap(o.Rows) == o.room // append moves a message that outgrows its slot
+	if isInSlot {
 		ring.fill(o.slot)
 		message = encode(nil, opShared, sharedPiece{Ring: ring.address, Slot: o.slot, Bytes: len(o.Rows)})
 	} else if cap(o.Rows) <= 4*PieceBytes {
 		o.session.buffer = o.Rows
 	}
-	o.Rows, o.slot = nil, 0
+	o.Rows, o.slot, o.unsent = nil, 0, append(o.unsent, message)
 
+	if isInSlot && !o.isPaced && len(o.unsent) < piecesAtOnce {
+		return nil
+	}
+	return o.sendPieces()
+}
+
+// sendPieces sends the messages that flush has held back.
+func (o *Output) sendPieces() error {
 	began := time.Now()
-	defer func() { o.waited += time.Since(began) }()
-	return o.send(message)
+	defer func() { o.waited, o.unsent = o.waited+time.Since(began), nil }()
+
+	for _, message := range o.unsent {
+		if err := o.send(message); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ReaderSession serves the messages for a reader.
@@ -215,7 +234,7 @@ func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]by
 
 	return handle(m, func(r ReadRequest) (readResult, error) {
 		s.ring.open(r.Ring)
-		out := &Output{op: opRows, send: send, session: s, number: r.Range.Number}
+		out := &Output{op: opRows, send: send, session: s, number: r.Range.Number, isPaced: r.RowsPerSecond > 0}
 		out.beginPiece() // before the reader takes a lock, or begins to measure its time
 		out.waited = 0
 
@@ -223,6 +242,7 @@ func (s *ReaderSession) Scan(ctx context.Context, request []byte, send func([]by
 		if err == nil {
 			err = out.flush()
 		}
+		err = cmp.Or(err, out.sendPieces()) // also after a failure, since only the copier frees their slots
 
 		report.Rows, report.Bytes = out.rows, out.bytes
 		return readResult{Report: report, Failure: failureOf(err, SourceFailed)}, nil

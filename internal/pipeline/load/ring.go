@@ -16,11 +16,15 @@ import (
 // The ring is only a shortcut. Whenever it can't be used, the same message is sent through the sockets: if the system has no shared
 // memory, if a plugin may not open it, if a row is larger than a slot, or if no slot becomes free.
 //
+// Each reference wakes the copier, and then a writer, which is costly if a piece has only a few long rows. So a reader sends the
+// references to several pieces together, and a copier passes those that are waiting in one request.
+//
 // After a request has failed, its process may still use a slot. So the copier never frees that slot, and makes a new ring for its next
 // range. Otherwise a late writer could store the rows of another range, or half of each.
 
 const (
-	ringSlots = copierBytes / PieceBytes
+	ringSlots    = copierBytes / PieceBytes
+	piecesAtOnce = 4
 
 	// A slot begins with two words. The first is 1 while the slot holds a message.
 	// The second word of the first slot is the ring's ID.
@@ -43,6 +47,9 @@ type sharedPiece struct {
 	Ring  RingAddress `json:"ring"`
 	Slot  uint32      `json:"slot"`
 	Bytes int         `json:"bytes"`
+
+	// More has the pieces that follow in the same ring. Only a writer with [writeResult.TakesMore] gets any.
+	More []sharedPiece `json:"more,omitempty"`
 }
 
 // ring is a ring as one process sees it. Its zero value has no memory.

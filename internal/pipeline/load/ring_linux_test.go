@@ -2,9 +2,14 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"slices"
 	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // fixedReader sends rows of given sizes, each filled with its number.
@@ -38,7 +43,7 @@ func (w *collectingWriter) Add(_ context.Context, _ int64, rows Rows) error {
 }
 
 // readThrough returns the messages of a read with a ring, of which nobody frees a slot.
-func readThrough(t *testing.T, r *ring, rows fixedReader) (messages [][]byte, ops []op) {
+func readThrough(t *testing.T, r *ring, rows Reader) (messages [][]byte, ops []op) {
 	t.Helper()
 	session := ReaderSession{Reader: rows}
 	defer session.Close()
@@ -78,6 +83,72 @@ func TestRowsThatFindNoSlotPassThroughTheSocket(t *testing.T) {
 	}
 	if !bytes.Equal(w.rows, rows.allRows()) {
 		t.Errorf("the writer has got other rows, with %d bytes", len(w.rows))
+	}
+}
+
+// writerScanner is the session with a writer in this process. That of an earlier release knows only one piece in a request.
+type writerScanner struct {
+	connectapi.Scanner
+	session   WriterSession
+	isEarlier bool
+	requests  int
+}
+
+func (s *writerScanner) Scan(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
+	s.requests++
+	if !s.isEarlier {
+		return s.session.Scan(ctx, request)
+	}
+
+	_, err := s.session.Scan(ctx, bytes.ReplaceAll(request, []byte(`"more"`), []byte(`"none"`)))
+	return []byte("{}"), err
+}
+
+func TestAWriterGetsSeveralPiecesInARequestOnlyIfItKnowsThat(t *testing.T) {
+	for isEarlier, wantRequests := range map[bool]int{false: 4, true: 6} {
+		c := &copier{ring: newRing()}
+		defer c.ring.retire()
+		rows := fixedReader{PieceBytes, PieceBytes, PieceBytes, 2 * slotBytes, PieceBytes, 10}
+		messages, _ := readThrough(t, c.ring, rows)
+		var pieces []heldPiece
+		for _, message := range messages {
+			p := heldPiece{data: message}
+			if m, _ := decode(message); m.op == opShared {
+				p, _, _ = c.resolve(m)
+			}
+			pieces = append(pieces, p)
+		}
+		w := &collectingWriter{}
+		writer := &writerScanner{session: WriterSession{Writer: w}, isEarlier: isEarlier}
+		defer writer.session.Close()
+
+		result, err := (&session{scanner: writer}).sendPieces(t.Context(), pieces)
+
+		if err != nil || result.Failure != nil || !bytes.Equal(w.rows, rows.allRows()) {
+			t.Errorf("earlier: %t; the writer has got %d bytes: %v, %v", isEarlier, len(w.rows), result.Failure, err)
+		}
+		if writer.requests != wantRequests {
+			t.Errorf("earlier: %t; it took %d requests, want %d", isEarlier, writer.requests, wantRequests)
+		}
+	}
+}
+
+// failingReader fails after its rows.
+type failingReader struct{ fixedReader }
+
+func (r failingReader) Read(ctx context.Context, request *ReadRequest, out *Output) (Report, error) {
+	report, err := r.fixedReader.Read(ctx, request, out)
+	return report, cmp.Or(err, errors.New("the table is gone"))
+}
+
+func TestAReadThatFailsHandsOverEachSlotThatItHasFilled(t *testing.T) {
+	r := newRing()
+	defer r.retire()
+
+	_, ops := readThrough(t, r, failingReader{fixedReader{PieceBytes, PieceBytes}})
+
+	if !slices.Equal(ops, []op{opShared, opShared}) {
+		t.Errorf("the messages are %v", ops)
 	}
 }
 

@@ -52,6 +52,7 @@ type writeResult struct {
 	Offer     Offer               `json:"offer,omitzero"` // after opOpen
 
 	LacksRing bool `json:"lacks_ring,omitempty"` // the copier has to send the message that opShared has referred to
+	TakesMore bool `json:"takes_more,omitempty"` // after opShared; see [sharedPiece.More]
 }
 
 // WriterSession serves the messages for a writer.
@@ -70,19 +71,50 @@ func (s *WriterSession) Scan(ctx context.Context, request []byte) ([]byte, error
 		return nil, err
 	}
 
-	if m.op == opShared {
-		var p sharedPiece
-		if err := json.Unmarshal(m.body, &p); err != nil || !s.ring.open(p.Ring) {
-			return json.Marshal(writeResult{LacksRing: true})
-		}
-		if request, err = s.ring.message(p); err == nil {
-			m, err = decode(request)
-		}
+	if m.op != opShared {
+		return serveWriter(ctx, s.Writer, m)
+	}
+
+	var p sharedPiece
+	if err := json.Unmarshal(m.body, &p); err != nil || !s.ring.open(p.Ring) {
+		return json.Marshal(writeResult{LacksRing: true})
+	}
+	failure, err := s.addShared(ctx, append([]sharedPiece{p}, p.More...))
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(writeResult{Failure: failure, TakesMore: true})
+}
+
+// addShared writes pieces in the ring until one fails.
+func (s *WriterSession) addShared(ctx context.Context, pieces []sharedPiece) (*Failure, error) {
+	for _, p := range pieces {
+		data, err := s.ring.message(p)
 		if err != nil {
 			return nil, err
 		}
+		m, err := decode(data)
+		if err != nil {
+			return nil, err
+		}
+		if failure, err := addRows(ctx, s.Writer, m); failure != nil || err != nil {
+			return failure, err
+		}
 	}
-	return serveWriter(ctx, s.Writer, m)
+	return nil, nil
+}
+
+// addRows writes a message with rows. It returns an error if the message is malformed.
+func addRows(ctx context.Context, w Writer, m message) (*Failure, error) {
+	var p piece
+	if !m.hasRows() || json.Unmarshal(m.body, &p) != nil {
+		return nil, fmt.Errorf("the message %.40q of a load has no rows", m.op)
+	}
+	rows, err := rowsIn(m)
+	if err != nil {
+		return nil, err
+	}
+	return failureOf(w.Add(ctx, p.Range, rows), TargetFailed), nil
 }
 
 func serveWriter(ctx context.Context, w Writer, m message) ([]byte, error) {
@@ -100,11 +132,11 @@ func serveWriter(ctx context.Context, w Writer, m message) ([]byte, error) {
 			return result(false, err)
 		})
 	case opRows, opRowsWithOriginals, opColumns, opNative:
-		rows, err := rowsIn(m)
+		failure, err := addRows(ctx, w, m)
 		if err != nil {
 			return nil, err
 		}
-		return handle(m, func(p piece) (writeResult, error) { return result(false, w.Add(ctx, p.Range, rows)) })
+		return json.Marshal(writeResult{Failure: failure})
 	case opEndRange:
 		return handle(m, func(end RangeEnd) (writeResult, error) { return result(w.EndRange(ctx, end)) })
 	case opCommit:
