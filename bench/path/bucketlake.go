@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -181,22 +182,38 @@ func (l *bucketLake) drop(table string) error {
 		return l.askCatalog(http.MethodDelete, table, nil)
 	}
 
-	keys := credentials.NewStaticV4(l.store.AccessKey, l.store.SecretKey, "")
-	client, err := minio.New(strings.TrimPrefix(l.store.URL, "http://"), &minio.Options{Creds: keys, Region: "us-east-1"})
+	client, err := newStoreClient(l.store)
 	if err != nil {
 		return err
 	}
-
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	query := minio.ListObjectsOptions{Prefix: path.Join(l.folder, l.namespace, table) + "/", Recursive: true}
-	for object := range client.ListObjects(ctx, lakeBucket, query) {
-		if object.Err != nil {
-			return object.Err
-		}
-		if err := client.RemoveObject(ctx, lakeBucket, object.Key, minio.RemoveObjectOptions{}); err != nil {
-			return err
-		}
+	objects, err := listObjects(l.store, lakeBucket, path.Join(l.folder, l.namespace, table)+"/")
+	for _, object := range objects {
+		err = errors.Join(err, client.RemoveObject(context.Background(), lakeBucket, object.Key, minio.RemoveObjectOptions{}))
 	}
-	return nil
+	return err
+}
+
+func newStoreClient(store *testenv.MinIO) (*minio.Client, error) {
+	return minio.New(strings.TrimPrefix(store.URL, "http://"), &minio.Options{
+		Creds:     credentials.NewStaticV4(store.AccessKey, store.SecretKey, ""),
+		Region:    "us-east-1",
+		Transport: http.DefaultTransport,
+	})
+}
+
+// listObjects returns all objects below a prefix, without a delay.
+func listObjects(store *testenv.MinIO, bucket, prefix string) (objects []minio.ObjectInfo, _ error) {
+	client, err := newStoreClient(store)
+	if err != nil {
+		return nil, err
+	}
+
+	query := minio.ListObjectsOptions{Prefix: prefix, Recursive: true}
+	for object := range client.ListObjects(context.Background(), bucket, query) {
+		if object.Err != nil {
+			return nil, object.Err // it is the last one
+		}
+		objects = append(objects, object)
+	}
+	return objects, nil
 }

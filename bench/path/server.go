@@ -29,10 +29,6 @@ type server struct {
 }
 
 func startServer(plugins ...string) (*server, error) {
-	return startServerWith([]string{"--log-level", "error"}, plugins...)
-}
-
-func startServerWith(flags []string, plugins ...string) (*server, error) {
 	bin, err := testenv.Build(plugins...)
 	if err != nil {
 		return nil, err
@@ -42,8 +38,7 @@ func startServerWith(flags []string, plugins ...string) (*server, error) {
 	rest := "127.0.0.1:" + strconv.Itoa(testenv.FreePort())
 	s.client = &api.Client{Base: "http://" + rest}
 	s.command = exec.Command(filepath.Join(bin, "penstock"), "server", "--data-dir", filepath.Join(s.dir, "data"),
-		"--broker-listen", s.broker, "--rest-listen", rest)
-	s.command.Args = append(s.command.Args, flags...)
+		"--broker-listen", s.broker, "--rest-listen", rest, "--log-level", "error")
 	// Measurements end with a stop. On a slow machine, Iceberg's last commit takes longer than the default allows.
 	s.command.Env = append(os.Environ(), "PENSTOCK_TASK_SHUTDOWN_GRACEFUL_TIMEOUT_MS=60000")
 	s.command.Stderr = os.Stderr

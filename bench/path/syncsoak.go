@@ -7,7 +7,9 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -36,63 +38,91 @@ targets:
   lake:
     url: %q
     config:
-      iceberg.index.dir: %q
       iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms: "%d"
       iceberg.upkeep.interval-ms: "%d"
       iceberg.upkeep.orphan-interval-ms: "%d"
       iceberg.upkeep.orphan-age-ms: "3600000"
+tables:
+  - {match: events, mapping: {note: {type: text, analyzer: %s}}}
+  - {match: "*"}
 `
 
-// soak is a server with a pipeline from MySQL into Elasticsearch and Iceberg.
+// The folders of the soak in its bucket.
+const soakLake, soakState = "warehouse", "state"
+
+// soak is a pipeline from MySQL into Elasticsearch and Iceberg. Both the lake and its state are in a bucket.
 type soak struct {
-	syncRun
-	length time.Duration
-	server *server
-	db     *sql.DB
-	search *testenv.Elasticsearch
+	bucketPipeline
+
+	length    time.Duration
+	db        *sql.DB
+	sourceURL string
+	search    *testenv.Elasticsearch
+	store     *testenv.MinIO
 }
 
-// soakSection checks that a server stops growing under a steady workload, and that its targets end equal to the source.
-// Each quarter of the run has the same work, so the last quarter should need no more resources than the third.
+// soakSection checks that a pipeline stops growing under a steady workload, and that its targets end equal to the source.
+// All incidents come in the first half. Each quarter has the same work, so the last should need no more than the third.
 func soakSection(_, _ int) error {
 	s := &soak{length: *soakLength}
 	if s.length < 2*time.Minute {
 		return errors.New("-length must be at least 2m")
 	}
 
-	mysql, err := testenv.StartMySQL("--max-binlog-size=64M", "--binlog-expire-logs-seconds=1800")
-	if err != nil {
+	stopAllOnSignal()
+	var servers cleanups
+	testenv.OnStop(servers.run)
+	defer servers.run()
+	if err := s.startServers(&servers); err != nil {
 		return err
 	}
-	defer mysql.Stop()
-
-	if err := mysql.Exec("create database shop"); err != nil {
-		return err
-	}
-	if s.db, err = sql.Open("mysql", fmt.Sprintf("root@tcp(127.0.0.1:%d)/shop?multiStatements=true", mysql.Port)); err != nil {
-		return err
-	}
-	defer func() { _ = s.db.Close() }()
 
 	workload := newSoakWorkload(s.db, s.length)
 	if err := workload.createTables(); err != nil {
 		return fmt.Errorf("creating the tables: %w", err)
 	}
 
-	if s.search, err = testenv.StartElasticsearch(""); err != nil {
+	if err := errors.Join(s.writeSettings(), s.writeFile("standard")); err != nil {
 		return err
 	}
-	defer s.search.Stop()
-
-	if err := s.startServer(); err != nil {
+	if err := s.start(); err != nil {
 		return err
 	}
-	defer s.server.stop()
-
-	if err := s.startPipeline(mysqlSource(mysql, "shop", 0).url); err != nil {
+	servers.add(func() { s.stop() }) // it stops the process that runs at the end
+	if err := s.awaitLoad(2 * len(soakTables())); err != nil {
 		return err
 	}
 	return s.measure(workload)
+}
+
+func (s *soak) startServers(servers *cleanups) error {
+	bin, err := testenv.Build("mysql", "elasticsearch", "iceberg")
+	if err != nil {
+		return err
+	}
+	s.name, s.run = "shop", syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssoak")}
+
+	mysql, err := testenv.StartMySQL("--max-binlog-size=64M", "--binlog-expire-logs-seconds=1800")
+	if err != nil {
+		return err
+	}
+	servers.add(mysql.Stop)
+	if err := mysql.Exec("create database shop"); err != nil {
+		return err
+	}
+	s.sourceURL = mysqlSource(mysql, "shop", 0).url
+	if s.db, err = sql.Open("mysql", fmt.Sprintf("root@tcp(127.0.0.1:%d)/shop?multiStatements=true", mysql.Port)); err != nil {
+		return err
+	}
+	servers.add(func() { _ = s.db.Close() })
+
+	if s.search, err = testenv.StartElasticsearch(""); err != nil {
+		return err
+	}
+	servers.add(s.search.Stop)
+
+	s.store, err = startLakeStore(servers)
+	return err
 }
 
 func (s *soak) isTrial() bool { return s.length < fullSoakLength }
@@ -111,74 +141,49 @@ func (s *soak) segmentMB() int {
 	return 64
 }
 
-func (s *soak) startServer() (err error) {
-	path, size := filepath.Join(testenv.TempDir("pssoak"), "penstock.properties"), s.segmentMB()<<20
+func (s *soak) settingsFile() string { return filepath.Join(s.run.dir, "penstock.properties") }
+
+// disk returns the folder with all local files of the pipeline.
+func (s *soak) disk() string { return filepath.Join(s.run.dir, "disk") }
+
+// soakDataDir matches the temporary data directory below the disk.
+const soakDataDir = "penstock-state-*/state"
+
+func (s *soak) urlInBucket(folder string) string {
+	return fmt.Sprintf("s3://%s/%s?region=us-east-1&endpoint=%s", lakeBucket, folder, s.store.URL)
+}
+
+func (s *soak) writeSettings() error {
+	size := s.segmentMB() << 20
 	settings := fmt.Appendf(nil, "broker.log.segment.bytes=%d\nbroker.message.max.bytes=%d\n", size, size/4)
-	if err := os.WriteFile(path, settings, 0o600); err != nil {
-		return err
-	}
-
-	s.server, err = startServerWith([]string{"--config", path, "--log-level", "warn"}, "mysql", "elasticsearch", "iceberg")
-	if err != nil {
-		return err
-	}
-	s.syncRun = syncRun{program: filepath.Join(s.server.bin, "penstock"), dir: s.server.dir}
-	return nil
+	return os.WriteFile(s.settingsFile(), settings, 0o600)
 }
 
-// startPipeline creates the pipeline, and waits until it has loaded the tables.
-func (s *soak) startPipeline(sourceURL string) error {
+func (s *soak) writeFile(analyzer string) error {
 	const snapshotAge, maintenanceInterval, orphanInterval = 10 * time.Minute, time.Minute, 5 * time.Minute
-	apply := s.command("pipeline", "apply", "-f", "-")
-	apply.Stdin = strings.NewReader(fmt.Sprintf(soakPipeline,
-		sourceURL, "elasticsearch+"+s.search.URL, s.urlOf("iceberg"), filepath.Join(s.dir, "index"),
-		s.scaledMillis(snapshotAge), s.scaledMillis(maintenanceInterval), s.scaledMillis(orphanInterval)))
-	if output, err := apply.CombinedOutput(); err != nil {
-		return fmt.Errorf("creating the pipeline: %w: %s", err, output)
-	}
-
-	for deadline := time.Now().Add(10 * time.Minute); time.Now().Before(deadline); time.Sleep(time.Second) {
-		if status, err := s.status(); err == nil && status.State == api.TableStreaming && len(status.Tables) > 0 {
-			return s.catchUp()
-		}
-	}
-	return fmt.Errorf("the first load has not ended: %s", s.describeStatus())
+	text := fmt.Appendf(nil, soakPipeline, s.sourceURL, "elasticsearch+"+s.search.URL, "iceberg+"+s.urlInBucket(soakLake),
+		s.scaledMillis(snapshotAge), s.scaledMillis(maintenanceInterval), s.scaledMillis(orphanInterval), analyzer)
+	return os.WriteFile(s.file(), text, 0o600)
 }
 
-func (s *soak) catchUp() error {
-	if output, err := s.command("pipeline", "wait", "shop").CombinedOutput(); err != nil {
-		return fmt.Errorf("waiting for the targets: %w: %s", err, output)
+func (s *soak) start() (err error) {
+	if err := os.MkdirAll(s.disk(), 0o700); err != nil {
+		return err
 	}
-	return nil
-}
+	rest, broker := fmt.Sprint("127.0.0.1:", testenv.FreePort()), fmt.Sprint("127.0.0.1:", testenv.FreePort())
+	s.client = &api.Client{Base: "http://" + rest, HTTP: &http.Client{Timeout: 10 * time.Second}}
 
-func (s *soak) status() (api.PipelineStatus, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	return s.server.client.PipelineStatus(ctx, "shop")
-}
-
-func (s *soak) describeStatus() string {
-	status, err := s.status()
-	if err != nil {
-		return "no status: " + err.Error()
-	}
-
-	parts := []string{fmt.Sprintf("%s, lag %d s", status.State, status.LagMillis/1000)}
-	for _, table := range status.Tables {
-		for target, state := range table.Targets {
-			if state.State != api.TableStreaming {
-				parts = append(parts, fmt.Sprintf("%s in %s is %s: %s", table.Name, target, state.State, state.Cause))
-			}
-		}
-	}
-	return strings.Join(append(parts, status.Problems...), "; ")
+	command := exec.Command(s.run.program, "sync", "-f", s.file(), "--data-dir", s.urlInBucket(soakState),
+		"--config", s.settingsFile(), "--rest-listen", rest, "--broker-listen", broker, "--log-level", "warn")
+	command.Env = append(os.Environ(), "TMPDIR="+s.disk(), "XDG_CACHE_HOME="+filepath.Join(s.disk(), "cache"),
+		"AWS_ACCESS_KEY_ID="+s.store.AccessKey, "AWS_SECRET_ACCESS_KEY="+s.store.SecretKey)
+	s.watchedProcess, err = startWatched(command, s.run.dir)
+	return err
 }
 
 func (s *soak) measure(workload soakWorkload) error {
 	fmt.Printf("\n%v from MySQL into Elasticsearch and Iceberg, with a new partition and a migration every %v\n",
 		s.length, workload.period())
-	stopCPUMeter := startCPUMeter(s.server.command.Process.Pid)
 
 	var quarters [4]peaks
 	running, ctx := errgroup.WithContext(context.Background())
@@ -191,22 +196,19 @@ func (s *soak) measure(workload soakWorkload) error {
 		return err
 	}
 
-	cpu, _ := stopCPUMeter()
-	fmt.Printf("\nPenstock's long-running processes have taken %.1f %% of a core.\n", cpu)
-
 	err := errors.Join(s.checkSegments(), s.checkGrowth(quarters[2], quarters[3]))
 	if err != nil && s.isTrial() { // caches are still filling
 		fmt.Printf("\nThis is a trial. A full run would fail:\n%v\n", err)
 		err = nil
 	}
-	return errors.Join(err, s.compareTargets())
+	return errors.Join(err, s.compareTargets(), s.checkAnalyzer())
 }
 
 // checkSegments returns an error unless the broker has filled several files. Each is named after its position in the log.
 func (s *soak) checkSegments() error {
-	files, _ := filepath.Glob(filepath.Join(s.dataDir(), "log", "*.log"))
+	files, _ := filepath.Glob(filepath.Join(s.disk(), soakDataDir, "log", "*.log"))
 	if len(files) == 0 {
-		return fmt.Errorf("%s has no segments", s.dataDir())
+		return fmt.Errorf("%s has no segments", s.disk())
 	}
 	position, err := strconv.ParseFloat(strings.TrimSuffix(filepath.Base(files[len(files)-1]), ".log"), 64)
 	if err != nil {

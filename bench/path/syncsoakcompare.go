@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"path/filepath"
 
 	"github.com/tidwall/gjson"
 
@@ -18,28 +17,35 @@ type soakRow map[string]string
 
 // compareTargets waits for the targets, and compares all their rows and columns with those of the source.
 func (s *soak) compareTargets() error {
-	if err := s.catchUp(); err != nil {
+	if err := s.wait(); err != nil {
+		return err
+	}
+
+	if _, _, err := s.search.Do(http.MethodPost, "/_refresh", ""); err != nil {
 		return err
 	}
 
 	fmt.Println()
 	readers := map[string]func(string) ([]soakRow, error){"Iceberg": s.readLake, "Elasticsearch": s.readIndex}
 	var errs []error
-	for _, table := range []string{"orders", "events"} {
+	rows := 0
+	for _, table := range soakTables() {
 		want, err := s.readSource(table)
 		if err != nil {
 			return fmt.Errorf("reading %s in the source: %w", table, err)
 		}
 
+		rows += len(want)
 		for target, read := range readers {
 			if got, err := read(table); err != nil {
 				errs = append(errs, fmt.Errorf("reading %s in %s: %w", table, target, err))
 			} else if err := compareSoakRows(got, want); err != nil {
 				errs = append(errs, fmt.Errorf("%s in %s differs from the source: %w", table, target, err))
-			} else {
-				fmt.Printf("The %d rows of %s in %s equal those of the source.\n", len(got), table, target)
 			}
 		}
+	}
+	if len(errs) == 0 {
+		fmt.Printf("The %d rows of %d tables in both targets equal those of the source.\n", rows, len(soakTables()))
 	}
 	return errors.Join(errs...)
 }
@@ -86,7 +92,7 @@ func (s *soak) readSource(table string) (all []soakRow, _ error) {
 }
 
 func (s *soak) readLake(table string) (all []soakRow, _ error) {
-	folder := filepath.Join(s.dir, "lake", "shop", table)
+	folder := fmt.Sprintf("s3://%s/%s/shop/%s", lakeBucket, soakLake, table)
 	result, err := testenv.DuckDB("SELECT * FROM iceberg_scan('" + folder + "') ORDER BY id")
 	for _, values := range result.Rows {
 		all = append(all, newSoakRow(result.Columns, values))

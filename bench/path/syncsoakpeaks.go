@@ -23,6 +23,7 @@ const (
 	memoryResource = "memory MB" // without the pages of programs, which depend on the kernel's page cache
 	filesResource  = "open files"
 	diskResource   = "disk MB"
+	bucketResource = "bucket MB"
 )
 
 // The growth of these gauges fails a run. The other gauges help to find its cause.
@@ -30,7 +31,8 @@ var (
 	totalMemory   = gauge{memoryResource, "all"}
 	totalFiles    = gauge{filesResource, "all"}
 	dataDirectory = gauge{diskResource, "data directory"}
-	lakeMetadata  = gauge{diskResource, "lake metadata"}
+	stateInBucket = gauge{bucketResource, "state"}
+	lakeMetadata  = gauge{bucketResource, "lake metadata"}
 )
 
 // peaks has the highest value of each gauge in some time.
@@ -56,25 +58,22 @@ func (p peaks) String() string {
 	}
 
 	var parts []string
-	for _, resource := range []string{memoryResource, filesResource, diskResource} {
+	for _, resource := range []string{memoryResource, filesResource, diskResource, bucketResource} {
 		parts = append(parts, resource+": "+strings.Join(byResource[resource], ", "))
 	}
 	return strings.Join(parts, " | ")
 }
 
-// watch takes samples for the length of the run. It prints the peaks of each minute, and returns those of each quarter.
+// watch takes samples for the length of the run, and causes the incidents. It prints the peaks of each minute, and returns
+// those of each quarter.
 func (s *soak) watch(ctx context.Context) ([4]peaks, error) {
-	const pause, samplesPerWalk = 250 * time.Millisecond, 8 // a resync is short, and a walk through the folders is costly
 	quarters, minute := [4]peaks{{}, {}, {}, {}}, peaks{}
-	began, nextLine := time.Now(), time.Minute
+	began, nextLine, incidents := time.Now(), time.Minute, 0
 
-	for count := 0; wait.Sleep(ctx, pause); count++ {
-		sample, err := sampleProcesses(s.server.command.Process.Pid)
+	for count := 0; wait.Sleep(ctx, soakSamplePause); count++ {
+		sample, err := s.takeSample(count)
 		if err != nil {
 			return quarters, err
-		}
-		if count%samplesPerWalk == 0 {
-			sample.include(s.sampleFolders())
 		}
 
 		elapsed := time.Since(began)
@@ -85,6 +84,14 @@ func (s *soak) watch(ctx context.Context) ([4]peaks, error) {
 			fmt.Printf("%3d min | %v | %s\n", int(elapsed.Minutes()), minute, s.describeStatus())
 			minute, nextLine = peaks{}, elapsed.Truncate(time.Minute)+time.Minute
 		}
+		if incidents < min(int(8*elapsed/s.length), len(soakIncidents)) {
+			incident := soakIncidents[incidents]
+			incidents++
+			fmt.Printf("%3d min | %s\n", int(elapsed.Minutes()), incident.name)
+			if err := incident.cause(s); err != nil {
+				return quarters, fmt.Errorf("%s: %w", incident.name, err)
+			}
+		}
 		if elapsed >= s.length {
 			break
 		}
@@ -92,14 +99,28 @@ func (s *soak) watch(ctx context.Context) ([4]peaks, error) {
 	return quarters, ctx.Err()
 }
 
-// sampleProcesses measures a server and its descendants. The processes of one program are added up.
-func sampleProcesses(server int) (peaks, error) {
-	serverProgram := programOf(server)
-	if serverProgram == "" {
-		return nil, errors.New("the server has exited")
+// A resync is short, so processes are sampled often. A walk through the folders is costly, and a listing of the bucket more so.
+const soakSamplePause, samplesPerWalk, samplesPerListing = 250 * time.Millisecond, 8, 60
+
+// takeSample returns the gauges that are due at the sample with a number.
+func (s *soak) takeSample(number int) (peaks, error) {
+	if err := s.checkRunning(); err != nil {
+		return nil, err
 	}
 
-	sample := peaks{}
+	sample := sampleProcesses(s.command.Process.Pid)
+	if number%samplesPerWalk == 0 {
+		sample.include(s.sampleFolders())
+	}
+	if number%samplesPerListing == 0 {
+		return sample, s.addBucket(sample)
+	}
+	return sample, nil
+}
+
+// sampleProcesses measures a server and its descendants. The processes of one program are added up.
+func sampleProcesses(server int) peaks {
+	serverProgram, sample := programOf(server), peaks{}
 	var pids []int
 	for _, pid := range append(descendants(server), server) {
 		program := programOf(pid)
@@ -115,7 +136,7 @@ func sampleProcesses(server int) (peaks, error) {
 		pids = append(pids, pid)
 	}
 	sample[totalMemory] = process.ResidentDataMB(pids)
-	return sample, nil
+	return sample
 }
 
 // programOf returns the last word in the name of a process's program, such as mysql, or "" if the process has ended.
@@ -126,32 +147,41 @@ func programOf(pid int) string {
 }
 
 func (s *soak) sampleFolders() peaks {
-	sample := peaks{}
-	for g, pattern := range map[gauge]string{
-		dataDirectory:               "data",
-		lakeMetadata:                "lake/*/*/metadata",
-		{diskResource, "lake data"}: "lake/*/*/data",
-		{diskResource, "key index"}: "index",
-	} {
-		folders, _ := filepath.Glob(filepath.Join(s.dir, pattern))
-		for _, folder := range folders {
-			sample[g] += allocatedMB(folder)
-		}
+	sample := peaks{{diskResource, "key index"}: allocatedMB(filepath.Join(s.disk(), "cache"))}
+	folders, _ := filepath.Glob(filepath.Join(s.disk(), soakDataDir))
+	for _, folder := range folders {
+		sample[dataDirectory] += allocatedMB(folder)
 	}
 	return sample
 }
 
+func (s *soak) addBucket(sample peaks) error {
+	objects, err := listObjects(s.store, lakeBucket, "")
+	for _, object := range objects {
+		g := gauge{bucketResource, "lake data"}
+		if strings.HasPrefix(object.Key, soakState+"/") {
+			g = stateInBucket
+		} else if strings.Contains(object.Key, "/metadata/") {
+			g = lakeMetadata
+		}
+		sample[g] += float64(object.Size) / (1 << 20)
+	}
+	return err
+}
+
 // checkGrowth prints the peaks of the last two quarters. It returns an error if a total has grown by more than a tenth.
-// The data directory may instead grow by one file of the broker.
+// The data directory and its copy in the bucket may instead grow by one file of the broker.
 func (s *soak) checkGrowth(third, last peaks) (err error) {
 	limits := peaks{}
-	for _, g := range []gauge{totalMemory, totalFiles, dataDirectory, lakeMetadata} {
+	for _, g := range []gauge{totalMemory, totalFiles, dataDirectory, stateInBucket, lakeMetadata} {
 		if third[g] == 0 || last[g] == 0 {
 			return fmt.Errorf("a quarter has no sample of %s (%s)", g.resource, g.user)
 		}
 		limits[g] = 1.1 * third[g]
 	}
-	limits[dataDirectory] = max(limits[dataDirectory], third[dataDirectory]+float64(s.segmentMB()))
+	for _, g := range []gauge{dataDirectory, stateInBucket} {
+		limits[g] = max(limits[g], third[g]+float64(s.segmentMB()))
+	}
 
 	fmt.Printf("\n%-30s %14s %14s %8s %8s\n", "peak", "third quarter", "last quarter", "ratio", "limit")
 	for _, g := range last.gauges() {

@@ -14,6 +14,8 @@ import (
 const (
 	soakOrders     = 10_000
 	soakPartitions = 8
+	soakBusyTables = 100
+	soakBusyRows   = 1000
 	soakUpdates    = 20                     // rows in each transaction
 	soakPause      = 200 * time.Millisecond // between the starts of two transactions
 )
@@ -31,8 +33,18 @@ var soakMigrations = []string{
 		rename table orders to _orders_del, _orders_gho to orders; drop table _orders_del`,
 }
 
-// soakWorkload writes two tables that do not grow. The table orders loses its oldest row for each new one. The table
-// events fills one partition in each period, and loses its oldest partition when the next period begins.
+// soakTables returns the names of all tables.
+func soakTables() []string {
+	tables := []string{"orders", "events"}
+	for number := range soakBusyTables {
+		tables = append(tables, fmt.Sprint("busy", number))
+	}
+	return tables
+}
+
+// soakWorkload writes tables that do not grow. The table orders loses its oldest row for each new one. The table
+// events fills one partition in each period, and loses its oldest partition when the next period begins. Each of the busy
+// tables gets an update every five seconds.
 type soakWorkload struct {
 	db        *sql.DB
 	periods   int
@@ -69,6 +81,11 @@ func (w soakWorkload) createTables() error {
 			with recursive s as (select 0 as i union all select i + 1 from s where i + 1 < %d)
 			select i, concat('event ', i) from s`,
 		soakOrders, strings.Join(partitions, ", "), soakPartitions*w.perPeriod))
+
+	for number := 0; err == nil && number < soakBusyTables; number++ {
+		_, err = w.db.Exec(fmt.Sprintf(`create table busy%d (id int primary key, n int not null, voucher varchar(200) not null)
+			select id, n, voucher from orders where id < %d`, number, soakBusyRows))
+	}
 	return err
 }
 
@@ -111,7 +128,14 @@ func (w soakWorkload) schemaChanges(step int) []string {
 
 // transaction returns the writes of a step, before which the ids of the orders begin at the step's number.
 func (w soakWorkload) transaction(step int) string {
-	return fmt.Sprintf(`begin;
+	const tablesPerStep = soakBusyTables * int(soakPause) / int(5*time.Second)
+	begin := "begin;"
+	for i := range tablesPerStep {
+		table := (step*tablesPerStep + i) % soakBusyTables
+		begin += fmt.Sprintf("update busy%d set n = n + 1 where id = %d;", table, rand.IntN(soakBusyRows))
+	}
+
+	return begin + fmt.Sprintf(`
 		update orders set n = n + 1, payload = random_bytes(1024) where id >= %d order by id limit %d;
 		delete from orders where id = %d;
 		insert into orders (id, n, payload) values (%d, 0, random_bytes(1024));

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,9 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/penstockio/penstock/bench/lakeproxy"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -170,19 +166,12 @@ func firstQuantities(rows int) (sum int) {
 
 // describeSize returns the objects and bytes of the state in the bucket.
 func (p *statePipeline) describeSize() (string, error) {
-	store := p.bench.store
-	keys := credentials.NewStaticV4(store.AccessKey, store.SecretKey, "")
-	client, err := minio.New(strings.TrimPrefix(store.URL, "http://"), &minio.Options{Creds: keys, Region: "us-east-1"})
-	if err != nil {
-		return "", err
+	objects, err := listObjects(p.bench.store, stateBucket, p.prefix+"/")
+	var bytes int64
+	for _, object := range objects {
+		bytes += object.Size
 	}
-
-	var objects, bytes int64
-	query := minio.ListObjectsOptions{Prefix: p.prefix + "/", Recursive: true}
-	for object := range client.ListObjects(context.Background(), stateBucket, query) {
-		objects, bytes, err = objects+1, bytes+object.Size, errors.Join(err, object.Err)
-	}
-	return fmt.Sprintf("%d objects, %.1f MB", objects, float64(bytes)/1e6), err
+	return fmt.Sprintf("%d objects, %.1f MB", len(objects), float64(bytes)/1e6), err
 }
 
 // shortRuns times runs with many tables, when the state is new and after many runs. Those runs have no delay.
