@@ -138,6 +138,9 @@ type Header struct {
 	// Details describes the changes further, if the source has [DetailsKey].
 	Details Details `json:"details,omitempty"`
 
+	// Unchanged has the [Change.Unchanged] of the changes. A sink may ignore it.
+	Unchanged UnchangedColumns `json:"unchanged,omitempty"`
+
 	// These are for loads. Changes with a Generation are part of that load, and are only for the replicas that take it.
 	Generation   int64    `json:"generation,omitempty"` // not 0
 	Targets      []string `json:"targets,omitempty"`    // of LoadBegin: those that must take it; empty: all
@@ -270,6 +273,10 @@ type Change struct {
 	// has any value for them. They are in ascending order, and not part of the key. A table without a key has none.
 	Unavailable []int
 
+	// Unchanged has the indexes of the columns whose large values an update has not changed, in ascending order. Row has these
+	// values, but a target that has the old row need not write them. They are stored in [Header.Unchanged].
+	Unchanged []int
+
 	// Originals name the columns by their indexes in the definition, also in a delete. A record with some needs HasOriginals.
 	Originals Originals
 }
@@ -301,7 +308,7 @@ func AppendChange(data []byte, c *Change) []byte {
 // ends the sequence.
 func (r *Record) All() iter.Seq2[*Change, error] {
 	return func(yield func(*Change, error) bool) {
-		c := &Change{Op: Read, Position: r.Position}
+		c, unchanged := &Change{Op: Read, Position: r.Position}, r.Unchanged
 		for in := connectapi.NewReader(r.Data); in.Len() > 0; {
 			var err error
 			if r.Kind == Block {
@@ -310,6 +317,7 @@ func (r *Record) All() iter.Seq2[*Change, error] {
 				}
 			} else {
 				err = r.readChange(&in, c)
+				unchanged.take(c, len(r.Definition.Columns))
 			}
 
 			if err = errors.Join(in.Err(), err); !yield(c, err) || err != nil {

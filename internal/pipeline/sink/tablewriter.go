@@ -214,6 +214,10 @@ func (w *tableWriter) countBuffer() {
 func (w *tableWriter) builder() *rowbuffer.Builder {
 	builder := w.table.newBuilder(w.buffer)
 	builder.Hidden = w.hidden
+
+	// During a load or a comparison, the target's row may differ from the source's old row, and an update has to repair it.
+	s := &w.table.state
+	builder.NotesUnchanged = w.traits.SkipsUnchanged && s.IsCurrent() && !s.HasLoad() && !s.IsComparing
 	return builder
 }
 

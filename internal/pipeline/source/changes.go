@@ -149,6 +149,11 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 		}
 		w.added.Row, err = p.AppendRow(w.added.Row[:0], after)
 		w.added.Originals = w.settings.OriginalsOf(w.added.Originals, p, after)
+
+		w.added.Unchanged = w.added.Unchanged[:0]
+		if staysInPlace := wasThere && !hasNewKey; staysInPlace && isBeforeWhole && len(after.Unavailable) == 0 {
+			w.added.Unchanged = p.AppendUnchanged(w.added.Unchanged, before, after)
+		}
 	}
 	if err = cmp.Or(err, w.checkSize(&w.removed), w.checkSize(&w.added)); err != nil {
 		return err

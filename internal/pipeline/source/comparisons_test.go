@@ -8,7 +8,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-func TestOnlyAWholeRowOrADeleteSettlesAKey(t *testing.T) {
+// watchedTable returns a table that has only a key, and the encoder for its watches.
+func watchedTable(t *testing.T) (*tablestream.Definition, *tablescan.Encoder) {
 	d := &tablestream.Definition{Name: tablestream.Name{Table: "t"}, Key: []int{0}, Columns: []tablestream.Column{
 		{ID: "1", Name: "id", Schema: tablestream.Schema{Schema: connectapi.Int32Schema}},
 	}}
@@ -19,6 +20,32 @@ func TestOnlyAWholeRowOrADeleteSettlesAKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return d, encoder
+}
+
+func TestNoValueCountsAsUnchangedDuringARepairOrAComparison(t *testing.T) {
+	d, encoder := watchedTable(t)
+	row, _ := tablescan.EncodeKey(d, tablescan.TupleOf([]byte("7")))
+	w := &watch{definition: d, encoder: encoder, hashes: map[uint64]struct{}{}}
+	repaired, compared := &tableStream{definition: d, watches: []*watch{w}}, &tableStream{definition: d, wholeRows: []*watch{w}}
+	namesUnchanged := func(s *tableStream) bool {
+		change := &tablestream.Change{Op: tablestream.Update, Row: row, Unchanged: []int{0}}
+		(&streamWriter{isInTransaction: true}).appendChange(s, change, insertSlot)
+		return len(s.pending.header.Unchanged) > 0
+	}
+
+	if namesUnchanged(repaired) || namesUnchanged(compared) {
+		t.Error("a watched stream has unchanged columns")
+	}
+
+	w.hasEnded.Store(true)
+	if !namesUnchanged(repaired) || !namesUnchanged(compared) {
+		t.Error("a stream has no unchanged columns after the end of its watch")
+	}
+}
+
+func TestOnlyAWholeRowOrADeleteSettlesAKey(t *testing.T) {
+	d, encoder := watchedTable(t)
 	key := tablescan.TupleOf([]byte("7"))
 	row, _ := tablescan.EncodeKey(d, key)
 

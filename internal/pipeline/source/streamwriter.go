@@ -237,6 +237,11 @@ func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot 
 func (w *streamWriter) appendDetailed(s *tableStream, c *tablestream.Change, slot uint64, d *tablestream.Detail) {
 	s.noteChange(c)
 	s.noteWholeRow(c)
+
+	// A repair or a comparison leaves the keys that change meanwhile to the stream, so targets must write their whole rows.
+	if len(s.watches)+len(s.wholeRows) > 0 {
+		c.Unchanged = c.Unchanged[:0]
+	}
 	w.appendFor(0, s, c, slot, d)
 }
 
@@ -266,6 +271,7 @@ func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestrea
 	}
 
 	p.header.HasOriginals = p.header.HasOriginals || len(c.Originals) > 0
+	p.header.Unchanged = p.header.Unchanged.Append(c)
 	size := len(p.data)
 	w.commits.noteChange(p, c.Position)
 	p.data = tablestream.AppendChange(p.data, c)

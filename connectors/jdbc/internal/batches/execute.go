@@ -2,6 +2,7 @@ package batches
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -172,21 +173,30 @@ func (b *Batch) runPrepared(ctx context.Context, tx *Transaction, s statements.S
 		for _, row := range rows[:n] {
 			args = b.appendArguments(args, s, row)
 		}
-		result, err := prepared.ExecContext(ctx, args...)
-		if err == nil && s.Verb != statements.Remove && countLenient(s.Shape) > 0 {
-			err = tx.checkWarnings(ctx, s.Shape)
-		}
-		if err != nil {
-			return 0, err
-		}
-
-		count, err := result.RowsAffected()
+		count, err := tx.runOnce(ctx, s, prepared, args)
 		if err != nil {
 			return 0, err
 		}
 		found, rows = found+count, rows[n:]
 	}
 	return found, nil
+}
+
+// runOnce runs a prepared statement, and returns how many rows it has found.
+func (tx *Transaction) runOnce(ctx context.Context, s statements.Statement, prepared *sql.Stmt, args []any) (found int64, err error) {
+	if s.Verb == statements.Lock {
+		err = prepared.QueryRowContext(ctx, args...).Scan(&found)
+		return found, err
+	}
+
+	result, err := prepared.ExecContext(ctx, args...)
+	if err == nil && s.Verb != statements.Remove && countLenient(s.Shape) > 0 {
+		err = tx.checkWarnings(ctx, s.Shape)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
 }
 
 // rowsPerStatement returns how many of the rows go into the next statement.
@@ -219,7 +229,7 @@ func (b *Batch) appendArguments(args []any, s statements.Statement, row *Change)
 		index := (first + i) % len(s.Columns)
 		value, isNull := b.value(row, index)
 		arg := cells.Argument(b.db.Dialect, s.Columns[index], value, isNull)
-		isSought := index < s.KeyCount && (s.Verb == statements.Update || s.Verb == statements.Remove)
+		isSought := index < s.KeyCount && (s.Verb == statements.Update || s.Verb == statements.Remove || s.Verb == statements.Lock)
 		if (isSought || s.Verb == statements.RemoveEqual) && b.db.Dialect.IsMySQL() {
 			arg = cells.StoredKey(b.db.Dialect, s.Columns[index], arg)
 		}

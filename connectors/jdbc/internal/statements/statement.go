@@ -26,6 +26,7 @@ const (
 	Truncate
 	RemoveEqual // removes one row with the same values, in PostgreSQL or MySQL
 	UpdateRange // updates rows with consecutive integer keys, in MySQL
+	Lock        // counts and locks the rows with some keys, in MySQL
 )
 
 // Statement is what a verb does with the rows of a shape.
@@ -33,8 +34,15 @@ type Statement struct {
 	Verb Verb
 	*catalog.Shape
 
+	// StandIns has the NOT NULL columns that an upsert of existing rows leaves as they are, or is nil. MySQL checks the row that
+	// it would insert before it finds the key, so that row gets a stand-in for each.
+	StandIns *catalog.Shape
+
 	IsForOceanBase bool
 }
+
+// standIn is a valid text, byte string and JSON.
+const standIn = "'0'"
 
 // MaxUnsigned is the number that overflows in the upsert for OceanBase.
 const MaxUnsigned = "18446744073709551615"
@@ -62,7 +70,9 @@ func (s Statement) SQL(d sqldb.Dialect, rows int) string {
 	case s.Verb == Update:
 		return w.update()
 	case s.Verb == Remove:
-		return w.remove(rows)
+		return "DELETE FROM " + w.name + w.whereKeys(rows)
+	case s.Verb == Lock:
+		return "SELECT COUNT(*) FROM " + w.name + w.whereKeys(rows) + " FOR UPDATE"
 	case s.Verb == Upsert && (d == sqldb.SQLServer || d == sqldb.Oracle):
 		return w.merge()
 	}
@@ -149,20 +159,28 @@ func (w *sqlWriter) update() string {
 		w.name, w.assignments(""), w.list(w.keyColumns(), "# = ?", " AND "))
 }
 
-// remove returns a delete. Keys of several columns are not listed after IN: MariaDB does not convert their texts to the
+// whereKeys returns the clause that finds rows. Keys of several columns are not listed after IN: MariaDB does not convert their texts to the
 // character set of the column there, and then finds no rows.
-func (w *sqlWriter) remove(rows int) string {
+func (w *sqlWriter) whereKeys(rows int) string {
 	if rows > 1 && len(w.Columns) == 1 {
-		return fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (%s)", w.name, w.list(w.Columns, "#", ", "), w.tuples(rows))
+		return fmt.Sprintf(" WHERE (%s) IN (%s)", w.list(w.Columns, "#", ", "), w.tuples(rows))
 	}
 
 	match := w.list(w.Columns, "# = ?", " AND ")
-	return fmt.Sprintf("DELETE FROM %s WHERE %s%s", w.name, match, strings.Repeat(" OR "+match, rows-1))
+	return " WHERE " + match + strings.Repeat(" OR "+match, rows-1)
 }
 
 func (w *sqlWriter) insert(rows int) string {
 	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s%s",
-		w.insertTarget(), w.list(w.Columns, "#", ", "), w.tuples(rows), w.onConflict())
+		w.insertTarget(), w.list(w.Columns, "#", ", ")+w.listStandIns(", #"), w.tuples(rows), w.onConflict())
+}
+
+// listStandIns returns a pattern for each column that gets a stand-in.
+func (w *sqlWriter) listStandIns(pattern string) string {
+	if w.StandIns == nil {
+		return ""
+	}
+	return w.list(w.StandIns.Columns, pattern, "")
 }
 
 // insertTarget returns the table of an insert. In an upsert of PostgreSQL or SQLite, excluded stands for the new row, so a table
@@ -177,7 +195,7 @@ func (w *sqlWriter) insertTarget() string {
 
 // tuples returns the values of rows. With more than one row, the parameters must have no numbers.
 func (w *sqlWriter) tuples(rows int) string {
-	tuple := "(" + w.list(w.Columns, "?", ", ") + ")"
+	tuple := "(" + w.list(w.Columns, "?", ", ") + w.listStandIns(", "+standIn) + ")"
 	return tuple + strings.Repeat(", "+tuple, rows-1)
 }
 

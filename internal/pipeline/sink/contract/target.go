@@ -105,6 +105,9 @@ type Traits struct {
 	// ErasesColumns says that Alter obeys [Step.Erases]. Otherwise a column that a rule newly excludes needs a load.
 	ErasesColumns bool
 
+	// SkipsUnchanged asks for [Batch.Unchanged]. It is for a target with atomic writes.
+	SkipsUnchanged bool
+
 	Stamping Stamping
 
 	// HasScopes says that Swap and Sweep obey [Step.Scope]. Otherwise each resync has all rows.
@@ -256,4 +259,8 @@ type Batch struct {
 
 	Schema *connectapi.Schema // a struct with a field for each column, by its name in the target
 	Rows   [][]byte           // encoded structs of that schema. See also [OriginalKeeper]
+
+	// Unchanged has for each row of an Upsert the indexes of the columns whose large values have not changed. If the table has the
+	// row, the target need not write those values. It is nil if no row has any, and without [Traits.SkipsUnchanged].
+	Unchanged [][]int
 }

@@ -43,6 +43,8 @@ type entry struct {
 	op       contract.Op
 	from, to int   // in data
 	missing  []int // of Patch, in ascending order
+
+	unchanged []int // of Upsert: the columns that have the values of the target's row, see [contract.Batch.Unchanged]
 }
 
 // NewBuffer returns an empty buffer for the rows of an encoder.
@@ -77,8 +79,12 @@ func (b *Buffer) addLoaded() {
 
 // add takes the row at the end of data, which begins at from.
 func (b *Buffer) add(op contract.Op, from int, missing []int) {
-	e := entry{op: op, from: from, to: len(b.data), missing: missing}
-	key := b.Encoder.appendWithout(b.data, b.data[from:], b.others)[e.to:]
+	b.addEntry(entry{op: op, from: from, to: len(b.data), missing: missing})
+}
+
+// addEntry takes the row at the end of data in the place of any earlier one with its key.
+func (b *Buffer) addEntry(e entry) {
+	key := b.Encoder.appendWithout(b.data, b.data[e.from:], b.others)[e.to:]
 
 	index, isKnown := b.byKey[string(key)]
 	if !isKnown {
@@ -87,8 +93,12 @@ func (b *Buffer) add(op contract.Op, from int, missing []int) {
 		return
 	}
 
-	if op == contract.Patch {
-		e = b.merge(b.entries[index], e)
+	// The target never gets the earlier row, so a value only counts as unchanged if neither change has touched it.
+	earlier := b.entries[index]
+	e.unchanged = slices.DeleteFunc(e.unchanged, func(column int) bool { return !slices.Contains(earlier.unchanged, column) })
+
+	if e.op == contract.Patch {
+		e = b.merge(earlier, e)
 	}
 	b.entries[index] = e
 }
@@ -167,6 +177,13 @@ func (b *Buffer) Batches() ([]*contract.Batch, error) {
 			row = b.Encoder.appendWithout(nil, row, e.missing)
 		}
 		batch.Rows = append(batch.Rows, row)
+
+		if len(e.unchanged) > 0 && batch.Unchanged == nil {
+			batch.Unchanged = make([][]int, len(batch.Rows)-1, len(b.entries))
+		}
+		if batch.Unchanged != nil {
+			batch.Unchanged = append(batch.Unchanged, e.unchanged)
+		}
 	}
 
 	slices.SortStableFunc(batches, func(x, y *contract.Batch) int { return int(y.Op) - int(x.Op) })

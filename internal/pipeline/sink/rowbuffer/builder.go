@@ -19,6 +19,8 @@ type Builder struct {
 	Hidden  []int                   // the columns whose values must not be written
 	Keeper  contract.OriginalKeeper // nil if the target stores no originals
 
+	NotesUnchanged bool // the batches get [contract.Batch.Unchanged]
+
 	Takes func(*tablestream.Change) bool // nil: the table takes all changes
 
 	NoteReplaced func(connectapi.Condition) // is called for each value that the target can't hold
@@ -210,8 +212,20 @@ func (rb *Builder) addChange(c *tablestream.Change, millis int64) error {
 		return rb.add(contract.Append, nil)
 	case len(c.Unavailable) > 0:
 		return rb.add(contract.Patch, slices.Clone(c.Unavailable))
+	case len(c.Unchanged) > 0 && rb.NotesUnchanged:
+		return rb.addUpdate(slices.Clone(c.Unchanged))
 	}
 	return rb.add(contract.Upsert, nil)
+}
+
+// addUpdate adds the present row as an upsert in which some columns are unchanged.
+func (rb *Builder) addUpdate(unchanged []int) error {
+	from := len(rb.Buffer.data)
+	err := rb.encode(false)
+	if err == nil {
+		rb.Buffer.addEntry(entry{op: contract.Upsert, from: from, to: len(rb.Buffer.data), unchanged: unchanged})
+	}
+	return err
 }
 
 // identify gives the present row an id and a hash, if its table has no key. It returns the hash.

@@ -221,7 +221,7 @@ func sourceOf(older field, newer []field, at int) (_ fieldSource, fits bool) {
 // Project returns a record with the same changes in the rows of p.Shape. It leaves out the values of the hidden columns.
 func (p *Projection) Project(r *tablestream.Record, hidden []int) (*tablestream.Record, error) {
 	projected := &tablestream.Record{Header: r.Header, Definition: p.to}
-	projected.HasOriginals = false
+	projected.HasOriginals, projected.Unchanged = false, nil
 
 	var row []byte
 	for c, err := range r.All() {

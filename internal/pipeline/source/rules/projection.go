@@ -225,6 +225,25 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 	return dst
 }
 
+// AppendUnchanged appends the indexes of the replicated columns that have the same large value in two whole rows.
+func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
+	// Two values with originals may differ although their fields are equal.
+	if len(after.Data) < tablestream.MinUnchangedBytes || len(before.Originals)+len(after.Originals) > 0 {
+		return dst
+	}
+
+	for i := range p.outputs {
+		source := p.SourceOf(i)
+		if source < 0 {
+			continue
+		}
+		if value := after.Value(source); len(value) >= tablestream.MinUnchangedBytes && bytes.Equal(value, before.Value(source)) {
+			dst = append(dst, i)
+		}
+	}
+	return dst
+}
+
 // AppendRow appends the replicated row as an encoded struct.
 func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
 	if p.runs == nil {

@@ -1,6 +1,7 @@
 package pipelines
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -34,6 +35,84 @@ func TestAMassUpdateFiresTheTriggersOfAnUpsert(t *testing.T) {
 	db.exec("UPDATE t SET n = -7")
 	p.once()
 	copied.expectRows("SELECT count(*) FROM @t WHERE n = -14", "5000")
+}
+
+// newTableOfDocuments returns a pipeline that has loaded 300 rows with 2 KB of JSON. It has a target for each text of options.
+// The key has two columns, and the pipeline only takes the rows whose n is not negative.
+func newTableOfDocuments(db *database, kinds []string, options ...string) (*pipeline, []*sqlTarget) {
+	db.exec("CREATE TABLE t (tenant VARCHAR(9), id INT, n INT, doc JSON NOT NULL, PRIMARY KEY (tenant, id))",
+		"INSERT INTO t SELECT 'é', seq, 0, JSON_ARRAY(seq, REPEAT('x', 2000)) FROM seq_1_to_300")
+	p, targets := newSQLPipeline(db, kinds...)
+
+	file := "name: shop\nsource: {url: SOURCE}\ntables: [{match: t, where: 'row.n >= 0'}]\ntargets:\n"
+	for i := range kinds {
+		file += fmt.Sprintf("  copy%d: {url: 'TARGET%[1]d', %s}\n", i, options[i])
+	}
+	p.useFile(db, file)
+	p.once()
+	return p, targets
+}
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestOnlyMirrorsInMySQLGetNoUnchangedValues(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	p, targets := newTableOfDocuments(db, []string{mySQL, mariaDB, postgres, mariaDB}, "mode: mirror", "schema: full", "mode: mirror", "mode: history")
+	countReceived := func() (bytes int) {
+		must(t, targets[0].QueryRow("SHOW GLOBAL STATUS LIKE 'Bytes_received'").Scan(new(string), &bytes))
+		return bytes
+	}
+
+	for _, g := range targets[1:3] {
+		g.run("UPDATE @t SET doc = '[]' WHERE id = 7")
+	}
+	db.exec("UPDATE t SET n = 1")
+	before := countReceived()
+	p.once()
+
+	if received := countReceived() - before; received > 100_000 {
+		t.Errorf("MySQL has received %d bytes for 300 numbers", received)
+	}
+	targets[0].expectRows("SELECT SUM(n), SUM(LENGTH(doc) > 2000) FROM t", "300,300")
+	targets[1].expectRows("SELECT id, n FROM t WHERE doc = '[]'", "7,1")
+	targets[2].expectRows("SELECT count(*) FROM @t WHERE length(doc::text) > 2000 AND n = 1", "300")
+	targets[3].expectRows("SELECT COUNT(*) FROM t WHERE _op = 'u' AND LENGTH(doc) > 2000 AND _unavailable IS NULL", "300")
+
+	p.verify("--repair")
+	targets[1].expectRows("SELECT COUNT(*) FROM t WHERE doc = '[]'", "0")
+}
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestAnUnchangedValueIsWrittenIfTheTargetMayLackIt(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	p, targets := newTableOfDocuments(db, []string{mariaDB, mariaDB}, "mode: mirror", "mode: soft_delete")
+	const checksum = "SELECT COUNT(*), SUM(CRC32(CONCAT_WS('|', id, n, doc))) FROM t WHERE n >= 0"
+	expectSame := func() {
+		t.Helper()
+		var count, sum string
+		must(t, db.QueryRow(checksum).Scan(&count, &sum))
+		targets[0].expectRows(checksum, count+","+sum)
+		targets[1].expectRows(checksum+" AND NOT _is_deleted", count+","+sum)
+	}
+
+	// One write has a change of the value and a later change without it, in both orders.
+	db.exec("UPDATE t SET doc = JSON_ARRAY(REPEAT('y', 2000)) WHERE id <= 50; UPDATE t SET n = 1",
+		"UPDATE t SET doc = JSON_ARRAY(REPEAT('z', 2000)) WHERE id > 250; UPDATE t SET n = -1 WHERE id BETWEEN 100 AND 150")
+	p.once()
+	expectSame()
+
+	// Rows change while the filter leaves them out, and others get new keys.
+	db.exec("UPDATE t SET doc = JSON_ARRAY(REPEAT('w', 2000)) WHERE n < 0; UPDATE t SET n = 2; UPDATE t SET id = -id WHERE id <= 50")
+	p.once()
+	expectSame()
+
+	for _, g := range targets {
+		g.run("DELETE FROM t WHERE id = 200")
+	}
+	db.exec("UPDATE t SET n = 3")
+	p.once()
+	expectSame()
 }
 
 // expectRangeUpdates runs a pipeline once, and fails the test unless the target's server has walked along so many keys.

@@ -63,11 +63,18 @@ func (*Dialect) DropTemporary(quoted string) string {
 	return "DROP TEMPORARY TABLE IF EXISTS " + quoted
 }
 
-// WriteRows encodes the next rows of a backlog while the server writes the last ones, since the server's one thread
-// for the connection is what limits such a write.
 func (d *Dialect) WriteRows(ctx context.Context, tx *batches.Transaction, t *replica.Table, l *batches.Layout, b *replica.Batch) error {
-	if b.Op != replica.Upsert || len(b.Rows) <= batches.MaxMySQLRows {
-		return d.writer.EncodeAndRun(ctx, tx, l, b)
+	if b.Unchanged != nil {
+		return d.writeWithoutUnchanged(ctx, tx, t, l, b)
+	}
+	return d.writeRows(ctx, tx, t, l, rowwriter.RowsOf(b))
+}
+
+// writeRows encodes the next rows of a backlog while the server writes the last ones, since the server's one thread
+// for the connection is what limits such a write.
+func (d *Dialect) writeRows(ctx context.Context, tx *batches.Transaction, t *replica.Table, l *batches.Layout, rows *rowwriter.Rows) error {
+	if rows.Op != replica.Upsert || len(rows.Rows) <= batches.MaxMySQLRows {
+		return d.writer.RunRows(ctx, tx, l, rows)
 	}
 
 	known, err := d.writer.LayoutsOf(ctx, tx, t)
@@ -78,7 +85,7 @@ func (d *Dialect) WriteRows(ctx context.Context, tx *batches.Transaction, t *rep
 	// Package batches can write consecutive keys as an update of their range, followed by an insert of the new rows. That
 	// changes the order of the rows, which a further unique index might refuse.
 	if !known.HasUniqueIndex && !t.IsPrepared && !d.DB.IsOceanBase() {
-		tx.AllowsRanges = sync.OnceValues(func() (bool, error) { return d.lacksInsertTriggers(ctx, tx, d.NameOf(t)) })
+		tx.AllowsRanges = sync.OnceValues(func() (bool, error) { return d.lacksTriggers(ctx, tx, d.NameOf(t), beforeInsert) })
 		defer func() { tx.AllowsRanges = nil }()
 	}
 
@@ -88,7 +95,7 @@ func (d *Dialect) WriteRows(ctx context.Context, tx *batches.Transaction, t *rep
 
 	const rowsAtOnce = 20 * batches.MaxMySQLRows
 	var writing errgroup.Group
-	for rows, turn := rowwriter.RowsOf(b), 0; rows.HasMore(); turn++ {
+	for turn := 0; rows.HasMore(); turn++ {
 		next := encoded[turn%len(encoded)]
 		next.Reset()
 		encodeErr := rowwriter.EncodeUpTo(ctx, next, l, rows, rowsAtOnce)
@@ -100,18 +107,19 @@ func (d *Dialect) WriteRows(ctx context.Context, tx *batches.Transaction, t *rep
 	return writing.Wait()
 }
 
-const insertTriggersQuery = `SELECT trigger_name FROM information_schema.triggers
-WHERE event_object_schema = ? AND event_object_table = ? AND event_manipulation = 'INSERT' AND action_timing = 'BEFORE'`
+// These are conditions for lacksTriggers. An upsert fires the triggers of beforeInsert, and an update does not.
+const anyTrigger, beforeInsert = "", " AND event_manipulation = 'INSERT' AND action_timing = 'BEFORE'"
 
-// lacksInsertTriggers reports whether a table is known to have no trigger that an upsert fires, and an update does not.
-func (d *Dialect) lacksInsertTriggers(ctx context.Context, tx *batches.Transaction, name sqldb.TableName) (bool, error) {
+// lacksTriggers reports whether a table is known to have no trigger that meets a condition.
+func (d *Dialect) lacksTriggers(ctx context.Context, q sqldb.Querier, name sqldb.TableName, condition string) (bool, error) {
+	const query = "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?"
 	database := cmp.Or(name.Catalog, d.DB.Database())
-	grants, err := sqldb.Texts(ctx, tx, "SHOW GRANTS")
+	grants, err := sqldb.Texts(ctx, q, "SHOW GRANTS")
 	if err != nil || slices.Contains(lackedPrivileges(slices.Concat(grants...), database), "TRIGGER") {
 		return false, err // the server hides triggers from a user without that privilege, so the table may have some
 	}
 
-	triggers, err := sqldb.Texts(ctx, tx, insertTriggersQuery, database, name.Table)
+	triggers, err := sqldb.Texts(ctx, q, query+condition, database, name.Table)
 	return len(triggers) == 0, err
 }
 

@@ -1,6 +1,6 @@
 // Package mysql is the SQL target's dialect for MySQL, MariaDB and OceanBase. It has a file for each part of
-// [dialect.Dialect], and further ones for keys beyond InnoDB's limits (longkeys.go), and for the copy of a whole
-// database (objects.go, rewriter.go, showcheck.go).
+// [dialect.Dialect], and further ones for keys beyond InnoDB's limits (longkeys.go), for updates of large rows
+// (unchanged.go), and for the copy of a whole database (objects.go, rewriter.go, showcheck.go).
 //
 // Each DDL statement commits its transaction, which shapes most operations here.
 package mysql
@@ -62,8 +62,14 @@ func New(w *rowwriter.Writer) (*Dialect, error) {
 	return &Dialect{Store: w.Store, full: w.Full, writer: w}, nil
 }
 
-func (*Dialect) Traits() replica.Traits {
-	return replica.Traits{MaxNameBytes: 64, IgnoresCase: true, PrefersKeyOrder: true, Concurrency: concurrency}
+func (d *Dialect) Traits() replica.Traits {
+	return replica.Traits{
+		MaxNameBytes:    64,
+		IgnoresCase:     true,
+		SkipsUnchanged:  !d.DB.IsOceanBase(),
+		PrefersKeyOrder: true,
+		Concurrency:     concurrency,
+	}
 }
 
 func (d *Dialect) Ping(ctx context.Context) error { return d.DB.PingContext(ctx) }

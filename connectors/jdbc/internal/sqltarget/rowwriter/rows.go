@@ -4,7 +4,9 @@
 package rowwriter
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -107,17 +109,22 @@ func (w *Writer) WriteBatch(ctx context.Context, tx *batches.Transaction, t *rep
 }
 
 // EncodeAndRun writes a batch with the statements of package batches.
-func (w *Writer) EncodeAndRun(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch) (err error) {
+func (w *Writer) EncodeAndRun(ctx context.Context, tx *batches.Transaction, l *batches.Layout, b *replica.Batch) error {
+	return w.RunRows(ctx, tx, l, RowsOf(b))
+}
+
+// RunRows is like EncodeAndRun for the rows of a batch.
+func (w *Writer) RunRows(ctx context.Context, tx *batches.Transaction, l *batches.Layout, rows *Rows) (err error) {
 	encoded := w.TakeBatch()
 	defer w.batches.Put(encoded)
 
-	if b.Op != replica.Append && len(b.Rows) > 0 { // the pool may have returned a new batch, which would otherwise grow in many steps
+	if b := rows.Batch; b.Op != replica.Append && len(b.Rows) > 0 { // the pool may have returned a new batch, which would otherwise grow in many steps
 		const extraBytesPerCell = 6 // for its length, and for numbers of a fixed size
 		encoded.Reset()
 		encoded.Grow(len(b.Rows), len(b.Rows[0])+extraBytesPerCell*len(b.Columns))
 	}
 
-	for rows := RowsOf(b); rows.HasMore() && err == nil; {
+	for rows.HasMore() && err == nil {
 		encoded.Reset()
 		if err = EncodeMore(ctx, encoded, l, rows); err == nil {
 			err = RunBatch(ctx, tx, encoded)
@@ -218,7 +225,7 @@ func EncodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 
 // EncodeUpTo is like EncodeMore with a limit for the changes in the batch.
 func EncodeUpTo(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *Rows, maxChanges int) error {
-	statement := statements.Statement{Verb: verbs[b.Op], Shape: usual.Shape}
+	statement := statements.Statement{Verb: cmp.Or(b.Verb, verbs[b.Op]), Shape: usual.Shape, StandIns: b.StandIns}
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
 		// The server checks the row that an upsert would insert, and refuses it if it lacks a column that allows no null.
 		statement.Verb = statements.Patch
@@ -260,6 +267,9 @@ func EncodeUpTo(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 	return nil
 }
 
+// errMissingRows is the error of a statement with the verb Lock that has not found all its rows.
+var errMissingRows = errors.New("the table lacks some of the rows")
+
 // RunBatch writes the rows from EncodeMore.
 func RunBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) error {
 	if err := b.CopyLoaded(ctx, tx); err != nil {
@@ -282,7 +292,10 @@ func RunBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) er
 			if first.Verb == statements.Patch {
 				return b.Patch(ctx, tx, first.Shape, changes[:alike])
 			}
-			_, err := b.Run(ctx, tx, first.Statement, changes[:alike])
+			found, err := b.Run(ctx, tx, first.Statement, changes[:alike])
+			if err == nil && first.Verb == statements.Lock && found < int64(alike) {
+				return errMissingRows
+			}
 			return err
 		})
 		if err != nil {
@@ -365,6 +378,9 @@ func (w *Writer) findSome(ctx context.Context, query string, args []any, wanted 
 type Rows struct {
 	*replica.Batch
 	vectors *columns.Batch // if it is not nil, it stands for the batch's rows
+
+	Verb     statements.Verb // unless it is zero, it counts in the place of the batch's Op
+	StandIns *catalog.Shape  // see [statements.Statement]
 
 	next, count int
 	values      []connectapi.Value

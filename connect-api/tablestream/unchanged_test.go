@@ -1,0 +1,49 @@
+package tablestream_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
+
+func TestEachChangeGetsItsOwnUnchangedColumns(t *testing.T) {
+	// The header has an entry for a change of an earlier record too, as after the source has split a record.
+	var written tablestream.UnchangedColumns
+	var data []byte
+	for i, columns := range [][]int{{1}, nil, {0, 1}, nil, {1}} {
+		c := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{1, 2, uint64(i)}, Row: row(1, "a"), Unchanged: columns}
+		if written = written.Append(c); i > 0 {
+			data = tablestream.AppendChange(data, c)
+		}
+	}
+
+	const stored = "\x01\x02\x00\x01\x01" + "\x01\x02\x02\x02\x00\x01" + "\x01\x02\x04\x01\x01"
+	if string(written) != stored {
+		t.Errorf("the header has %x, want %x", written, stored)
+	}
+
+	for name, c := range map[string]struct{ header, want string }{
+		"whole":             {stored, "[][0 1][][1]"},
+		"none":              {"", "[][][][]"},
+		"cut off":           {stored[:10], "[][][][]"},
+		"an unknown column": {"\x01\x02\x01\x01\x09", "[][][][]"},
+	} {
+		header := tablestream.Header{Kind: tablestream.Changes, Unchanged: []byte(c.header)}
+		record, err := tablestream.Decode((&tablestream.Record{Header: header, Definition: definition(t), Data: data}).Append(nil), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var got string
+		for change, err := range record.All() {
+			if err != nil {
+				t.Fatal(err)
+			}
+			got += fmt.Sprint(change.Unchanged)
+		}
+		if got != c.want {
+			t.Errorf("%s: the changes have %s, want %s", name, got, c.want)
+		}
+	}
+}
