@@ -76,6 +76,9 @@ func (t *storedTable) adoptCurrentRows(ctx context.Context, former *tablestate.S
 	if err == nil && hasRows && t.state.IsPrepared {
 		t.inheritRows(former)
 	}
+
+	// The writers of an unfinished load may still add rows, and only the next Stage would drop its staging table.
+	t.wasAdoptedEmpty = err == nil && !hasRows && t.state.IsPrepared && !former.HasLoad() && former.Staged == nil
 	return err
 }
 
@@ -149,6 +152,10 @@ func (t *storedTable) unlessMisfit(err error) error {
 	if _, isOfDefinition := errors.AsType[contract.DefinitionError](err); isOfDefinition {
 		text = "the prepared table does not fit its source"
 		remedy = "The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
+	}
+
+	if t.isLoadedDirectly() {
+		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
 	}
 
 	mayLoad := !t.state.KeepsPastRows() && !t.state.IsWayBack

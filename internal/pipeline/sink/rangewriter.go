@@ -94,6 +94,8 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*storedTable, error) {
 	for _, name := range s.designer.TableNames(d.Name) {
 		t, err := s.catalog.inspect(ctx, s.catalog.shared.NameOf(name, d.Topic))
+		t.stored = t.state
+
 		switch state := &t.state; {
 		case err != nil:
 			return nil, t.failureOf(err)
@@ -111,7 +113,7 @@ func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*store
 			return nil, &load.Failure{Kind: load.TargetLost, Message: cmp.Or(state.Cause, "it no longer has the rows that were loaded")}
 		case !state.TakesRanges() || state.Load.Round < d.Round:
 			return nil, &load.Failure{Kind: load.TargetBusy, Message: "it applies the changes that have come so far"}
-		case t.overwritesByNumber() && d.Task != 0 && state.Load.Task != d.Task:
+		case (t.overwritesByNumber() || t.isLoadedDirectly()) && d.Task != 0 && state.Load.Task != d.Task:
 			return nil, &load.Failure{Kind: load.TargetBusy, Message: "it has yet to note the ranges from before a restart"}
 		default:
 			return t, nil

@@ -172,6 +172,9 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 	case follow.NoteRanges:
 		return t.loader.takeRanges(ctx, r.Ranges)
 	case follow.NoteResume:
+		if err := t.loader.checkDirectLoad(ctx); err != nil || s.Load == nil {
+			return err
+		}
 		s.EditLoad(func(l *tablestate.RangeLoad) { l.Task = r.Ranges.Task })
 	case follow.Rewind:
 		if err := t.loader.beginReplay(ctx, offset, r.Ranges); err != nil || s.Phase() != follow.Replaying {

@@ -418,6 +418,10 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, create)))
 	}
 
+	if isTried, err := sc.tryDirectLoad(ctx, next, shape, d); isTried {
+		return err
+	}
+
 	next.Staged, next.LeftOut.Staged = shape, nil
 	next.Staged.Layout = ""
 	var from *shapes.Shape

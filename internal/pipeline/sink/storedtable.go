@@ -44,6 +44,8 @@ type storedTable struct {
 	formerShape *shapes.Shape // of the table whose place it takes, for the names of its columns; may be nil
 	awaitsName  bool          // one of our tables still has the name, and is expected to hand it over; see catalog.find
 
+	wasAdoptedEmpty bool // it is prepared, had no rows, and no load of a former owner is left; see directloads.go
+
 	formerFidelity string // that of an adopted table's former owner; it counts if the table is compared and not loaded
 
 	encoder *rowbuffer.Encoder      // of state.Current(); nil if there is none

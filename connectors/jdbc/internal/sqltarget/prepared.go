@@ -2,6 +2,7 @@ package sqltarget
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,7 +20,7 @@ import (
 
 // A table that a user has prepared keeps its types and constraints. The sink only renames its columns, and adds those that it lacks.
 // Each step reads the table's definition from the catalog, so the user may alter it at any time. Its staging table has the same
-// types and no constraints, and a swap copies the rows.
+// types and no constraints, and a swap copies the rows. The first load of an empty table usually needs no staging table.
 
 // Survey implements [replica.Adopter].
 func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.Survey, err error) {
@@ -31,6 +32,47 @@ func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	found.Columns = fullschema.ColumnNames(description)
 	found.HasRows, err = sqldb.HasRows(ctx, r.DB, "FROM "+r.QuoteTable(description.Name))
 	return found, r.Explain(err)
+}
+
+// BeginDirectLoad implements abilities.DirectLoader.
+func (r *Target) BeginDirectLoad(ctx context.Context, s *replica.Step) error {
+	if err := r.ReadServer(ctx); err != nil {
+		return err
+	}
+	if isAllowed, err := r.mayLoadDirectly(ctx, s.Table); err != nil {
+		return err
+	} else if !isAllowed {
+		return errors.ErrUnsupported
+	}
+
+	if err := r.Dialect.PrepareNamespaceOnce(ctx, s.Table.Name); err != nil {
+		return err
+	}
+	return r.Define(ctx, s, func(tx *batches.Transaction) error { return r.addMissingColumns(ctx, tx, s) })
+}
+
+// mayLoadDirectly reports whether a prepared table is empty, and takes the rows of a load in any order. Ranges are read at
+// different times, so together they may break a constraint between rows that the source has always obeyed. For that reason
+// a comparison has the same obstacles.
+func (r *Target) mayLoadDirectly(ctx context.Context, t *replica.Table) (bool, error) {
+	if why, err := r.WhyNotCompared(ctx, t); why != "" || err != nil {
+		return false, err
+	}
+	description, err := r.DB.Describe(ctx, r.DB, r.NameOf(t))
+	if description == nil {
+		return false, r.Explain(err)
+	}
+
+	// The rows of a source without a key are told apart by their numbers, so the user's primary key is a further unique index.
+	if t.ColumnWith(replica.RoleID) != nil && len(description.Key) > 0 {
+		return false, nil
+	}
+	if hasRows, err := sqldb.HasRows(ctx, r.DB, "FROM "+r.Quoted(t)); hasRows || err != nil {
+		return false, r.Explain(err)
+	}
+
+	isAllowed, err := r.Dialect.AllowsDirectLoad(ctx, description.Name)
+	return isAllowed, r.Explain(err)
 }
 
 // fitting says which column of a prepared table holds each column of its replica.
@@ -162,7 +204,7 @@ func (f *fitting) statements() []string {
 	return f.target.Dialect.AlterPrepared(f.table, f.renames, added)
 }
 
-// addMissingColumns gives a prepared table the columns of a step, before its swap.
+// addMissingColumns gives a prepared table the columns of a step, before its swap or its direct load.
 func (r *Target) addMissingColumns(ctx context.Context, tx *batches.Transaction, s *replica.Step) error {
 	f, err := r.fit(ctx, tx, s)
 	if err != nil {

@@ -31,6 +31,7 @@ type Target struct {
 	ColumnMatcher      ColumnMatcher
 	ComparisonChecker  ComparisonChecker
 	DatabaseIdentifier contract.DatabaseIdentifier
+	DirectLoader       DirectLoader
 	Identifier         contract.Identifier
 	Replacer           contract.Replacer
 
@@ -80,6 +81,7 @@ func Of(target contract.Target) *Target {
 	t.ColumnMatcher, _ = target.(ColumnMatcher)
 	t.ComparisonChecker, _ = target.(ComparisonChecker)
 	t.DatabaseIdentifier, _ = target.(contract.DatabaseIdentifier)
+	t.DirectLoader, _ = target.(DirectLoader)
 	t.Identifier, _ = target.(contract.Identifier)
 	t.Replacer, _ = target.(contract.Replacer)
 
@@ -127,6 +129,13 @@ type SwapPreparer interface {
 // InPlaceStager is a [contract.Target] that may load a table in place, without a staging table.
 type InPlaceStager interface {
 	StagesInPlace() bool
+}
+
+// DirectLoader is a [contract.Adopter] that can load an empty prepared table without a staging table.
+type DirectLoader interface {
+	// BeginDirectLoad is called in the place of Stage, and gives the table the columns that it lacks. The load then fills the
+	// table as it would fill a new one. If the table needs a staging table, it changes nothing and returns [errors.ErrUnsupported].
+	BeginDirectLoad(ctx context.Context, s *contract.Step) error
 }
 
 // ColumnMatcher is a [contract.Target] in which a copy heeds the columns of a table that exists.

@@ -30,6 +30,7 @@ type declined interface {
 	contract.Furnisher
 	contract.Rebuilder
 	abilities.ComparisonChecker
+	abilities.DirectLoader
 	abilities.InPlaceStager
 
 	// These hand over or take back whole tables. A copy finishes its tables through [Target.Unwrap].

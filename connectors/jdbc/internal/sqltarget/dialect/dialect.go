@@ -292,6 +292,10 @@ type Loads interface {
 	// NewRangeWriter returns the fastest writer for the ranges of a load.
 	NewRangeWriter(l *replica.Load) replica.RangeWriter
 
+	// AllowsDirectLoad reports whether the writers of a load can fill a user's table itself, as far as only this database can
+	// tell. The table must take the fastest way of writing, and must keep exactly the rows of the ranges that are committed.
+	AllowsDirectLoad(ctx context.Context, name sqldb.TableName) (bool, error)
+
 	// EnsureKey and IndexHashes build what [Tables.CreateForLargeLoad] has left out, unless the table has it.
 	EnsureKey(ctx context.Context, t *replica.Table) error
 	IndexHashes(ctx context.Context, t *replica.Table) error

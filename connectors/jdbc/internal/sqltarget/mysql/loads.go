@@ -24,6 +24,15 @@ func (d *Dialect) NewRangeWriter(l *replica.Load) replica.RangeWriter {
 	})
 }
 
+// AllowsDirectLoad reports false for an engine that can't roll a range back, and if the server may hide triggers.
+func (d *Dialect) AllowsDirectLoad(ctx context.Context, name sqldb.TableName) (bool, error) {
+	const query = "SELECT 'yes' FROM information_schema.tables WHERE engine = 'InnoDB' AND " + isTable
+	if isInnoDB, err := sqldb.FindsRow(ctx, d.DB, query, name.Catalog, name.Table); !isInnoDB || err != nil {
+		return false, err
+	}
+	return d.lacksTriggers(ctx, d.DB, name, anyTrigger)
+}
+
 func (d *Dialect) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
 	if d.writer.HasSpool() {
 		return nil, nil

@@ -35,6 +35,15 @@ func (d *Dialect) NewRangeWriter(l *replica.Load) replica.RangeWriter {
 	return &copyRanges{ServerRanges: d.writer.NewServerRanges(l, prepare), db: d.DB, table: l.Table}
 }
 
+// AllowsDirectLoad reports false for a table with row level security, which COPY refuses, and for an unlogged one, which a crash
+// would empty without the records of its ranges.
+func (d *Dialect) AllowsDirectLoad(ctx context.Context, name sqldb.TableName) (bool, error) {
+	const query = `SELECT 'found' FROM pg_class WHERE (relpersistence <> 'p' OR row_security_active(oid))
+		AND oid IN (SELECT $1::regclass UNION SELECT relid FROM pg_partition_tree($1::regclass)) LIMIT 1`
+	hasObstacle, err := sqldb.FindsRow(ctx, d.DB, query, d.QuoteTable(name))
+	return !hasObstacle, err
+}
+
 func (d *Dialect) OpenSpool(ctx context.Context, t *replica.Table) (replica.Spool, error) {
 	if d.writer.HasSpool() {
 		return nil, nil

@@ -17,6 +17,9 @@ func (d *Dialect) NewRangeWriter(l *replica.Load) replica.RangeWriter {
 	return w
 }
 
+// AllowsDirectLoad reports true, since all tables have transactions and show their triggers.
+func (*Dialect) AllowsDirectLoad(context.Context, sqldb.TableName) (bool, error) { return true, nil }
+
 // A spool would keep all other writers out, and a group would save no round trips.
 
 func (*Dialect) OpenSpool(context.Context, *replica.Table) (replica.Spool, error) { return nil, nil }
