@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 )
 
 var errFault = errors.New("the test has cut the connection")
@@ -159,6 +160,14 @@ type faultyIndexer struct {
 
 func (f faultyIndexer) EndRanges(ctx context.Context, s *replica.Step, isLast bool) error {
 	return f.call("EndRanges", func() error { return f.indexer.EndRanges(ctx, s, isLast) })
+}
+
+func (f faultyIndexer) IndexHashes(ctx context.Context, t *replica.Table) error {
+	indexer, isIndexer := f.indexer.(abilities.HashIndexer)
+	if !isIndexer {
+		return nil
+	}
+	return f.call("IndexHashes", func() error { return indexer.IndexHashes(ctx, t) })
 }
 
 // Traits often makes batches so small that the model's few rows go through spools, if the target has any.

@@ -68,7 +68,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 	if r.Kind == tablestream.Describe {
 		t.writer.noteIdleness(ctx, wasIdle, r.Time())
 	}
-	return nil
+	return t.writer.indexHashes(ctx)
 }
 
 func (t *replica) progress() follow.State {

@@ -34,6 +34,7 @@ type tableWriter struct {
 	buffer  *rowbuffer.Buffer // nil: no row waits
 	counted int               // how much of the buffer's size is counted in memory.bufferedBytes
 	hidden  []int             // the columns whose values in the present record must not be written
+	index   hashIndex
 
 	oldBuffer *rowbuffer.Buffer // has the changes of buffer for the old table, if both tables are fed (rebuilds.go); or nil
 
@@ -249,7 +250,7 @@ func (w *tableWriter) findRows(ctx context.Context) error {
 		return err
 	}
 
-	found, err := w.calls.find(ctx, w.table.encoder.Table, wanted)
+	found, err := w.find(ctx, wanted)
 	if err != nil && contract.TransactionOf(ctx) != nil {
 		err = abort(err)
 	}

@@ -466,6 +466,7 @@ func (s *script) withoutKey() {
 	s.begin("A table without a key, and its cutover", Config{})
 	t := s.keylessTable("keyless")
 	s.create(t, 1, 2)
+	s.do("index the hashes", s.target.IndexHashes(s.ctx, t))
 	s.report("find", all(s.target.Find(s.ctx, t, map[string]int{"text 1": 1}))...)
 	s.resync(t, t, 3, 4)
 

@@ -37,6 +37,7 @@ type Target struct {
 
 	// Writes and loads:
 	Grouper        contract.Grouper
+	HashIndexer    HashIndexer
 	Indexer        contract.Indexer
 	InPlaceStager  InPlaceStager
 	Loader         contract.Loader
@@ -86,6 +87,7 @@ func Of(target contract.Target) *Target {
 	t.Replacer, _ = target.(contract.Replacer)
 
 	t.Grouper, _ = target.(contract.Grouper)
+	t.HashIndexer, _ = target.(HashIndexer)
 	t.Indexer, _ = target.(contract.Indexer)
 	t.InPlaceStager, _ = target.(InPlaceStager)
 	t.Loader, _ = target.(contract.Loader)
@@ -129,6 +131,13 @@ type SwapPreparer interface {
 // InPlaceStager is a [contract.Target] that may load a table in place, without a staging table.
 type InPlaceStager interface {
 	StagesInPlace() bool
+}
+
+// HashIndexer is a [contract.Target] whose tables may lack the index of their hashes until a row has to be found.
+type HashIndexer interface {
+	// IndexHashes builds the index of the column with [contract.RoleHash], unless the table has it. It returns
+	// [contract.ErrPending] if a lock is in the way. Find must work without the index.
+	IndexHashes(ctx context.Context, t *contract.Table) error
 }
 
 // DirectLoader is a [contract.Adopter] that can load an empty prepared table without a staging table.

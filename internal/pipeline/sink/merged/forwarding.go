@@ -29,6 +29,7 @@ type forwarded interface {
 	contract.Loader
 	contract.Maintainer
 	contract.RangeCommitter
+	abilities.HashIndexer
 }
 
 var _ forwarded = (*Target)(nil)
@@ -38,6 +39,9 @@ func (g *Target) Abilities() *abilities.Target {
 	can := abilities.Of(g)
 	if g.real.Converter == nil {
 		can.Converter = nil
+	}
+	if g.real.HashIndexer == nil {
+		can.HashIndexer = nil
 	}
 	if g.real.Indexer == nil {
 		can.Indexer = nil

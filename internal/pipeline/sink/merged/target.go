@@ -224,6 +224,22 @@ func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string
 	return found, err
 }
 
+// IndexHashes builds the index of the shared table. That only lacks it if it was adopted from a pipeline with one server.
+func (g *Target) IndexHashes(ctx context.Context, of *contract.Table) error {
+	t, _ := g.tableOf(of.Name)
+	if t.isDefining.Load() {
+		return errDefining
+	}
+	whole, err := t.current()
+	if err != nil || whole.ColumnWith(contract.RoleHash) == nil {
+		return err
+	}
+
+	t.stepping.Lock()
+	defer t.stepping.Unlock()
+	return g.real.HashIndexer.IndexHashes(ctx, whole)
+}
+
 // IsTaken reports whether an inspected table has the parts of another table than that of a topic.
 func (g *Target) IsTaken(name contract.Name, topic string) bool {
 	t, _ := g.tableOf(name)

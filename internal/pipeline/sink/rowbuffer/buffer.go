@@ -227,6 +227,9 @@ func (b *Buffer) AppendLoaded(rows [][]byte) [][]byte {
 	return rows
 }
 
+// WantsHashes reports whether older rows have to be found by their hashes. The buffer may be nil.
+func (b *Buffer) WantsHashes() bool { return b != nil && len(b.unfound) > 0 }
+
 // WantedHashes returns how many older rows with each hash are to be deleted, or nil if there are none.
 func (b *Buffer) WantedHashes() map[string]int {
 	if len(b.unfound) == 0 {

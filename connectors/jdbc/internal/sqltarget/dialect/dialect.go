@@ -58,6 +58,9 @@ type Direct interface {
 	ColumnType(c replica.Column) (native string, limits table.Limits)
 	Fidelity() string
 
+	// IndexHashes is described in package abilities.
+	IndexHashes(ctx context.Context, t *replica.Table) error
+
 	// Ping lets a plan measure the round trip to the server.
 	Ping(ctx context.Context) error
 }
@@ -250,7 +253,7 @@ type Tables interface {
 	LockStates(ctx context.Context, tx *batches.Transaction, quoted string) error
 
 	// CreateTable returns the statements that create a table with its indexes. CreateForLargeLoad leaves out those that
-	// [Loads.EnsureKey] and [Loads.IndexHashes] build faster afterwards.
+	// [Loads.EnsureKey] and [Direct.IndexHashes] build faster afterwards.
 	CreateTable(t *replica.Table) []string
 	CreateForLargeLoad(t *replica.Table) []string
 
@@ -296,9 +299,11 @@ type Loads interface {
 	// tell. The table must take the fastest way of writing, and must keep exactly the rows of the ranges that are committed.
 	AllowsDirectLoad(ctx context.Context, name sqldb.TableName) (bool, error)
 
-	// EnsureKey and IndexHashes build what [Tables.CreateForLargeLoad] has left out, unless the table has it.
+	// EnsureKey builds the key that [Tables.CreateForLargeLoad] has left out, unless the table has it.
 	EnsureKey(ctx context.Context, t *replica.Table) error
-	IndexHashes(ctx context.Context, t *replica.Table) error
+
+	// IndexesInBackground reports whether [Direct.IndexHashes] lets others read the table, and write other tables.
+	IndexesInBackground() bool
 
 	// WriteRows writes one batch of a table's changes.
 	WriteRows(ctx context.Context, tx *batches.Transaction, t *replica.Table, l *batches.Layout, b *replica.Batch) error

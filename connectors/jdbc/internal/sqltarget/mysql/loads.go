@@ -51,15 +51,30 @@ func (d *Dialect) allowLoadData(tx *batches.Transaction, t *replica.Table) {
 // EnsureKey has nothing to do, since each table is created with its key.
 func (*Dialect) EnsureKey(context.Context, *replica.Table) error { return nil }
 
+func (d *Dialect) IndexesInBackground() bool { return !d.DB.IsOceanBase() }
+
+// IndexHashes needs the table to itself for a moment, at the beginning and at the end of the build. New readers queue while it
+// waits for older ones, so it gives up after the shortest time that the server allows.
 func (d *Dialect) IndexHashes(ctx context.Context, t *replica.Table) error {
 	const query = "SELECT column_name FROM information_schema.statistics WHERE " + isTable + " AND seq_in_index = 1 AND column_name = ?"
+	const duplicateKeyName = 1061
 	name, hash := d.NameOf(t), t.ColumnWith(replica.RoleHash).Name
 
-	return d.InTransaction(ctx, func(tx *batches.Transaction) error {
+	return d.InDDLTransaction(ctx, func(tx *batches.Transaction) error {
 		if exists, err := sqldb.FindsRow(ctx, tx, query, name.Catalog, name.Table, hash); exists || err != nil {
 			return err
 		}
-		return tx.ExecAll(ctx, "CREATE INDEX "+hashIndex+" ON "+d.Quoted(t)+" ("+d.Quote(hash)+")")
+		if d.PostponesHashIndex() { // the next transaction sets the usual limit again
+			if err := tx.ExecAll(ctx, "SET lock_wait_timeout = 1"); err != nil {
+				return err
+			}
+		}
+
+		err := tx.ExecAll(ctx, "CREATE INDEX "+hashIndex+" ON "+d.Quoted(t)+" ("+d.Quote(hash)+")")
+		if serverError(err).Number == duplicateKeyName { // the server has just finished the build of a task that was killed
+			return nil
+		}
+		return err
 	})
 }
 

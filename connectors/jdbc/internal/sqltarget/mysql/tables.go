@@ -89,7 +89,7 @@ func (*Dialect) FreeName(context.Context, *batches.Transaction, replica.Name) er
 const hashIndex = store.OwnPrefix + "hash"
 
 func (d *Dialect) CreateTable(t *replica.Table) []string {
-	if hash := t.ColumnWith(replica.RoleHash); hash != nil {
+	if hash := t.ColumnWith(replica.RoleHash); hash != nil && !d.PostponesHashIndex() {
 		return d.createWithKey(t, "KEY "+hashIndex+" ("+d.Quote(hash.Name)+")")
 	}
 	return d.createWithKey(t)
@@ -229,7 +229,7 @@ func (d *Dialect) AlterPrepared(t *replica.Table, renames []replica.Alteration, 
 	var clauses []string
 	for _, c := range added {
 		clauses = append(clauses, "ADD COLUMN "+d.Quote(c.Name)+" "+c.Native)
-		if kind := store.IndexKinds[c.Role]; kind != "" {
+		if kind := d.IndexKindFor(c); kind != "" {
 			clauses = append(clauses, "ADD "+kind+store.NewIndexName()+" ("+d.Quote(c.Name)+")")
 		}
 	}

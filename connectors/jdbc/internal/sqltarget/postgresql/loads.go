@@ -68,11 +68,10 @@ func (*Dialect) InsertAll(quoted, columns string) string {
 
 func (*Dialect) DropTemporary(quoted string) string { return "DROP TABLE IF EXISTS " + quoted }
 
-// The limit for the entries of an index can't be raised, and EnsureKey builds the index of the hashes too.
+// The limit for the entries of an index can't be raised.
 
-func (*Dialect) IsKeyTooLong(*replica.Table, error) bool           { return false }
-func (*Dialect) WidenKey(context.Context, *replica.Table) error    { return errors.ErrUnsupported }
-func (*Dialect) IndexHashes(context.Context, *replica.Table) error { return nil }
+func (*Dialect) IsKeyTooLong(*replica.Table, error) bool        { return false }
+func (*Dialect) WidenKey(context.Context, *replica.Table) error { return errors.ErrUnsupported }
 
 // PostgreSQL builds an index faster at once than row by row. So a large load goes into a table without its primary key.
 // Only the catalog says whether the key is there, so any task can add it.
@@ -99,7 +98,7 @@ func (d *Dialect) postponeKey(ctx context.Context, t *replica.Table) error {
 const sortMemory = `SELECT set_config(name, '256MB', true) FROM pg_settings
 WHERE name = 'maintenance_work_mem' AND source = 'default' AND (SELECT pg_try_advisory_xact_lock(hashtext('penstock sorts')))`
 
-// EnsureKey adds the primary key to a table that lacks it, and then also the index of its hashes.
+// EnsureKey adds the primary key to a table that lacks it.
 func (d *Dialect) EnsureKey(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT relname FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r'
 		AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p')`
@@ -126,10 +125,7 @@ func (d *Dialect) EnsureKey(ctx context.Context, t *replica.Table) error {
 		}
 
 		d.Cache.Layouts.Clear()
-		if err := tx.ExecAll(ctx, "ALTER TABLE "+d.Quoted(t)+" ADD "+d.PrimaryKey(t)); err != nil {
-			return err
-		}
-		return d.ensureHashIndex(ctx, tx, t)
+		return tx.ExecAll(ctx, "ALTER TABLE "+d.Quoted(t)+" ADD "+d.PrimaryKey(t))
 	})
 
 	// The engine stores the need for a load with another write, which would fail in the same way if it tried to add the
@@ -145,20 +141,38 @@ func (d *Dialect) EnsureKey(ctx context.Context, t *replica.Table) error {
 	return err
 }
 
-func (d *Dialect) ensureHashIndex(ctx context.Context, tx *batches.Transaction, t *replica.Table) error {
+func (*Dialect) IndexesInBackground() bool { return true }
+
+// watchClient lets the server end a statement whose client is gone, if it can. It would otherwise finish the index of a killed
+// task only to roll it back, and the next task could not write the table until then.
+const watchClient = `SELECT set_config(name, '1s', true) FROM pg_settings
+WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'`
+
+// IndexHashes does not build its index CONCURRENTLY. A plain build only keeps out the table's writers, and the task waits for it
+// anyway. A concurrent one would read the table twice, would wait for each long query in the database, and would leave an invalid
+// index after a kill. An invalid index that a user has left does not count.
+func (d *Dialect) IndexHashes(ctx context.Context, t *replica.Table) error {
 	const query = `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
-		WHERE indrelid = $1::regclass AND attname = $2`
+		WHERE indrelid = $1::regclass AND attname = $2 AND indisvalid AND indpred IS NULL`
+	hash := t.ColumnWith(replica.RoleHash).Name
 
-	hash := t.ColumnWith(replica.RoleHash)
-	if hash == nil {
-		return nil
-	}
-	if exists, err := sqldb.FindsRow(ctx, tx, query, d.Quoted(t), hash.Name); exists || err != nil {
-		return err
-	}
+	return d.InDDLTransaction(ctx, func(tx *batches.Transaction) error {
+		if exists, err := sqldb.FindsRow(ctx, tx, query, d.Quoted(t), hash); exists || err != nil {
+			return err
+		}
+		if lockstep.IsMember(ctx) {
+			return errSlowStep
+		}
 
-	analyze := "ANALYZE " + d.Quoted(t) + " (" + d.Quote(hash.Name) + ")" // or each lookup of some hashes would scan the table
-	return tx.ExecAll(ctx, append(d.IndexOn(t, replica.RoleHash), analyze)...)
+		// Without statistics, each lookup of some hashes would scan the table. Their lock also waits for the build of another task.
+		if err := tx.ExecAll(ctx, watchClient, sortMemory, "ANALYZE "+d.Quoted(t)+" ("+d.Quote(hash)+")"); err != nil {
+			return err
+		}
+		if exists, err := sqldb.FindsRow(ctx, tx, query, d.Quoted(t), hash); exists || err != nil {
+			return err
+		}
+		return tx.ExecAll(ctx, d.IndexOn(t, replica.RoleHash)...)
+	})
 }
 
 // copyRanges writes ranges into PostgreSQL, and also accepts the tuples of another server's binary COPY. It passes the

@@ -178,7 +178,7 @@ func (d *Dialect) ArrangePartitions(ctx context.Context, t *replica.Table, desig
 func (d *Dialect) CreatePartitioned(ctx context.Context, tx *batches.Transaction, t *replica.Table, design *ddl.Design) error {
 	create, indexes := d.CreateWith(t, t.Columns, d.PrimaryKey(t)), []string(nil)
 	if t.ColumnWith(replica.RoleID) != nil {
-		create, indexes = d.CreateWith(t, t.Columns), append(d.IndexOn(t, replica.RoleHash), d.IndexOn(t, replica.RoleID)...)
+		create, indexes = d.CreateWith(t, t.Columns), append(d.IndexOnHashes(t), d.IndexOn(t, replica.RoleID)...)
 	}
 	if err := tx.ExecAll(ctx, slices.Insert(indexes, 0, create+" PARTITION BY "+design.PartitionKey)...); err != nil {
 		return err

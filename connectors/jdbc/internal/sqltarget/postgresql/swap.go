@@ -172,7 +172,7 @@ func (s swap) matchColumns(ctx context.Context, present, staged *catalog.Table, 
 		case was == nil:
 			statements = append(statements, alter+"ADD COLUMN "+quote(c.Name)+" "+c.Native)
 			if c.Role == replica.RoleHash {
-				statements = append(statements, s.IndexOn(s.Table, replica.RoleHash)...)
+				statements = append(statements, s.IndexOnHashes(s.Table)...)
 			}
 		case was.Declaration != staged.Columns[c.Name].Declaration:
 			value := "NULL"

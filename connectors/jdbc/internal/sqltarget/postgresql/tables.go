@@ -87,7 +87,7 @@ func (d *Dialect) CreateTable(t *replica.Table) []string {
 	if d.OmitsRowNumbers(t) {
 		columns, key = columns[:len(columns)-1], nil
 	}
-	return append([]string{d.CreateWith(t, columns, key...)}, d.IndexOn(t, replica.RoleHash)...)
+	return append([]string{d.CreateWith(t, columns, key...)}, d.IndexOnHashes(t)...)
 }
 
 // CreateForLargeLoad also leaves out the primary key, unless that has to check each loaded row of a prepared table. The

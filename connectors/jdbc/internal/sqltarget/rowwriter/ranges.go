@@ -116,7 +116,7 @@ func (w *Writer) EndRanges(ctx context.Context, s *replica.Step, _ bool) error {
 	if err := w.Dialect.EnsureKey(ctx, s.Table); err != nil {
 		return err
 	}
-	if s.Table.ColumnWith(replica.RoleHash) != nil && !s.Table.IsPrepared {
+	if s.Table.ColumnWith(replica.RoleHash) != nil && !w.PostponesHashIndex() {
 		if err := w.Dialect.IndexHashes(ctx, s.Table); err != nil {
 			return err
 		}

@@ -31,6 +31,9 @@ func (*Dialect) EnsureKey(context.Context, *replica.Table) error { return nil }
 func (*Dialect) IsKeyTooLong(*replica.Table, error) bool         { return false }
 func (*Dialect) WidenKey(context.Context, *replica.Table) error  { return errors.ErrUnsupported }
 
+// IndexesInBackground reports false, since the build locks the whole file for other writers.
+func (*Dialect) IndexesInBackground() bool { return false }
+
 func (d *Dialect) IndexHashes(ctx context.Context, t *replica.Table) error {
 	const query = "SELECT c.name FROM pragma_index_list(?) i, pragma_index_info(i.name) c WHERE c.seqno = 0 AND c.name = ?"
 	return d.InTransaction(ctx, func(tx *batches.Transaction) error {

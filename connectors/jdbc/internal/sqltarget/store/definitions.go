@@ -122,6 +122,21 @@ func (s *Store) IndexOn(t *replica.Table, role replica.Role) []string {
 	return nil
 }
 
+// PostponesHashIndex reports whether a table gets the index of its hashes only when a row has to be found. Otherwise it gets it
+// with its load, since more than the table would wait for it later: all tables if they are committed together, and the other
+// servers of a shared table.
+func (s *Store) PostponesHashIndex() bool {
+	return s.Dialect.IndexesInBackground() && !s.KeepsTransactions && !s.HasServers
+}
+
+// IndexOnHashes is IndexOn for the hashes of a new table or column. It returns no statement if that index is postponed.
+func (s *Store) IndexOnHashes(t *replica.Table) []string {
+	if s.PostponesHashIndex() {
+		return nil
+	}
+	return s.IndexOn(t, replica.RoleHash)
+}
+
 // CreateForLoad returns the statements that create the table of a step. For a large load, they leave out the indexes
 // that are faster to build after its ranges.
 func (s *Store) CreateForLoad(step *replica.Step, t *replica.Table) []string {
@@ -171,15 +186,23 @@ func (s *Store) DropAndRename(t *replica.Table, all []replica.Alteration) (state
 	return append(statements, s.RenameColumns(t, all)...)
 }
 
-// IndexKinds has the kind of index that a column with a role needs when it is added to a prepared table.
-var IndexKinds = map[replica.Role]string{replica.RoleID: "UNIQUE INDEX ", replica.RoleHash: "INDEX "}
+// IndexKindFor returns the kind of index that a column needs when it is added to a prepared table, or "".
+func (s *Store) IndexKindFor(c replica.Column) string {
+	switch {
+	case c.Role == replica.RoleID:
+		return "UNIQUE INDEX "
+	case c.Role == replica.RoleHash && !s.PostponesHashIndex():
+		return "INDEX "
+	}
+	return ""
+}
 
 // RenameAndAdd is [dialect.Tables.AlterPrepared] with a statement for each column and each index.
 func (s *Store) RenameAndAdd(t *replica.Table, renames []replica.Alteration, added []replica.Column) []string {
 	var columns, indexes []string
 	for _, c := range added {
 		columns = append(columns, "ALTER TABLE "+s.Quoted(t)+" ADD COLUMN "+s.Quote(c.Name)+" "+c.Native)
-		if kind := IndexKinds[c.Role]; kind != "" {
+		if kind := s.IndexKindFor(c); kind != "" {
 			indexes = append(indexes, "CREATE "+kind+NewIndexName()+" ON "+s.Quoted(t)+" ("+s.Quote(c.Name)+")")
 		}
 	}

@@ -721,7 +721,7 @@ SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 CREATE TABLE IF NOT EXISTS `_penstock_tables` (name VARBINAR ... 680f4dc0
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, ?, ?)
 DELETE FROM `_penstock_tables` WHERE name = ?
-CREATE TABLE `keyless` (`id` BIGINT, `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`), KEY _penstock_hash (`_row_hash`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
+CREATE TABLE `keyless` (`id` BIGINT, `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 COMMIT
 -- ^ create keyless
 
@@ -735,6 +735,15 @@ SELECT 'found' FROM information_schema.statistics WHERE NOT  ... a12c37c2
 INSERT INTO `keyless` (`_row_number`, `id`, `_row_hash`) VALUES (?, ?, ?), (?, ?, ?)
 COMMIT
 -- ^ append
+
+SET wait_timeout = 30
+START TRANSACTION
+SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
+SELECT column_name FROM information_schema.statistics WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND seq_in_index = 1 AND column_name = ?
+SET lock_wait_timeout = 1
+CREATE INDEX _penstock_hash ON `keyless` (`_row_hash`)
+COMMIT
+-- ^ index the hashes
 
 SELECT `_row_hash`, `_row_number` FROM `keyless` WHERE `_row_hash` IN (?)
 -- ^ find: [{"text 1":[1]},null]
@@ -762,12 +771,6 @@ COMMIT
 -- ^ write a range
 
 SELECT count(*) FROM `_penstock_tables` WHERE name BETWEEN ? AND ?
-SET wait_timeout = 30
-START TRANSACTION
-SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
-SELECT column_name FROM information_schema.statistics WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND seq_in_index = 1 AND column_name = ?
-CREATE INDEX _penstock_hash ON `_penstock_new_8b7c59df` (`_row_hash`)
-COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
@@ -983,7 +986,7 @@ SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
 DROP TABLE IF EXISTS `_penstock_new_d3a0d03f`
-CREATE TABLE `_penstock_new_d3a0d03f` (`id` int(11), `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`), KEY _penstock_hash (`_row_hash`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
+CREATE TABLE `_penstock_new_d3a0d03f` (`id` int(11), `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, ?, ?)
 COMMIT
@@ -1022,7 +1025,7 @@ SELECT @@max_allowed_packet - 1024
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
-ALTER TABLE `prepared_keyless` ADD COLUMN `_row_hash` CHAR(32) CHARACTER SET ascii, ADD INDEX RANDOM (`_row_hash`), ADD COLUMN `_row_number` BIGINT, ADD UNIQUE INDEX RANDOM (`_row_number`)
+ALTER TABLE `prepared_keyless` ADD COLUMN `_row_hash` CHAR(32) CHARACTER SET ascii, ADD COLUMN `_row_number` BIGINT, ADD UNIQUE INDEX RANDOM (`_row_number`)
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SET @_penstock_foreign_key_checks = @@SESSION.foreign_key_checks
@@ -1244,7 +1247,7 @@ DELETE FROM `_penstock_tables` WHERE name = ?
 SELECT state FROM `_penstock_tables` WHERE name = ?
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, 0, ?) ON DUPLICATE KEY UPDATE state = VALUES(state)
 SELECT state FROM `_penstock_tables` WHERE name = ?
-CREATE TABLE `children` (`id` BIGINT, `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`), KEY _penstock_hash (`_row_hash`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
+CREATE TABLE `children` (`id` BIGINT, `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 COMMIT
 -- ^ create children
 

@@ -799,7 +799,6 @@ INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, 
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."keyless" ("id" BIGINT, "_row_hash" TEXT COLLATE "C", "_row_number" BIGINT NOT NULL, PRIMARY KEY ("_row_number"))
-CREATE INDEX RANDOM ON "public"."keyless" ("_row_hash")
 commit
 -- ^ create keyless
 
@@ -815,6 +814,17 @@ SELECT 'found' FROM pg_index WHERE (indisunique AND NOT indi ... 8b1583ff
 COPY "public"."keyless" ("_row_number", "id", "_row_hash") FROM STDIN (FORMAT binary)
 commit
 -- ^ append
+
+begin
+SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
+SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = $1::regclass AND attname = $2 AND indisvalid AND indpred IS NULL
+SELECT set_config(name, '1s', true) FROM pg_settings WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'
+SELECT set_config(name, '256MB', true) FROM pg_settings WHER ... ba70588e
+ANALYZE "public"."keyless" ("_row_hash")
+SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = ... e83e045d
+CREATE INDEX RANDOM ON "public"."keyless" ("_row_hash")
+commit
+-- ^ index the hashes
 
 SELECT "_row_hash", "_row_number" FROM "public"."keyless" WHERE "_row_hash" IN ($1)
 -- ^ find: [{"text 1":[1]},null]
@@ -847,9 +857,6 @@ LOCK TABLE "public"."_penstock_new_40b31112"
 SELECT set_config(name, '256MB', true) FROM pg_settings WHER ... ba70588e
 SELECT relname FROM pg_class c WHERE oid = to_regclass($1) A ... ddf36044
 ALTER TABLE "public"."_penstock_new_40b31112" ADD PRIMARY KEY ("_row_number")
-SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = $1::regclass AND attname = $2
-CREATE INDEX RANDOM ON "public"."_penstock_new_40b31112" ("_row_hash")
-ANALYZE "public"."_penstock_new_40b31112" ("_row_hash")
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
@@ -1097,9 +1104,6 @@ LOCK TABLE "public"."_penstock_new_69c574b8"
 SELECT set_config(name, '256MB', true) FROM pg_settings WHER ... ba70588e
 SELECT relname FROM pg_class c WHERE oid = to_regclass($1) A ... ddf36044
 ALTER TABLE "public"."_penstock_new_69c574b8" ADD PRIMARY KEY ("_row_number")
-SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = ... 522ea73d
-CREATE INDEX RANDOM ON "public"."_penstock_new_69c574b8" ("_row_hash")
-ANALYZE "public"."_penstock_new_69c574b8" ("_row_hash")
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
@@ -1117,7 +1121,6 @@ SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 SELECT indexrelid::text, attname FROM pg_index JOIN pg_attri ... 484b9ab4
 ALTER TABLE "public"."prepared_keyless" ADD COLUMN "_row_hash" TEXT
 ALTER TABLE "public"."prepared_keyless" ADD COLUMN "_row_number" BIGINT
-CREATE INDEX RANDOM ON "public"."prepared_keyless" ("_row_hash")
 CREATE UNIQUE INDEX RANDOM ON "public"."prepared_keyless" ("_row_number")
 SELECT conname, conrelid::regclass::text, (conrelid = confre ... 6d479cf6
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
@@ -1427,7 +1430,6 @@ INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, 0, $
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."children" ("id" BIGINT, "_row_hash" TEXT COLLATE "C", "_row_number" BIGINT NOT NULL, PRIMARY KEY ("_row_number"))
-CREATE INDEX RANDOM ON "public"."children" ("_row_hash")
 RELEASE SAVEPOINT _penstock_try
 commit
 -- ^ create children

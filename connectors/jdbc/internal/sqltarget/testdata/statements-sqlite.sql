@@ -613,6 +613,11 @@ INSERT INTO `keyless` (`_row_number`, `id`, `_row_hash`) VALUES (?, ?, ?)
 COMMIT
 -- ^ append
 
+BEGIN
+SELECT c.name FROM pragma_index_list(?) i, pragma_index_info(i.name) c WHERE c.seqno = 0 AND c.name = ?
+COMMIT
+-- ^ index the hashes
+
 SELECT `_row_hash`, `_row_number` FROM `keyless` WHERE `_row_hash` IN (?)
 -- ^ find: [{"text 1":[1]},null]
 
@@ -866,6 +871,9 @@ COMMIT
 -- ^ write a range
 
 SELECT count(*) FROM `_penstock_tables` WHERE name BETWEEN ? AND ?
+BEGIN
+SELECT c.name FROM pragma_index_list(?) i, pragma_index_info(i.name) c WHERE c.seqno = 0 AND c.name = ?
+COMMIT
 BEGIN
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 DELETE FROM `_penstock_tables` WHERE name BETWEEN ? AND ?
