@@ -30,6 +30,9 @@ type Offer struct {
 	// Exact says that they take the vectors of [columns.NewExactVector], which a table without a key needs for its hashes.
 	Exact bool `json:"exact,omitempty"`
 
+	// NeedsNoHashes says that they take native rows also for a table without a key, since they store no hashes of its rows.
+	NeedsNoHashes bool `json:"no_hashes,omitempty"`
+
 	PrefersKeyOrder bool `json:"key_order,omitempty"` // one of them is much faster with sorted rows
 
 	Obstacle string `json:"obstacle,omitempty"` // why they take no other; may be empty
@@ -55,6 +58,7 @@ func commonOffer(targets []string, results []writeResult) (common Offer) {
 			common = o
 		}
 		common.Columns, common.Exact = common.Columns && o.Columns, common.Exact && o.Exact
+		common.NeedsNoHashes = common.NeedsNoHashes && o.NeedsNoHashes
 		if o.Native.Name != common.Native.Name || !slices.Equal(o.Native.Types, common.Native.Types) {
 			common.Native = tablestream.NativeFormat{}
 		}

@@ -32,7 +32,7 @@ func (s *rangeSession) makeOffer(ctx context.Context, l *contract.Load) error {
 		s.offer.Obstacle = err.Error()
 		return nil
 	}
-	s.offer.Native = format
+	s.offer.Native, s.offer.NeedsNoHashes = format, l.Table.ColumnWith(contract.RoleHash) == nil
 	return err
 }
 
@@ -68,7 +68,7 @@ func (s *rangeSession) addColumns(ctx context.Context, number int64, message []b
 
 func (s *rangeSession) addNative(ctx context.Context, number int64, rows load.Rows) error {
 	w, isNative := s.ranges.(contract.NativeWriter)
-	if !isNative || s.offer.Native.Name == "" || len(s.table.encoder.Shape.SourceKey) == 0 {
+	if !isNative || s.offer.Native.Name == "" || !s.offer.NeedsNoHashes {
 		return errors.New("the table takes no native rows now")
 	}
 

@@ -110,8 +110,6 @@ func (p *Projection) SourceOf(column int) int {
 // returns what they do instead.
 func (p *Projection) PlainSources() (sources []int, obstacle string) {
 	switch {
-	case !p.HasKey():
-		return nil, "it has no key"
 	case p.where != nil:
 		return nil, "its rule has where"
 	case p.HasVectors():

@@ -49,6 +49,9 @@ func (r *rangeRead) readInOfferedFormat(
 
 	if scan := m.scan.Native; scan != nil && offer.Native.Name != "" {
 		sources, obstacle := m.Projection.PlainSources()
+		if !m.Projection.HasKey() && !offer.NeedsNoHashes {
+			obstacle = "it has no key"
+		}
 		if obstacle == "" {
 			obstacle = r.whyNotNative(scan, sources)
 		}

@@ -49,3 +49,46 @@ func TestALoadGetsPastTheLimitOnTemporaryFiles(t *testing.T) {
 
 	expectEqual(db, p.targets...)
 }
+
+func TestRowsWithoutAKeyPassUntouchedUnlessTheyNeedHashes(t *testing.T) {
+	tier.In(t, tier.Full)
+	const checksum = "SELECT count(*) || md5(string_agg((id, note, extract(epoch FROM at))::text, '' ORDER BY id)) FROM "
+	cases := []struct {
+		name           string
+		isCopy         bool
+		options        []string // of the two targets, in turn
+		before, output string
+	}{
+		{name: "copy", isCopy: true, options: []string{"mode: mirror", "schema: full"}, output: "t format=native"},
+		{name: "refused", isCopy: true, options: []string{"mode: mirror"}, before: refuseOneRow, output: "native rows have failed"},
+		{name: "history", options: []string{"mode: history"}, output: "t format=native"},
+		{name: "mirror", options: []string{"mode: history", "mode: mirror"}, output: "t format=columns"},
+	}
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			db := newDatabase(t, postgres)
+			db.exec(`CREATE TABLE t (id int, note text, at timestamptz); ALTER TABLE t REPLICA IDENTITY FULL;
+				INSERT INTO t SELECT n, nullif(repeat('é', n % 90), ''), '2026-01-01Z'::timestamptz + n * interval '1.000001 s'
+				FROM generate_series(1, 20000) n, generate_series(1, 2); ANALYZE`)
+			p, targets := newSQLPipeline(db, postgres, postgres)
+			p = withOptions(db, p, c.options...)
+			p.args = append(p.args, "--log-level", "info")
+			if c.before != "" {
+				targets[0].run(c.before)
+			}
+
+			if c.isCopy {
+				p.copy(0, "Copied 1 table")
+			} else {
+				p.once()
+			}
+
+			p.expectOutput(c.output)
+			var want string
+			must(t, db.QueryRow(checksum+"t").Scan(&want))
+			for _, g := range targets {
+				g.expectRows(checksum+"@t", want)
+			}
+		})
+	}
+}

@@ -32,7 +32,7 @@ func (d *Dialect) NewRangeWriter(l *replica.Load) replica.RangeWriter {
 	prepare := func(ctx context.Context, tx *batches.Transaction) error {
 		return tx.ExecAll(ctx, flushEarly+"; "+commitToDisk)
 	}
-	return &copyRanges{ServerRanges: d.writer.NewServerRanges(l, prepare), db: d.DB, table: l.Table}
+	return &copyRanges{ServerRanges: d.writer.NewServerRanges(l, prepare), dialect: d, table: l.Table}
 }
 
 // AllowsDirectLoad reports false for a table with row level security, which COPY refuses, and for an unlogged one, which a crash
@@ -179,8 +179,8 @@ func (d *Dialect) IndexHashes(ctx context.Context, t *replica.Table) error {
 // tuples on unchanged, unless the table has columns that the source lacks.
 type copyRanges struct {
 	*rowwriter.ServerRanges
-	db    *sqldb.DB
-	table *replica.Table
+	dialect *Dialect
+	table   *replica.Table
 
 	// These are set by NativeFormat.
 	shape       *catalog.Shape // the columns of a tuple, followed by the table's own
@@ -215,8 +215,13 @@ func (w *copyRanges) NativeFormat(ctx context.Context, count int) (none tablestr
 	}
 
 	f := tablestream.NativeFormat{Name: tablestream.PostgreSQLCopy, Types: make([]string, count)}
+	stored := t.Columns
+	if w.dialect.OmitsRowNumbers(t) {
+		stored = stored[:len(stored)-1]
+	}
+
 	var copied []*cells.Column
-	for i, c := range t.Columns {
+	for i, c := range stored {
 		column := target.Columns[c.Name]
 		if column == nil {
 			return none, noCopyError("a target lacks its column " + c.Name)
@@ -225,7 +230,7 @@ func (w *copyRanges) NativeFormat(ctx context.Context, count int) (none tablestr
 			continue
 		}
 
-		e := cells.NewEncoder(w.db, cells.NewField(c.Name, c.Type.Schema), column)
+		e := cells.NewEncoder(w.dialect.DB, cells.NewField(c.Name, c.Type.Schema), column)
 		copied = append(copied, column)
 
 		var canCopy bool
@@ -240,13 +245,13 @@ func (w *copyRanges) NativeFormat(ctx context.Context, count int) (none tablestr
 		}
 	}
 
-	w.shape, w.ownColumns = target.ShapeOf(copied, 0).BinaryShape(), t.Columns[count:]
+	w.shape, w.ownColumns = target.ShapeOf(copied, 0).BinaryShape(), stored[count:]
 	return f, nil
 }
 
 // AddNative implements [replica.NativeWriter].
 func (w *copyRanges) AddNative(ctx context.Context, number int64, tuples []byte, own *columns.Batch) (err error) {
-	if len(own.Vectors) > 0 {
+	if len(w.ownColumns) > 0 {
 		if tuples, err = w.withOwnValues(tuples, own); err != nil {
 			return err
 		}
@@ -299,12 +304,12 @@ var errMalformedTuples = errors.New("the tuples of a load are malformed")
 // fields, followed by the length and the bytes of each field. The length of null is -1.
 func (w *copyRanges) withOwnValues(tuples []byte, own *columns.Batch) ([]byte, error) {
 	const countBytes, lengthBytes, usualValueBytes = 2, 4, 8
-	extended := make([]byte, 0, len(tuples)+own.Rows*len(own.Vectors)*(lengthBytes+usualValueBytes))
+	extended := make([]byte, 0, len(tuples)+own.Rows*len(w.ownColumns)*(lengthBytes+usualValueBytes))
 
 	var scratch []byte
 	for row := range own.Rows {
 		end := countBytes
-		for range len(w.shape.Columns) - len(own.Vectors) {
+		for range len(w.shape.Columns) - len(w.ownColumns) {
 			if end+lengthBytes > len(tuples) {
 				return nil, errMalformedTuples
 			}
