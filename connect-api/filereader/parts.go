@@ -192,7 +192,6 @@ func (f *file) become(name string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	_ = os.Remove(spool.Name()) // so that it does not outlast a crash; removeSpools tries again
 
 	if err := write(spoolWriter{f, spool}); err != nil {
 		return err
@@ -207,6 +206,7 @@ func (f *file) newSpool() (*os.File, error) {
 	if err != nil {
 		return nil, f.noteSpoolError(err)
 	}
+	_ = os.Remove(spool.Name()) // so that it does not outlast a crash; removeSpools tries again
 	f.spools = append(f.spools, spool)
 	return spool, nil
 }

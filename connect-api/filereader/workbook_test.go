@@ -199,18 +199,14 @@ func TestWhatIsWrongWithAWorkbookIsNamed(t *testing.T) {
 
 func TestATextThatAWorkbookLacksIsNoEmptyCell(t *testing.T) {
 	good := workbookOf(t, [][]any{{"id", "name"}, {1, "first"}, {2, "last"}}, nil)
-	for _, padding := range []int{0, maxUnpackedBytes} { // excelize keeps many texts in another way than a few
-		for name, damage := range map[string]func(string) string{
-			"missing": func(text string) string { return text[:strings.LastIndex(text, "<si>")] + "</sst>" },
-			"cut off": func(text string) string { return text[:strings.LastIndex(text, "ast")] },
-		} {
-			content := withXML(t, good, "xl/sharedStrings.xml", func(text string) string {
-				return strings.Replace(damage(text), "<si>", strings.Repeat(" ", padding)+"<si>", 1)
-			})
+	for name, damage := range map[string]func(string) string{
+		"missing": func(text string) string { return text[:strings.LastIndex(text, "<si>")] + "</sst>" },
+		"cut off": func(text string) string { return text[:strings.LastIndex(text, "ast")] },
+	} {
+		content := withXML(t, good, "xl/sharedStrings.xml", damage)
 
-			if got := readAll(t, content, firstSheet()); !strings.Contains(fmt.Sprint(got.err), "is damaged") {
-				t.Errorf("a text that is %s after %d bytes gives %s, %v", name, padding, got, got.err)
-			}
+		if got := readAll(t, content, firstSheet()); !strings.Contains(fmt.Sprint(got.err), "is damaged") {
+			t.Errorf("a text that is %s gives %s, %v", name, got, got.err)
 		}
 	}
 }
@@ -237,7 +233,7 @@ func allocatedBy(run func()) uint64 {
 func TestARowThatRepeatsALongTextIsRefusedBeforeItIsBuilt(t *testing.T) {
 	content := workbookOf(t, [][]any{slices.Repeat([]any{"long"}, 100)}, nil)
 	content = withXML(t, content, "xl/sharedStrings.xml", func(text string) string {
-		return strings.Replace(text, "long", strings.Repeat("x", maxUnpackedBytes), 1)
+		return strings.Replace(text, "long", strings.Repeat("x", 4<<20), 1)
 	})
 
 	var err error
@@ -277,5 +273,65 @@ func TestDamagedSheetsAreReadOrRefused(t *testing.T) {
 		if got := readAll(t, content, firstSheet()); got.err != nil && got.problem() < 0 {
 			t.Fatalf("%s: %v", damaged, got.err)
 		}
+	}
+}
+
+func TestPlainElementsAgreeWithTheXMLDecoder(t *testing.T) {
+	tokensOf := func(text []byte, unit string) (tokens []string, plain int) {
+		r := newXMLReader(io.NopCloser(bytes.NewReader(text)), unit, readBytes)
+		for {
+			token, err := r.next()
+			if err != nil {
+				return append(tokens, err.Error()), plain
+			}
+			if plain += min(len(r.pending), 1); token.kind != xmlStart {
+				token.attributes = nil
+			}
+			tokens = append(tokens, fmt.Sprintf("%d %q %q", token.kind, token.content, token.attributes))
+		}
+	}
+
+	random, plainTokens := rand.New(rand.NewPCG(testenv.Seed(t), 0)), 0
+	for range testenv.Rounds(2000, 200_000) {
+		const row = "\n" + `<row r="2" x14:a="b"><c r="A2" /><x:c t="s"><v>1</v><t>é &lt;&#10;]] &amp;</t></x:c></row>`
+		text := slices.Concat([]byte("<d><row/>"), mutate(random, row, "<>/=\"' :&;]!?1a\r\n\x00\xc3"), []byte(row+"</d>"))
+
+		got, plain := tokensOf(text, "row")
+		if want, _ := tokensOf(text, "none"); !slices.Equal(got, want) {
+			t.Fatalf("%q has the tokens\n%q, want\n%q", text, got, want)
+		}
+		plainTokens += plain
+	}
+
+	if plainTokens == 0 {
+		t.Error("no element was plain")
+	}
+}
+
+func TestTextsAreJoinedAndUnescaped(t *testing.T) {
+	const parts = `<r><rPr><b/></rPr><t>a_x000A_</t></r><r><t xml:space="preserve"> &lt;_x005F_x0041_</t></r><rPh><t>reading</t></rPh>`
+	content := workbookOf(t, [][]any{{"shared", "inline"}, {"first", 7}}, nil)
+	content = withXML(t, content, "xl/sharedStrings.xml", func(text string) string { return strings.Replace(text, "<t>first</t>", parts, 1) })
+	content = withSheetXML(t, content, func(text string) string {
+		return strings.Replace(text, `><v>7</v>`, ` t="inlineStr"><is>`+parts+`</is>`, 1)
+	})
+
+	got := readAll(t, content, firstSheet())
+
+	if want := `{"shared":"a\n <_x0041_","inline":"a\n <_x0041_"}`; got.String() != want {
+		t.Errorf("got %s, %v", got, got.err)
+	}
+}
+
+func TestSharedStringsNeedNotFitIntoMemory(t *testing.T) {
+	content := workbookOf(t, [][]any{{"v"}, {"last"}, {"v"}}, nil)
+	const unused = sharedBytesInMemory>>20 + 1
+	content = withXML(t, content, "xl/sharedStrings.xml", func(text string) string {
+		return strings.Replace(text, "</si>", "</si>"+strings.Repeat("<si><t>"+strings.Repeat("x", 1<<20)+"</t></si>", unused), 1)
+	})
+	content = withSheetXML(t, content, func(text string) string { return strings.Replace(text, "<v>1<", fmt.Sprintf("<v>%d<", unused+1), 1) })
+
+	if got := readAll(t, content, firstSheet()); got.String() != `{"v":"last"}`+"\n"+`{"v":"v"}` {
+		t.Errorf("got %.100s, %v", got, got.err)
 	}
 }

@@ -1,14 +1,15 @@
 package filereader
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/xuri/excelize/v2"
 )
 
 // numberUse is what the number in a cell stands for. Only its format tells.
@@ -32,18 +33,18 @@ type numberFormat struct {
 	digits int // to which zeros fill a code, such as a postal code
 }
 
-func parseNumberFormat(style *excelize.Style) numberFormat {
-	if style.CustomNumFmt == nil {
-		switch id := style.NumFmt; { // ECMA-376, part 1, 18.8.30
-		case 18 <= id && id <= 21, 32 <= id && id <= 35, 45 <= id && id <= 47:
-			return numberFormat{use: clockNumber}
-		case 14 <= id && id <= 22, 27 <= id && id <= 36, 50 <= id && id <= 58:
-			return numberFormat{use: dateNumber}
-		}
+// parseNumberFormat returns the format with an id. custom has the codes of those that the workbook defines.
+func parseNumberFormat(id int, custom map[int]string) numberFormat {
+	switch { // ECMA-376, part 1, 18.8.30
+	case 18 <= id && id <= 21, 32 <= id && id <= 35, 45 <= id && id <= 47:
+		return numberFormat{use: clockNumber}
+	case 14 <= id && id <= 22, 27 <= id && id <= 36, 50 <= id && id <= 58:
+		return numberFormat{use: dateNumber}
+	case id <= 4, 9 <= id && id <= 13, 37 <= id && id <= 62, 67 <= id && id <= 81:
 		return numberFormat{}
 	}
 
-	switch code := formatLiterals.ReplaceAllString(strings.ToLower(*style.CustomNumFmt), ""); {
+	switch code := formatLiterals.ReplaceAllString(strings.ToLower(custom[id]), ""); {
 	case strings.ContainsAny(code, "yd"):
 		return numberFormat{use: dateNumber}
 	case strings.ContainsAny(code, "hs["):
@@ -58,48 +59,71 @@ func parseNumberFormat(style *excelize.Style) numberFormat {
 
 // cellSpeller writes the cells of a workbook as those of CSV. It never rounds as their formats do.
 type cellSpeller struct {
-	book       *excelize.File
 	isFrom1904 bool
-	formats    map[int]numberFormat // by style
+	formats    []numberFormat // by style
 }
 
-func newCellSpeller(book *excelize.File) (*cellSpeller, error) {
-	properties, err := book.GetWorkbookProps()
-	isFrom1904 := properties.Date1904 != nil && *properties.Date1904
-	return &cellSpeller{book: book, isFrom1904: isFrom1904, formats: map[int]numberFormat{}}, err
+func (w *workbook) newCellSpeller() (*cellSpeller, error) {
+	type format struct {
+		ID   int    `xml:"numFmtId,attr"`
+		Code string `xml:"formatCode,attr"`
+	}
+	var styles struct {
+		Custom  []format `xml:"numFmts>numFmt"`
+		OfCells []format `xml:"cellXfs>xf"`
+	}
+	if err := decodeXML(w.styles, &styles); err != nil && w.styles != nil && !errors.Is(err, io.EOF) { // it need not have styles
+		return nil, &Error{Err: fmt.Errorf("the workbook is damaged: %w", err)}
+	}
+
+	codes, formats := map[int]string{}, map[int]numberFormat{}
+	for _, custom := range styles.Custom {
+		codes[custom.ID] = custom.Code
+	}
+
+	s := &cellSpeller{isFrom1904: w.isFrom1904}
+	for _, style := range styles.OfCells {
+		if _, isKnown := formats[style.ID]; !isKnown {
+			formats[style.ID] = parseNumberFormat(style.ID, codes)
+		}
+		s.formats = append(s.formats, formats[style.ID])
+	}
+	return s, nil
 }
 
 func (s *cellSpeller) formatOf(style int) numberFormat {
-	format, isKnown := s.formats[style]
-	if !isKnown {
-		if found, err := s.book.GetStyle(style); err == nil { // a workbook need not have styles
-			format = parseNumberFormat(found)
-			s.formats[style] = format
-		}
+	if style < 0 || style >= len(s.formats) {
+		return numberFormat{}
 	}
-	return format
+	return s.formats[style]
 }
 
-// append appends a cell whose stored value is text.
-func (s *cellSpeller) append(dst []byte, c sheetCell, text string) []byte {
-	switch c.kind {
-	case "b":
-		return strconv.AppendBool(dst, text == "1" || text == "true")
-	case "", "n":
-		if number, err := strconv.ParseFloat(text, 64); err == nil {
+// append appends a cell. The value of a shared string must be its text.
+func (s *cellSpeller) append(dst []byte, c sheetCell) []byte {
+	switch text := c.value; {
+	case c.kind == booleanCell:
+		return strconv.AppendBool(dst, string(text) == "1" || string(text) == "true")
+	case len(text) == 0:
+		return dst
+	case c.kind == numberCell:
+		if number, err := strconv.ParseFloat(string(text), 64); err == nil {
 			return s.appendNumber(dst, s.formatOf(c.style), number, text)
 		}
 	}
 
-	if text == "" {
-		return dst
+	dst = append(dst, '"')
+	for part := range bytes.SplitAfterSeq(c.value, []byte{'"'}) {
+		if dst = append(dst, part...); bytes.HasSuffix(part, []byte{'"'}) {
+			dst = append(dst, '"')
+		}
 	}
-	return append(append(append(dst, '"'), strings.ReplaceAll(text, `"`, `""`)...), '"')
+	return append(dst, '"')
 }
 
-func (s *cellSpeller) appendNumber(dst []byte, format numberFormat, number float64, text string) []byte {
+func (s *cellSpeller) appendNumber(dst []byte, format numberFormat, number float64, text []byte) []byte {
 	const lastDay, floatDigits = 2_958_465, 15 // 9999-12-31
-	isInteger := countDigits([]byte(strings.TrimPrefix(text, "-"))) == len(strings.TrimPrefix(text, "-"))
+	unsigned := bytes.TrimPrefix(text, []byte{'-'})
+	isInteger := countDigits(unsigned) == len(unsigned)
 
 	switch {
 	case format.use == dateNumber && number >= 0 && number < lastDay+1:
@@ -113,9 +137,9 @@ func (s *cellSpeller) appendNumber(dst []byte, format numberFormat, number float
 	}
 
 	// A number that someone has typed becomes a decimal. The result of a division has more digits, and stays a float.
-	plain := strconv.FormatFloat(number, 'f', -1, 64)
-	if len(strings.TrimLeft(plain, "-0")) <= floatDigits+1 {
-		return append(dst, plain...)
+	plain := strconv.AppendFloat(dst, number, 'f', -1, 64)
+	if len(bytes.TrimLeft(plain[len(dst):], "-0")) <= floatDigits+1 {
+		return plain
 	}
 	return strconv.AppendFloat(dst, number, 'E', -1, 64)
 }

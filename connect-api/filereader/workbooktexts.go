@@ -2,105 +2,156 @@ package filereader
 
 import (
 	"archive/zip"
+	"bufio"
 	"bytes"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
+	"slices"
+	"strconv"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
-// A workbook stores each text once, as a shared string, and its cells have the index. excelize does not report a shared
-// string that it can't read: the cell is then empty, or has the index as its text. It also builds a whole row at once, however
-// often the row repeats a long text. So the shared strings are checked and measured first, and each row is checked against
-// their sizes.
+const (
+	// maxSharedStrings limits their index, which takes 4 bytes for each.
+	maxSharedStrings = 16 << 20
 
-// maxSharedStrings limits the index that excelize keeps in memory, which takes 40 bytes for each.
-const maxSharedStrings = 16 << 20
+	// sharedBytesInMemory is how much of the shared strings is not moved into a temporary file.
+	sharedBytesInMemory = 16 << 20
+)
 
-// measureSharedStrings returns the size of each shared string in bytes. z is nil if the workbook has none.
-func (f *file) measureSharedStrings(z *zip.File) (sizes []uint32, err error) {
+// sharedStrings has the texts of a workbook, which stores each once. Its cells have their indexes.
+type sharedStrings struct {
+	file *file
+	ends []uint32 // of each text, if they are put together; maxSharedStringBytes makes them fit
+
+	first   []byte   // the texts that end within sharedBytesInMemory
+	spool   *os.File // the others; nil if there are none
+	spooled *bufio.Writer
+	scratch []byte
+}
+
+// readSharedStrings returns the shared strings in a file of a workbook. z is nil if the workbook has none.
+func (f *file) readSharedStrings(z *zip.File) (*sharedStrings, error) {
+	s := &sharedStrings{file: f}
 	if z == nil {
-		return nil, nil
+		return s, nil
 	}
-	content, err := z.Open()
+	in, err := f.openXML(z, "si")
 	if err != nil {
 		return nil, err
 	}
-	defer content.Close()
+	defer in.content.Close()
 
-	limited := &io.LimitedReader{R: content, N: int64(f.maxRecordBytes()) + readBytes}
-	decoder := xml.NewDecoder(limited)
-	var size uint32
-	var isInText, isInReading bool // a reading tells how to pronounce a text, and is no part of it
+	var text richText
 	for {
-		token, err := decoder.Token()
+		token, err := in.next()
 		switch {
-		case limited.N <= 0:
+		case errors.Is(err, errLongElement):
 			return nil, &Error{Err: f.errTooLong()}
-		case len(sizes) > maxSharedStrings:
-			return nil, errors.New("the workbook has too many different texts to be read; save its sheets as CSV")
 		case err == io.EOF: //nolint:errorlint // as the decoder returns it
-			return sizes, nil
+			return s, s.flush()
 		case err != nil:
 			return nil, &Error{Err: fmt.Errorf("the list of the workbook's texts is damaged: %w", err)}
 		}
 
-		switch t := token.(type) {
-		case xml.StartElement:
-			isInText, isInReading = t.Name.Local == "t", isInReading || t.Name.Local == "rPh"
-		case xml.CharData:
-			if isInText && !isInReading {
-				size += uint32(len(f.withoutSurrogates(t)))
+		if text.add(token); in.isBetween {
+			if err := s.add(f.unescapeCharacters(text.content)); err != nil {
+				return nil, err
 			}
-		case xml.EndElement:
-			isInText, isInReading = false, isInReading && t.Name.Local != "rPh"
-			if t.Name.Local == "si" {
-				sizes, size = append(sizes, size), 0
-				limited.N = int64(f.maxRecordBytes()) + readBytes
-			}
+			text.content = text.content[:0]
 		}
 	}
 }
 
-// escapedSurrogate matches half of a character as some programs write it. excelize drops those.
-var escapedSurrogate = regexp.MustCompile(`_x[dD][89a-fA-F][0-9a-fA-F]{2}_`)
+func (s *sharedStrings) add(text []byte) (err error) {
+	if len(s.ends) == maxSharedStrings {
+		return errors.New("the workbook has too many different texts to be read; save its sheets as CSV")
+	}
+	end := s.startOf(len(s.ends)) + len(text)
+	if s.ends = append(s.ends, uint32(end)); end <= sharedBytesInMemory {
+		s.first = append(s.first, text...)
+		return nil
+	}
 
-// withoutSurrogates returns what excelize keeps of a text, and warns if that is not all.
-func (f *file) withoutSurrogates(text []byte) []byte {
-	if !bytes.Contains(text, []byte("_x")) || !escapedSurrogate.Match(text) {
+	if s.spool == nil {
+		if s.spool, err = s.file.newSpool(); err != nil {
+			return err
+		}
+		s.spooled = bufio.NewWriterSize(spoolWriter{s.file, s.spool}, readBytes)
+	}
+	_, err = s.spooled.Write(text)
+	return err
+}
+
+func (s *sharedStrings) flush() error {
+	if s.spool == nil {
+		return nil
+	}
+	return s.spooled.Flush()
+}
+
+func (s *sharedStrings) startOf(index int) int {
+	if index == 0 {
+		return 0
+	}
+	return int(s.ends[index-1])
+}
+
+// text returns the text with the index that a cell has. It is valid until the next call.
+func (s *sharedStrings) text(row int, index []byte) ([]byte, error) {
+	i, err := strconv.Atoi(string(trim(index)))
+	if err != nil || i < 0 || i >= len(s.ends) {
+		return nil, &Error{Line: int64(row), Err: errors.New("the workbook is damaged: it lacks the text of a cell")}
+	}
+
+	start, end := s.startOf(i), int(s.ends[i])
+	if end <= len(s.first) {
+		return s.first[start:end], nil
+	}
+	s.scratch = slices.Grow(s.scratch[:0], end-start)[:end-start]
+	_, err = s.spool.ReadAt(s.scratch, int64(start-len(s.first)))
+	return s.scratch, s.file.noteSpoolError(err)
+}
+
+// richText collects a text that may have several parts, each with its own font.
+type richText struct {
+	content               []byte
+	isInText, isInReading bool // a reading tells how to pronounce a text, and is no part of it
+}
+
+func (r *richText) add(t *xmlToken) {
+	switch t.kind {
+	case xmlStart:
+		r.isInText, r.isInReading = string(t.content) == "t", r.isInReading || string(t.content) == "rPh"
+	case xmlText:
+		if r.isInText && !r.isInReading {
+			r.content = append(r.content, t.content...)
+		}
+	case xmlEnd:
+		r.isInText, r.isInReading = false, r.isInReading && string(t.content) != "rPh"
+	}
+}
+
+// escapedCharacter matches a character that XML can't have, such as _x000D_.
+var escapedCharacter = regexp.MustCompile(`_x[0-9a-fA-F]{4}_`)
+
+// unescapeCharacters returns the characters that a text stands for. Some programs also escape the halves of an emoji, which
+// it leaves out with a warning.
+func (f *file) unescapeCharacters(text []byte) []byte {
+	if !bytes.Contains(text, []byte("_x")) {
 		return text
 	}
-	f.noteGuess("emoji and other characters that the workbook has in the form _xD83D_ are left out; save the sheet as CSV in UTF-8")
-	return escapedSurrogate.ReplaceAll(text, nil)
-}
 
-// checkSharedStrings returns an error if a row refers to a shared string that does not exist, or to too many bytes of them.
-func (w *workbook) checkSharedStrings(row int, cells []sheetCell) error {
-	total := 0
-	for _, c := range cells {
-		if !c.isShared() {
-			continue
+	return escapedCharacter.ReplaceAllFunc(text, func(escaped []byte) []byte {
+		code, _ := strconv.ParseUint(string(escaped[2:6]), 16, 16) // it has matched
+		if !utf16.IsSurrogate(rune(code)) {
+			return utf8.AppendRune(nil, rune(code))
 		}
-		if c.index < 0 || c.index >= len(w.sharedSizes) {
-			return &Error{Line: int64(row), Err: errors.New("the workbook is damaged: it lacks the text of a cell")}
-		}
-		total += int(w.sharedSizes[c.index])
-	}
-
-	if total > w.file.maxRecordBytes() {
-		return &Error{Line: int64(row), Err: w.file.errTooLong()}
-	}
-	return nil
-}
-
-// checkTexts returns an error if excelize has lost a shared string of a row. Since the workbook has it, the cause is the temporary
-// file in which excelize keeps the shared strings.
-func (w *workbook) checkTexts(cells []sheetCell, texts []string) error {
-	for _, c := range cells {
-		if c.isShared() && w.sharedSizes[c.index] > 0 && (c.column > len(texts) || texts[c.column-1] == "") {
-			return w.file.noteSpoolError(errors.New("the text of a cell is lost"))
-		}
-	}
-	return nil
+		f.noteGuess("emoji and other characters that the workbook has in the form _xD83D_ are left out; save the sheet as CSV in UTF-8")
+		return nil
+	})
 }
