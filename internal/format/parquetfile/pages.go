@@ -92,14 +92,17 @@ func (p *plainFile) ReadAt(b []byte, offset int64) (n int, err error) {
 
 	for n < len(b) && s.err == nil {
 		if len(s.unread) == 0 {
-			s.unread, s.err = p.readPage(s)
+			s.page, s.err = p.readPage(s)
+			s.unread = s.page
 		}
+
 		copied := copy(b[n:], s.unread)
-		n, s.unread = n+copied, s.unread[copied:]
+		if n, s.unread = n+copied, s.unread[copied:]; len(s.unread) == 0 {
+			freeBuffer(s.page)
+			s.page, s.unread = nil, nil
+		}
 	}
-	if s.offset += int64(n); len(s.unread) == 0 {
-		s.unread = nil // frees the page
-	}
+	s.offset += int64(n)
 	return n, s.err
 }
 
@@ -111,7 +114,8 @@ type pageStream struct {
 	values  int64 // that the pages yet to be read must have
 
 	offset int64  // of unread in the plainFile
-	unread []byte // the rest of a page
+	page   []byte // from takeBuffer
+	unread []byte // the rest of page
 	err    error
 }
 
@@ -148,6 +152,7 @@ func (p *plainFile) readPage(s *pageStream) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer freeBuffer(stored)
 
 	values, levelBytes, codec := int32(0), 0, s.codec
 	switch v2 := &header.DataPageHeaderV2.V; header.Type {
@@ -177,7 +182,7 @@ func (p *plainFile) readPage(s *pageStream) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	page := make([]byte, len(encoded)+size)
+	page := takeBuffer(len(encoded) + size)
 	content := page[copy(page, encoded):]
 	copy(content, stored[:levelBytes])
 	if err := p.codecs.decompress(codec, content[levelBytes:], stored[levelBytes:]); err != nil {
@@ -200,7 +205,7 @@ func (p *plainFile) readStored(s *pageStream, header *format.PageHeader) ([]byte
 		return nil, err
 	}
 
-	stored := make([]byte, storedSize)
+	stored := takeBuffer(int(storedSize))
 	if _, err := io.ReadFull(s.in, stored); err != nil {
 		return nil, errors.New("the file ends within a page")
 	}
