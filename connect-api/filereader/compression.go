@@ -33,7 +33,15 @@ var bzip2Start = regexp.MustCompile(`^BZh[1-9]1AY&SY`)
 // decompress returns the content of the file. It returns nil if that is not compressed.
 func (f *file) decompress(head []byte) (content io.ReadCloser, err error) {
 	beginsWith := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-	buffered := func() io.Reader { return bufio.NewReaderSize(f.from(0), int(min(f.Size, readBytes))) }
+	buffered := func() io.Reader {
+		whole := io.NewSectionReader(f, 0, f.Size)
+		in := bufio.NewReaderSize(whole, int(min(f.Size, readBytes)))
+		f.packedBytes = func() int64 {
+			offset, _ := whole.Seek(0, io.SeekCurrent) // that can't fail
+			return offset - int64(in.Buffered())
+		}
+		return in
+	}
 
 	switch {
 	case beginsWith("\x1f\x8b"):

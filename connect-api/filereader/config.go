@@ -81,6 +81,9 @@ var (
 	}
 )
 
+// IsCompressed reports whether a name ends with the extension of a compression.
+func IsCompressed(name string) bool { return compressionExtensions[strings.ToLower(path.Ext(name))] }
+
 // FormatOf returns the format in which a file is read, or "" if its name shows none. stem is the name without the extensions
 // of a format and a compression.
 func (c *Config) FormatOf(name string) (format, stem string) {

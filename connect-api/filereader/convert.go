@@ -83,7 +83,15 @@ type converter struct {
 	isMonthFirst bool
 	declared     ColumnKind
 
+	last    plainValue // set by appendTo
 	scratch []byte
+}
+
+// plainValue is what a shortcut has found out about a text. It is zero if no shortcut has taken the text.
+type plainValue struct {
+	whole, fraction int // see parsePlain
+
+	isMoment, hasTime, hasZone bool // it is like 2024-01-31 10:00:00.25Z, and neither distant nor finer than microseconds
 }
 
 func newConverter(field connectapi.Field) (c converter, err error) {
@@ -159,6 +167,7 @@ func (c *converter) plainNumber(text []byte) (_ int64, ok bool) {
 		return 0, false
 	}
 
+	c.last.whole, c.last.fraction = whole, fraction
 	for range c.scale - fraction {
 		n *= 10
 	}

@@ -328,12 +328,13 @@ func (f *file) isNullText(text []byte) bool { return len(text) > 0 && string(tex
 
 // trim returns a cell without the white space around it. Most have none.
 func trim(text []byte) []byte {
-	isVisible := func(c byte) bool { return ' ' < c && c <= '~' }
 	if len(text) == 0 || isVisible(text[0]) && isVisible(text[len(text)-1]) {
 		return text
 	}
 	return bytes.TrimSpace(text)
 }
+
+func isVisible(c byte) bool { return ' ' < c && c <= '~' }
 
 // isNullWord reports whether a cell stands for no value, in a column that is not text.
 func isNullWord(text []byte) bool {

@@ -21,10 +21,12 @@
 // The pass uses all cores (pass.go). It also finds [Reader.Pieces], which several readers can share. [Reader.NextInto] decodes
 // a record straight into column vectors (vectors.go).
 //
+// A caller that can take records back may let the pass stop after a sample. The readers then check the other rows (guess.go).
+//
 // # Archives and workbooks
 //
 // [ListParts] returns the files of a zip archive and the sheets of a workbook, and [Open] reads one of them, from a temporary
-// file (parts.go). A sheet is converted to CSV (workbook.go), so it gets its header and its types in the same way.
+// file (parts.go). A sheet is converted to CSV (workbooksheet.go), so it gets its header and its types in the same way.
 //
 // # Errors
 //
@@ -37,4 +39,5 @@
 //	I2  Memory is bounded by Config.MaxRecordBytes, and by the blocks of Avro and the pages of Parquet, which have a limit too.
 //	I3  No value is changed to fit a type. A column whose cells do not all fit one is text.
 //	I4  Types, values and messages do not depend on the number of cores or readers.
+//	I5  A guess whose pieces have all been read to their ends has the types, values and messages of a whole pass.
 package filereader

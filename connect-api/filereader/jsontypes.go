@@ -22,7 +22,8 @@ func profileJSON(f *file) (*Profile, error) {
 	defer d.close()
 
 	p := &jsonProfiler{decoder: d, indexes: map[string]int{}}
-	pieces, err := (&pass[*jsonProfiler]{text: d.text, profiler: p, hasLines: d.form == jsonLines}).run()
+	pass := &pass[*jsonProfiler]{text: d.text, profiler: p, hasLines: d.form == jsonLines}
+	pieces, err := pass.run()
 	if err != nil {
 		return nil, err
 	}
@@ -37,14 +38,20 @@ func profileJSON(f *file) (*Profile, error) {
 		}
 		b.Field(c.name, c.schema)
 	}
-	s, err := b.Build()
-	return &Profile{schema: s, jsonNumbers: numbers, pieces: pieces, notes: slices.Clone(f.notes)}, err
+
+	profile := &Profile{jsonNumbers: numbers, pieces: pieces, notes: slices.Clone(f.notes)}
+	if pass.isGuess {
+		profile.guess = &guess{SampleEnd: d.at.Offset, Members: p.guessedMembers()}
+	}
+	profile.schema, err = b.Build()
+	return profile, err
 }
 
 // jsonProfiler is the [profiler] of JSON.
 type jsonProfiler struct {
 	decoder *jsonDecoder
 	columns []jsonColumn
+	places  memberIndex
 	indexes map[string]int                               // of columns, by their names
 	widened map[[2]*connectapi.Schema]*connectapi.Schema // the results of widen, which is slow
 }
@@ -77,20 +84,27 @@ func (p *jsonProfiler) step() error {
 		return err
 	}
 
+	if p.addObject(); len(p.columns) > maxColumns {
+		return fmt.Errorf("the objects have more than %d different members", maxColumns)
+	}
+	return nil
+}
+
+// addObject adds the decoder's last record.
+func (p *jsonProfiler) addObject() {
 	for place, m := range p.decoder.object.members {
-		i := p.decoder.fields.find(place, m.name, p.columnFor)
+		i := p.places.find(place, m.name, p.columnFor)
 		c := &p.columns[i]
+		if m.value[0] == '"' && c.schema == connectapi.OptionalStringSchema && c.numbers.HasOtherValues {
+			continue
+		}
+
 		if s := schemaOfJSON(m.value); s != c.schema && s != emptySchema {
 			c.schema = p.widen(c.schema, s)
 		}
 		c.hasLongInteger = c.hasLongInteger || isRoundedAsFloat(m.value)
 		c.numbers.add(m.value)
 	}
-
-	if len(p.columns) > maxColumns {
-		return fmt.Errorf("the objects have more than %d different members", maxColumns)
-	}
-	return nil
 }
 
 // columnFor returns the index of a column, which it adds if necessary.

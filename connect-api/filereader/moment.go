@@ -87,9 +87,11 @@ func parseMoment(text []byte) (m moment, ok bool) {
 	return m, ok && len(c.rest) == 0
 }
 
+const isoTimeSize = len("2024-01-31 10:00:00")
+
 // parseISO is a shortcut for 2024-01-31 and 2024-01-31 10:00:00.25. For any other text it reports false, and leaves m alone.
 func (m *moment) parseISO(text []byte) bool {
-	const dateSize, timeSize = len("2024-01-31"), len("2024-01-31 10:00:00")
+	const dateSize = len("2024-01-31")
 	if len(text) < dateSize || text[4] != '-' || text[7] != '-' {
 		return false
 	}
@@ -101,12 +103,12 @@ func (m *moment) parseISO(text []byte) bool {
 	}
 
 	if len(text) > dateSize {
-		if len(text) < timeSize || text[10] != ' ' && text[10] != 'T' || text[13] != ':' || text[16] != ':' {
+		if len(text) < isoTimeSize || text[10] != ' ' && text[10] != 'T' || text[13] != ':' || text[16] != ':' {
 			return false
 		}
 
 		hour, minute, second := twoDigits(text[11], text[12]), twoDigits(text[14], text[15]), twoDigits(text[17], text[18])
-		c := cursor{text[timeSize:]}
+		c := cursor{text[isoTimeSize:]}
 		nanos := c.nanos()
 		if uint(hour) >= 24 || uint(minute) >= 60 || uint(second) >= 60 || len(c.rest) > 0 && string(c.rest) != "Z" {
 			return false
@@ -264,6 +266,19 @@ func (m *moment) monthAndDay(isMonthFirst bool) (month, day int) {
 		return m.day, m.month
 	}
 	return m.month, m.day
+}
+
+// unixMicro is a shortcut for the time of a moment that is ordered, and has no offset.
+func (m *moment) unixMicro() int64 {
+	// Years that begin in March have their leap day at the end, and each five of their months have 153 days.
+	const daysBefore1970, microsPerDay = 719_468, 24 * 60 * 60 * 1_000_000
+	year, month := uint(m.year), uint(m.month+9)%12
+	if m.month <= 2 {
+		year--
+	}
+
+	days := 365*year + year/4 - year/100 + year/400 + (153*month+2)/5 + uint(m.day-1)
+	return (int64(days)-daysBefore1970)*microsPerDay + m.clock.Microseconds()
 }
 
 // time returns the moment in UTC. One without a zone counts as being there.

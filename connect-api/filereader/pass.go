@@ -20,6 +20,9 @@ type passSizes struct {
 	blockBytes, blocks int // that are read at the same time
 	pieceBytes         int64
 	pieceRows          int64 // of Parquet
+
+	sampleBytes int64 // see guess.go
+	probeBytes  int
 }
 
 // PieceBytes is about the size of a [Piece] of text.
@@ -32,13 +35,16 @@ func usualPassSizes() passSizes {
 		blocks:     blocksPerCore * min(runtime.GOMAXPROCS(0), maxCores),
 		pieceBytes: PieceBytes,
 		pieceRows:  100_000,
+
+		sampleBytes: 2 << 20,
+		probeBytes:  64 << 10,
 	}
 }
 
 // Piece is a run of records that a reader can reach without reading those before it.
 type Piece struct {
 	From    Position
-	Records int64 // with the broken rows
+	Records int64 // with the broken rows; in a guess, an estimate
 }
 
 // profiler is the state of a pass. P is its own type.
@@ -60,6 +66,8 @@ type pass[P profiler[P]] struct {
 	hasLines bool // records end with a line
 	quote    byte // within which they go on; 0: none
 	pieces   []Piece
+
+	isGuess bool // it has stopped after its sample
 }
 
 // block is a stretch of a text that a fork reads.
@@ -76,13 +84,21 @@ var errEndOfBuffer = errors.New("the record does not end within the buffer")
 // run returns the pieces of the text.
 func (p *pass[P]) run() ([]Piece, error) {
 	sizes := p.file.sizes
-	isSeekable := p.isPlain && len(p.file.spools) == 0
 	p.pieces = []Piece{{}}
+
+	if g, isGuessable := any(p.profiler).(guessable[P]); isGuessable && p.hasLines && p.file.usesSample() {
+		switch err := p.useSample(g); {
+		case err == io.EOF: //nolint:errorlint // a wrapped one is not the regular end
+			return p.pieces, nil
+		case err != nil, p.isGuess:
+			return p.pieces, err
+		}
+	}
 
 	// A failed round wastes most of its blocks, so each one in a row doubles the number of blocks that are then read alone.
 	const maxBackoff = 128
 	for alone, backoff := 1, 1; ; {
-		if isSeekable && p.at.Offset-p.pieces[len(p.pieces)-1].From.Offset >= sizes.pieceBytes {
+		if p.isPieceDue(p.at.Offset) {
 			p.pieces = append(p.pieces, Piece{From: p.position()})
 		}
 		if alone <= 0 && p.hasLines {
@@ -103,6 +119,12 @@ func (p *pass[P]) run() ([]Piece, error) {
 		}
 		alone--
 	}
+}
+
+// isPieceDue reports whether a new piece should begin at an offset.
+func (p *pass[P]) isPieceDue(offset int64) bool {
+	isSeekable := p.isPlain && len(p.file.spools) == 0
+	return isSeekable && offset-p.pieces[len(p.pieces)-1].From.Offset >= p.file.sizes.pieceBytes
 }
 
 // stepTo adds records until a text has reached or passed an offset.

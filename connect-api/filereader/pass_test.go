@@ -232,6 +232,11 @@ func TestShortcutsAgreeWithTheGeneralParsers(t *testing.T) {
 				t.Fatalf("%s is %+v, want %+v", text, m, want)
 			}
 		}
+
+		day := time.Date(1, time.January, 1+r.IntN(3_652_059), 0, 0, 1, 0, time.UTC)
+		if m = (moment{year: day.Year(), month: int(day.Month()), day: day.Day(), clock: time.Second}); m.unixMicro() != day.UnixMicro() {
+			t.Fatalf("%s is %d", day, m.unixMicro())
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package filereader
 
 import (
 	"fmt"
+	"math"
 	"path"
 	"regexp"
 	"slices"
@@ -25,6 +26,7 @@ type Profile struct {
 
 	pieces []Piece
 	notes  []Note // up to the end of the pass
+	guess  *guess // nil if the pass has seen all rows
 }
 
 // columnProfile records which types and spellings fit all cells of a column.
@@ -49,7 +51,7 @@ type numberProfile struct {
 	isGrouped          bool
 	hasExponent        bool
 	hasManyDigits      bool
-	wholeDigits, scale int
+	wholeDigits, scale int // the first is rounded up; see digitsLimit
 }
 
 type momentProfile struct {
@@ -65,8 +67,9 @@ var totalLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt|
 
 func profileCSV(rows *csvRows) (*Profile, error) {
 	f, l := rows.file, rows.layout
-	p := &csvProfiler{rows: rows, columns: make([]columnProfile, len(l.names))}
-	pieces, err := (&pass[*csvProfiler]{text: rows.text, profiler: p, hasLines: true, quote: l.quote}).run()
+	p := &csvProfiler{rows: rows, columns: make([]columnProfile, len(l.names)), areTypesGiven: f.Schema != nil}
+	pass := &pass[*csvProfiler]{text: rows.text, profiler: p, hasLines: true, quote: l.quote}
+	pieces, err := pass.run()
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +86,11 @@ func profileCSV(rows *csvRows) (*Profile, error) {
 			"if they are data, use JSON lines or Parquet", rows.skippedRows, path.Base(f.Name)))
 	}
 
-	return &Profile{names: l.names, columns: p.columns, separator: l.separator, pieces: pieces, notes: slices.Clone(f.notes)}, nil
+	profile := &Profile{names: l.names, columns: p.columns, separator: l.separator, pieces: pieces, notes: slices.Clone(f.notes)}
+	if pass.isGuess {
+		profile.guess = &guess{SampleEnd: rows.at.Offset, FewestCells: p.end.fewestCells, EndLine: p.end.line}
+	}
+	return profile, nil
 }
 
 // csvProfiler is the [profiler] of CSV.
@@ -92,6 +99,8 @@ type csvProfiler struct {
 	columns []columnProfile
 	end     tableEnd
 
+	areTypesGiven bool
+
 	lastLabel []byte // the first cell of the last row
 	lastLine  int64
 }
@@ -99,8 +108,7 @@ type csvProfiler struct {
 func (p *csvProfiler) step() error {
 	cells, err := p.rows.nextCells()
 	if len(cells) > 0 {
-		p.lastLabel, p.lastLine = append(p.lastLabel[:0], cells[0].text...), p.rows.line
-		p.addRow(cells)
+		p.addRow(cells, nil)
 	}
 	return err
 }
@@ -108,7 +116,7 @@ func (p *csvProfiler) step() error {
 func (p *csvProfiler) fork(t *text) *csvProfiler {
 	l := p.rows.layout
 	rows := &csvRows{text: t, layout: l, splitter: splitter{dialect: l.dialect}, hasSwallowedRows: p.rows.hasSwallowedRows}
-	return &csvProfiler{rows: rows, columns: slices.Clone(p.columns), end: p.end}
+	return &csvProfiler{rows: rows, columns: slices.Clone(p.columns), end: p.end, areTypesGiven: p.areTypesGiven}
 }
 
 func (p *csvProfiler) join(fork *csvProfiler) (isChanged bool) {
@@ -122,10 +130,20 @@ func (p *csvProfiler) join(fork *csvProfiler) (isChanged bool) {
 	return isChanged
 }
 
-func (p *csvProfiler) addRow(cells []cell) {
+// addRow adds the cells of a row. values may be nil, or has what is known of each already.
+func (p *csvProfiler) addRow(cells []cell, values []*plainValue) {
 	rows, end := p.rows, &p.end
+	p.lastLabel, p.lastLine = append(p.lastLabel[:0], cells[0].text...), rows.line
+
+	mayPassOver := values != nil && !rows.followsEmptyRow && rows.file.NullText == ""
 	for i := range cells {
-		column, text := &p.columns[i], trim(cells[i].text)
+		column := &p.columns[i]
+		if mayPassOver && column.sampled == sampleRows && column.knows(cells[i].text, values[i]) {
+			end.filled++
+			continue
+		}
+
+		text := trim(cells[i].text)
 		if rows.file.isNullText(text) {
 			column.hasQuotedNullText, text = column.hasQuotedNullText || cells[i].isQuoted, nil
 		}
@@ -133,7 +151,7 @@ func (p *csvProfiler) addRow(cells []cell) {
 		if rows.file.Part.Sheet != "" && cells[i].isQuoted && !isNullWord(text) { // a sheet knows which cells are text
 			column.point.isRefuted, column.comma.isRefuted = true, true
 		}
-		column.add(text, rows.line, rows.file.Schema != nil)
+		column.add(text, rows.line, p.areTypesGiven)
 
 		if len(text) > 0 {
 			end.filled++
@@ -191,6 +209,23 @@ func (c *columnProfile) learnsNothingFrom(text []byte) bool {
 	}
 
 	_, whole, fraction := parsePlain(text)
+	return c.knowsNumber(whole, fraction)
+}
+
+// knows is like learnsNothingFrom for a cell that a converter has seen. It reports false for one that may be empty or null.
+func (c *columnProfile) knows(text []byte, v *plainValue) bool {
+	const longestNullWord = len("NULL")
+	switch m := &c.moments; {
+	case c.firstTextLine != 0:
+		return len(text) > longestNullWord && isVisible(text[0]) && isVisible(text[len(text)-1])
+	case v.isMoment:
+		return !m.isRefuted && (m.hasTime || !v.hasTime) && (v.hasZone && m.hasZone || !v.hasZone && m.lacksZone)
+	}
+	return !c.point.isRefuted && c.knowsNumber(v.whole, v.fraction)
+}
+
+// knowsNumber reports whether the column has had a number like one with so many digits.
+func (c *columnProfile) knowsNumber(whole, fraction int) bool {
 	isKnown := whole > 0 && whole <= c.point.wholeDigits && fraction <= c.point.scale
 	if whole+fraction > table.DoubleDigits && !c.point.hasManyDigits {
 		return false
@@ -229,14 +264,24 @@ func (p *numberProfile) add(n *number, ok bool) {
 	p.isGrouped = p.isGrouped || n.isGrouped()
 	p.hasExponent = p.hasExponent || len(n.exponent) > 0
 	p.hasManyDigits = p.hasManyDigits || n.wholeDigits+len(n.fraction) > table.DoubleDigits && n.hasManyDigits()
-	p.wholeDigits, p.scale = max(p.wholeDigits, n.wholeDigits), max(p.scale, len(n.fraction))
+	p.wholeDigits, p.scale = max(p.wholeDigits, digitsLimit(n.wholeDigits)), max(p.scale, len(n.fraction))
+}
+
+// digitsLimit rounds a number of digits up to the most that gives the same type. So ids that grow do not change a profile.
+func digitsLimit(digits int) int {
+	switch {
+	case digits <= table.DoubleDigits:
+		return table.DoubleDigits
+	case digits <= maxInt64Digits:
+		return maxInt64Digits
+	}
+	return math.MaxInt32
 }
 
 // schema returns the type that holds the numbers, or nil if they are better kept as text.
 func (p *numberProfile) schema() *connectapi.Schema {
-	const floatDigits = 15
 	switch {
-	case p.isRefuted, p.isCode, p.hasExponent && p.wholeDigits > floatDigits:
+	case p.isRefuted, p.isCode, p.hasExponent && p.wholeDigits > table.DoubleDigits:
 		return nil
 	case p.hasExponent:
 		return connectapi.OptionalFloat64Schema

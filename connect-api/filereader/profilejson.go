@@ -19,6 +19,7 @@ type encodedProfile struct {
 	Numbers   map[string]jsonNumbers `json:"numbers,omitempty"`
 	Pieces    []Piece                `json:"pieces,omitempty"`
 	Notes     []Note                 `json:"notes,omitempty"`
+	Guess     *guess                 `json:"guess,omitempty"`
 }
 
 func (c *columnProfile) members() []any {
@@ -36,7 +37,7 @@ func (c *columnProfile) members() []any {
 // MarshalJSON returns the profile for another process of the same release. The format is not meant to be stored.
 func (p *Profile) MarshalJSON() ([]byte, error) {
 	encoded := encodedProfile{Separator: p.separator, Schema: tablestream.Schema{Schema: p.schema}}
-	encoded.Pieces, encoded.Notes, encoded.Numbers = p.pieces, p.notes, p.jsonNumbers
+	encoded.Pieces, encoded.Notes, encoded.Numbers, encoded.Guess = p.pieces, p.notes, p.jsonNumbers, p.guess
 	if p.schema != nil {
 		for _, field := range p.schema.Fields() {
 			if field.Schema == emptySchema {
@@ -68,7 +69,7 @@ func (p *Profile) UnmarshalJSON(text []byte) error {
 	}
 
 	*p = Profile{separator: encoded.Separator, schema: encoded.Schema.Schema, pieces: encoded.Pieces, notes: encoded.Notes}
-	p.jsonNumbers = encoded.Numbers
+	p.jsonNumbers, p.guess = encoded.Numbers, encoded.Guess
 	if p.schema != nil {
 		p.schema = withFields(p.schema, func(field connectapi.Field) *connectapi.Schema {
 			if slices.Contains(encoded.Empty, field.Name) {

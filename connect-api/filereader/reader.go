@@ -46,6 +46,18 @@ type Options struct {
 	// Profile is that of an earlier reader of the same bytes, with the same Config. It saves a pass over the file.
 	Profile *Profile
 
+	// Guesses lets the pass over CSV or JSON Lines stop after a sample; see [Profile.IsGuess]. The records of such a profile
+	// only count if the readers of all its pieces have reached io.EOF. After [ErrWrongGuess], the caller discards all records and
+	// notes, and opens the file again without Guesses and Profile.
+	Guesses bool
+
+	// CheckedPath begins the paths of the files in which the readers of a guess record what they have checked. A later pass over
+	// the same bytes with the same options skips that. It may be empty. The caller removes those files.
+	CheckedPath string
+
+	// Until is the offset of the next piece, for the reader of a piece of a guess. With 0, it reads to the end of the file.
+	Until int64
+
 	// From is where to begin. If MayHaveChanged is set, it only counts for text that still has the same bytes before it.
 	// Otherwise the reader begins at the start.
 	From           Position
@@ -134,6 +146,7 @@ type Reader struct {
 	decoder decoder
 	record  Record
 	vectors vectorDecoder
+	check   *guessCheck // nil unless the profile is a guess
 }
 
 // Open returns a reader of a file, which the caller closes after the reader.
@@ -154,7 +167,7 @@ func openWith(in io.ReaderAt, o Options, sizes passSizes) (*Reader, error) {
 		f.removeSpools()
 		return nil, f.classify(err)
 	}
-	return &Reader{file: f, decoder: d, vectors: vectorDecoderOf(d)}, nil
+	return &Reader{file: f, decoder: d, vectors: vectorDecoderOf(d), check: checkOf(d, f)}, nil
 }
 
 // Schema returns that of the records, which is nil for JSON.
@@ -166,11 +179,22 @@ func (r *Reader) Next() (*Record, error) {
 	if err := r.decoder.next(&r.record); err != nil {
 		return nil, r.explain(err)
 	}
+	if r.check != nil {
+		if err := r.check.add(false); err != nil {
+			return nil, err
+		}
+	}
 	return &r.record, nil
 }
 
 func (r *Reader) explain(err error) error {
-	if err == io.EOF && r.file.err == nil { //nolint:errorlint // a wrapped one is not the regular end
+	switch isEnd := err == io.EOF; { //nolint:errorlint // a wrapped one is not the regular end
+	case r.file.err != nil:
+	case r.check != nil && isEnd:
+		return r.check.end()
+	case r.check != nil:
+		return &Error{Err: ErrWrongGuess}
+	case isEnd:
 		return io.EOF
 	}
 	return r.file.classify(err)
@@ -218,6 +242,8 @@ type file struct {
 	sizes     passSizes
 	pieces    []Piece  // of Parquet
 	keptSheet *os.File // at SheetPath, or nil
+
+	packedBytes func() int64 // returns how much a decompressor has consumed; nil without one
 
 	storedSize int64      // of the file that was opened; Size becomes that of its part
 	spools     []*os.File // the temporary files of parts

@@ -38,6 +38,8 @@ type text struct {
 	start    int      // of what is unread in buffer
 	at       Position // of start, but its checksum ends at unsummed
 	unsummed int
+
+	lacksChecksums bool // a part of it was skipped because of a guess, so they are 0
 }
 
 // openText returns the text of a file, at its start.
@@ -119,7 +121,9 @@ func (t *text) advance(size, lines int) {
 }
 
 func (t *text) position() Position {
-	t.at.Checksum = crc32.Update(t.at.Checksum, castagnoli, t.buffer[t.unsummed:t.start])
+	if !t.lacksChecksums {
+		t.at.Checksum = crc32.Update(t.at.Checksum, castagnoli, t.buffer[t.unsummed:t.start])
+	}
 	t.unsummed = t.start
 	return t.at
 }
@@ -135,9 +139,9 @@ func resume(f *file, first Position) (*text, error) {
 		to = first
 	}
 
-	if t.isPlain && !f.MayHaveChanged && to.Offset > int64(len(t.buffer)) && to.Offset <= f.Size {
-		t.in, t.err, t.at = f.from(to.Offset), nil, to
-		t.buffer, t.start, t.unsummed = t.buffer[:0], 0, 0
+	isFar, lacksChecksum := to.Offset > int64(len(t.buffer)), to != first && to.Checksum == 0 // see guess.go
+	if t.isPlain && !f.MayHaveChanged && (isFar || lacksChecksum) && to.Offset <= f.Size {
+		t.seek(to)
 		return t, nil
 	}
 
@@ -153,6 +157,21 @@ func resume(f *file, first Position) (*text, error) {
 	}
 	t.at.Row = to.Row
 	return t, nil
+}
+
+// seek moves a plain text to a position.
+func (t *text) seek(to Position) {
+	t.in, t.err, t.at = t.file.from(to.Offset), nil, to
+	t.buffer, t.start, t.unsummed = t.buffer[:0], 0, 0
+}
+
+// endAt cuts the text off at an offset that it has not passed.
+func (t *text) endAt(offset int64) {
+	if missing := offset - t.at.Offset - int64(len(t.unread())); missing > 0 {
+		t.in = io.LimitReader(t.in, missing)
+	} else {
+		t.buffer, t.err = t.buffer[:len(t.buffer)+int(missing)], io.EOF
+	}
 }
 
 // skipTo moves to an offset. That is not between lines if the file has ended there in the middle of one, and has grown since.

@@ -22,7 +22,10 @@ func (r *Reader) NextInto(vectors []*columns.Vector) (isComplete bool, err error
 	if isComplete, err = r.vectors.nextInto(vectors); err != nil {
 		return false, r.explain(err)
 	}
-	return isComplete, nil
+	if r.check != nil {
+		err = r.check.add(isComplete)
+	}
+	return isComplete && err == nil, err
 }
 
 // Last returns the record that NextInto has read, or the error that Next would have returned for it.
@@ -78,6 +81,7 @@ func markOptional(dst []byte, s *connectapi.Schema) []byte {
 
 // appendTo is like append for a vector, and reports whether that has taken the value. Without a vector it only checks the value.
 func (c *converter) appendTo(v *columns.Vector, text []byte, isNull bool) bool {
+	c.last = plainValue{}
 	switch {
 	case v == nil:
 	case isNull:
@@ -91,7 +95,10 @@ func (c *converter) appendTo(v *columns.Vector, text []byte, isNull bool) bool {
 	case c.kind >= dateKind && v.TakesTimes():
 		var m moment
 		if m.parseISO(text) && m.exists(false) && m.clock%time.Microsecond == 0 {
-			return v.AppendTime(m.time(false).UnixMicro())
+			if firstNanoYear <= m.year && m.year <= lastNanoYear && (len(text) <= isoTimeSize || text[isoTimeSize] != ',') {
+				c.last = plainValue{isMoment: true, hasTime: m.hasTime, hasZone: m.hasZone}
+			}
+			return v.AppendTime(m.unixMicro())
 		}
 	}
 
