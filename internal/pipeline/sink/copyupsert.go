@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // With --append and --upsert, a copy loads its rows into tables that an [abilities.Appender] keeps beside those of the user. To
@@ -17,9 +17,15 @@ import (
 
 // planExisting adds to the plan of a copy what the target knows about the user's table: the kinds of its columns, and whether
 // it is in a database that the copy reads.
-func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, d *tablestream.Definition, sources []string) error {
-	target := pl.wholeTables()
+func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream, sources []string) error {
+	target, d := pl.wholeTables(), stream.Definition
 	if target.ColumnMatcher == nil {
+		return nil
+	}
+
+	// The types of a table that a failed copy has left are not the user's. planTable has reported any error.
+	found, err := pl.catalog.find(ctx, stream.Topic, d)
+	if isLeftOver := err == nil && found.state.Copy == tablestate.CopyCreating; isLeftOver && target.Appender == nil {
 		return nil
 	}
 

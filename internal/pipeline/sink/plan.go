@@ -55,7 +55,7 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 		pl.designer.NoteLineages(stream.Definition.Name, stream.Structure)
 		planned, err := pl.planTable(ctx, stream, r.Databases)
 		if err == nil && pl.catalog.isCopy() {
-			err = pl.planExisting(ctx, &planned, stream.Definition, r.Databases)
+			err = pl.planExisting(ctx, &planned, stream, r.Databases)
 		}
 		err = cmp.Or(err, pl.designer.CheckCasts(stream.Definition))
 		if errclass.Is(err, errclass.Blocked) {
