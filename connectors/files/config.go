@@ -85,6 +85,7 @@ type Config struct {
 	Table       string `connect:"input.table,default=,group=Replica,importance=low,affects=topics" doc:"Name of one table for all files. Empty: each file or folder is a table."`
 	Sheet       string `connect:"input.sheet,default=,group=Replica,importance=low,affects=rows" doc:"The only sheet that is read of each workbook. Empty: all."`
 	CopyColumns string `connect:"replica.copy.columns,default=,group=Replica,importance=low" doc:"JSON object with the columns of existing tables. Only penstock copy sets it."`
+	CopyGuess   string `connect:"replica.copy.guess,default=,group=Replica,importance=low" doc:"Lets samples decide types. Only penstock copy sets it."`
 
 	// Package cdc reads these.
 	ReplicaNamespace string              `connect:"replica.namespace,default=,group=Replica,importance=low" doc:"Namespace of all tables in targets; default: their own. Pipelines set it."`
@@ -225,6 +226,7 @@ type settings struct {
 	valueSchema *connectapi.Schema // may be nil
 	keyName     string
 	declared    copies.Declared
+	guess       copies.Guess
 }
 
 // newSettings connects to nothing.
@@ -250,7 +252,7 @@ func newSettings(raw map[string]string) (*settings, error) {
 		s.MinimumAge = 0
 	}
 	s.HaltsOnError = s.HaltsOnError && s.OnError == "FAIL"
-	return s, errors.Join(patternErr, s.openStore(), s.checkOutput(), s.formatConfig.Check(), s.readSchemas(), s.readDeclared())
+	return s, errors.Join(patternErr, s.openStore(), s.checkOutput(), s.formatConfig.Check(), s.readSchemas(), s.readCopySettings())
 }
 
 func (s *settings) openStore() (err error) {

@@ -24,7 +24,7 @@ import (
 
 // keptPath returns where something about a file is kept, or "" if it is not.
 func (s *settings) keptPath(f inboxFile, extension string) string {
-	folder := os.Getenv(pollspec.FolderVariable)
+	folder := cmp.Or(s.guess.Folder, os.Getenv(pollspec.FolderVariable))
 	if s.Copy == "" || folder == "" || f.Size < minProfiledBytes || os.MkdirAll(folder, 0o700) != nil {
 		return ""
 	}
@@ -42,9 +42,9 @@ func (s *settings) profilePath(id cdc.TableID, f inboxFile) string {
 	return s.keptPath(f, ".json")
 }
 
-// keptProfile returns nil unless the profile of a file was kept.
+// keptProfile returns nil unless the profile of a file was kept. The guess of an earlier attempt does not count.
 func (s *settings) keptProfile(id cdc.TableID, f inboxFile) (p *filereader.Profile) {
-	if text, err := os.ReadFile(s.profilePath(id, f)); err != nil || json.Unmarshal(text, &p) != nil {
+	if text, err := os.ReadFile(s.profilePath(id, f)); err != nil || json.Unmarshal(text, &p) != nil || p.IsGuess() && !f.mayGuess {
 		return nil
 	}
 	return p
@@ -57,9 +57,12 @@ func (s *settings) keepProfile(id cdc.TableID, f inboxFile, p *filereader.Profil
 	}
 }
 
-func (s *settings) readDeclared() error {
+func (s *settings) readCopySettings() error {
 	if err := json.Unmarshal([]byte(cmp.Or(s.CopyColumns, "{}")), &s.declared); err != nil {
 		return connectapi.ConfigError(copies.DeclaredKey, err)
+	}
+	if err := json.Unmarshal([]byte(cmp.Or(s.CopyGuess, "{}")), &s.guess); err != nil {
+		return connectapi.ConfigError(copies.GuessKey, err)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@
 //	ranges.go, passes.go   loading a table while the others go on
 //	pages.go               dividing it among several readers
 //	copies.go              what differs in penstock copy
+//	guesses.go             when a copy takes types from a sample
 //	additions.go           the rows of new files, without a load
 //	containers.go          which tables there are, also in zip archives and workbooks
 //	partitions.go          their columns that are in the names of folders

@@ -35,6 +35,7 @@ type inboxFile struct {
 	storage.Entry
 	name      string // its path in the folder
 	isSettled bool   // it has not changed for file.minimum.age.ms
+	mayGuess  bool   // see guesses.go
 
 	// These are set for containers; see containers.go.
 	part    filereader.Part

@@ -197,11 +197,22 @@ func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile,
 		Declared:       s.declaredFor(id),
 		KeepsEmptyRows: s.keepsEmptyRows(id),
 		Profile:        kept,
+		Guesses:        f.mayGuess,
+		CheckedPath:    s.checkedPath(id, f),
 	})
 	if err != nil {
+		if f.mayGuess && isOfContent(err) { // only the sample may be ambiguous
+			err = cmp.Or(s.markGuess(), err)
+		}
 		return fileProfile{}, err
 	}
 	defer file.close()
+
+	if file.Profile().IsGuess() {
+		if err := s.markGuess(); err != nil {
+			return fileProfile{}, err
+		}
+	}
 
 	// If no row has shown a column, the first one tells why. Plain lines have no profile, so only reading them finds the notes.
 	if format, _ := s.FormatOf(f.name); len(file.Schema().Fields()) == 0 || format == filereader.Lines {
@@ -404,6 +415,8 @@ func (s scan) readSegment(ctx context.Context, part segment, out output) error {
 		Declared:       s.settings.declaredFor(s.table.id),
 		KeepsEmptyRows: s.settings.keepsEmptyRows(s.table.id),
 		From:           part.from,
+		Until:          part.until,
+		CheckedPath:    s.settings.checkedPath(s.table.id, f),
 	})
 	if err != nil {
 		return err

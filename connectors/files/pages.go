@@ -19,6 +19,7 @@ type segment struct {
 	file    inboxFile
 	from    filereader.Position
 	records int64
+	until   int64 // see [filereader.Options.Until]
 }
 
 // allRecords makes a segment end with its file.
@@ -50,10 +51,15 @@ func (t *table) pages() (pages [][]segment) {
 				return nil
 			}
 
-			if i == len(pieces)-1 {
-				p.Records = allRecords
+			s := segment{file: f, from: p.From, records: allRecords}
+			switch {
+			case i == len(pieces)-1:
+			case t.profiles[f.version()].profile.IsGuess():
+				s.until = pieces[i+1].From.Offset
+			default:
+				s.records = p.Records
 			}
-			pages[len(pages)-1] = append(pages[len(pages)-1], segment{f, p.From, p.Records})
+			pages[len(pages)-1] = append(pages[len(pages)-1], s)
 		}
 	}
 	return pages

@@ -70,8 +70,9 @@ func (t *table) share() sharedTable {
 	for _, f := range t.files {
 		file := sharedFile{Name: f.name, Path: []byte(f.Path), Size: f.Size, Version: f.Version, IsWhole: f.IsWhole}
 		file.Member, file.Sheet = []byte(f.part.Member), []byte(f.part.Sheet)
-		isDivided := len(t.profiles[f.version()].pieces) > 1
-		if profile := t.profiles[f.version()].profile; isDivided || f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
+		profile := t.profiles[f.version()].profile
+		isNeeded := len(t.profiles[f.version()].pieces) > 1 || profile.IsGuess()
+		if isNeeded || f.Size >= minProfiledBytes && profiledColumns < maxProfiledColumns {
 			file.Profile, profiledColumns = profile, profiledColumns+len(t.schema.Fields())
 		} else {
 			file.NeedsProfile = profile != nil

@@ -151,6 +151,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 
 	isEmpty := len(groups) == 0
 	maps.DeleteFunc(groups, func(id cdc.TableID, _ []inboxFile) bool { return !t.cdc.Captures(id) })
+	t.allowGuesses(groups)
 	if !isEmpty && t.Copy == "" { // a copy fails if a file vanishes
 		t.dropUnlisted(groups)
 	}

@@ -116,6 +116,10 @@ type copyRun struct {
 	removals  []func()
 	exports   map[string]export // by target
 	out       io.Writer         // standard output; if that gets rows, the session prints to standard error
+
+	// These are for copyguess.go.
+	guess           copies.Guess
+	hasLoadedBefore bool // in the first of two attempts
 }
 
 func (r *copyRun) removeFolders() {
@@ -163,15 +167,19 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	}
 	r.NoteOnce(warnings)
 
+	if err := r.attemptCopy(ctx, command, file); err != nil {
+		return err
+	}
+	return r.printRows(ctx)
+}
+
+func (r *copyRun) copyWithServer(ctx context.Context, command *cobra.Command, file api.Pipeline) error {
 	server, err := r.Server.Prepare(command, false)
 	if err != nil {
 		return err
 	}
 	server.Expect(file)
-	if err := r.WithServer(ctx, server, func(ctx context.Context) error { return r.copy(ctx, file) }); err != nil {
-		return err
-	}
-	return r.printRows(ctx)
+	return r.WithServer(ctx, server, func(ctx context.Context) error { return r.copy(ctx, file) })
 }
 
 // asCopy returns the pipeline for the first step of a copy. It leaves out the keys that are only about later changes, with
@@ -203,6 +211,8 @@ func (o copyOptions) asCopy(p api.Pipeline) (_ api.Pipeline, warnings []string, 
 	return p, resolved.Warnings().Texts(), nil
 }
 
+const loadHasFailed = "the copy has failed, and the tables that the targets had are as they were"
+
 // check makes the plan of a copy, and returns an error unless all its tables can be copied.
 func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 	plan, err := r.plan(ctx, file)
@@ -216,6 +226,9 @@ func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 	}
 	if problems := append(obstaclesOfCopy(plan), ownTables(*file, plan)...); len(problems) > 0 {
 		r.failure = failureOfPlan(plan)
+		if r.hasLoadedBefore && len(r.exports) < len(file.Targets) { // a database has the tables of the first attempt
+			return fmt.Errorf("%s:\n%s", loadHasFailed, listProblems(problems))
+		}
 		return fmt.Errorf("nothing was copied:\n%s", listProblems(problems))
 	}
 
@@ -229,20 +242,25 @@ func (r *copyRun) check(ctx context.Context, file *api.Pipeline) error {
 
 func (r *copyRun) copy(ctx context.Context, file api.Pipeline) error {
 	file = r.WithPasswords(ctx, file)
-	if err := r.check(ctx, &file); err != nil {
+	switch err := r.check(ctx, &file); {
+	case err != nil && r.hasGuessed() && r.failure != failedLogin:
+		return errMayBeWrongGuess
+	case err != nil:
 		return err
+	case !r.hasGuessed():
+		r.ReleaseWarnings()
 	}
 
 	r.failure = failedLoad
 	if r.options.adding.mode() != "" {
 		return r.addRows(ctx, file)
 	}
-	if err := r.runCopyStep(ctx, file, r.Stderr, r.report); err != nil {
-		return fmt.Errorf("the copy has failed, and the tables that the targets had are as they were:\n%w", err)
+	if err := r.runCopyStep(ctx, file, r.Stderr); err != nil {
+		return fmt.Errorf("%s:\n%w", loadHasFailed, err)
 	}
 
 	r.failure, file.Copy.Step = failedSwap, copies.Finishes
-	if err := r.runCopyStep(ctx, file, io.Discard, r.report); err != nil {
+	if err := r.runCopyStep(ctx, file, io.Discard); err != nil {
 		return fmt.Errorf("all tables were loaded, but only some may be in place. Run the copy again with --replace:\n%w", err)
 	}
 	if _, err := r.handCopyOver(ctx, file.Name, 0); err != nil {
@@ -284,23 +302,25 @@ func listProblems(problems []string) string {
 }
 
 // runCopyStep applies the pipeline of a step, and waits until all tables have done that, or one can't.
-func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress io.Writer, report *copyReport) error {
-	result, err := s.Worker.ApplyPipeline(ctx, file)
+func (r *copyRun) runCopyStep(ctx context.Context, file api.Pipeline, progress io.Writer) error {
+	result, err := r.Worker.ApplyPipeline(ctx, file)
 	if err != nil {
 		return err
 	}
-	s.NoteOnce(result.Warnings)
+	r.NoteOnce(result.Warnings)
 
 	var problems []string
-	goal, shown := pipelineclient.NewCatchUpGoal(), pipelineclient.NewProgress(progress, &s.Causes)
-	shown.IsOfCopy = true
+	goal, shown := pipelineclient.NewCatchUpGoal(), pipelineclient.NewProgress(progress, &r.Causes)
+	shown.IsOfCopy, shown.Hides = true, r.mayShowWrongGuess
 	if progress == io.Discard {
-		shown.Warnings = s.Stderr
+		shown.Warnings = r.Stderr
 	}
-	_, err = s.FollowWith(ctx, file.Name, shown, func(status api.PipelineStatus) (isOver bool, _ error) {
-		report.note(status, time.Now())
+	_, err = r.FollowWith(ctx, file.Name, shown, func(status api.PipelineStatus) (isOver bool, _ error) {
+		if r.report.note(status, time.Now()); r.mayShowWrongGuess(status) {
+			return true, errMayBeWrongGuess
+		}
 		if goal.Barrier == 0 && status.Source.HasListed {
-			info, err := s.Worker.SendBarrier(ctx, file.Name)
+			info, err := r.Worker.SendBarrier(ctx, file.Name)
 			goal.Barrier = info.Barrier
 			return false, err
 		}
@@ -316,6 +336,9 @@ func (s *session) runCopyStep(ctx context.Context, file api.Pipeline, progress i
 	})
 	if err == nil && len(problems) > 0 {
 		err = errors.New(listProblems(problems))
+	}
+	if !errors.Is(err, errMayBeWrongGuess) {
+		r.endGuess()
 	}
 	return err
 }

@@ -38,7 +38,7 @@ type export struct {
 }
 
 // prepareSource returns the arguments with one source. A file takes the place of the source "-", since a file is read
-// twice: first for its types.
+// more than once: first for its types.
 func (r *copyRun) prepareSource(ctx context.Context, args []string) ([]string, error) {
 	args, err := addresses.JoinExpanded(args, r.options.replaces)
 	if err != nil {

@@ -195,13 +195,13 @@ var stagingTable = regexp.MustCompile(`table \S*_penstock_new_\w+`)
 
 // addRows stages the rows of all tables, and commits them.
 func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
-	if err = r.runCopyStep(ctx, file, r.Stderr, r.report); err == nil {
+	if err = r.runCopyStep(ctx, file, r.Stderr); err == nil {
 		err = checkNothingReplaced(r.report.PipelineStatus)
 	}
-	if err != nil {
-		err = fmt.Errorf("the copy has failed, and no table was changed:\n%s", stagingTable.ReplaceAllString(err.Error(), "the table"))
-	} else {
+	if err == nil {
 		err = r.commitRows(ctx, file)
+	} else if !errors.Is(err, errMayBeWrongGuess) {
+		err = fmt.Errorf("the copy has failed, and no table was changed:\n%s", stagingTable.ReplaceAllString(err.Error(), "the table"))
 	}
 
 	switch {

@@ -96,5 +96,26 @@ func (s *Session) unnoted(warnings []string) (fresh []string) {
 			s.noted[warning], fresh = true, append(fresh, warning)
 		}
 	}
+
+	if s.holdsWarnings && len(s.held) < maxRemembered {
+		s.held, fresh = append(s.held, fresh...), nil
+	}
 	return fresh
+}
+
+// HoldWarnings keeps the warnings about a pipeline back, since they may turn out to be wrong.
+func (s *Session) HoldWarnings() { s.holdsWarnings = true }
+
+// ReleaseWarnings prints the warnings that were kept back, and lets further ones through.
+func (s *Session) ReleaseWarnings() {
+	s.NoteWarnings(s.Causes.addWarnings(s.held))
+	s.holdsWarnings, s.held = false, nil
+}
+
+// DropWarnings forgets the warnings that were kept back, and lets further ones through.
+func (s *Session) DropWarnings() {
+	for _, warning := range s.held {
+		delete(s.noted, warning)
+	}
+	s.holdsWarnings, s.held = false, nil
 }

@@ -41,6 +41,8 @@ type Progress struct {
 	IsOfCopy  bool // a table that has all its rows is "loaded"
 	IsEndless bool // the command runs until it is stopped
 
+	Hides func(api.PipelineStatus) bool // reports whether a status must not be shown; it may be nil
+
 	slots   []*bar
 	summary *bar
 
@@ -174,6 +176,10 @@ func (p *Progress) warn(warnings []string) {
 }
 
 func (p *Progress) update(status api.PipelineStatus, now time.Time) {
+	if p.Hides != nil && p.Hides(status) {
+		return
+	}
+
 	lines, causes, rows := map[string]string{}, map[string]string{}, RowsOf(status) // the maps are by subject
 	if p.IsOfCopy {
 		status.Counts = asLoaded(rows)

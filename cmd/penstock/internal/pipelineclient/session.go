@@ -14,6 +14,9 @@ type Session struct {
 	noted     map[string]bool // the warnings about a pipeline that were printed
 	Causes    PrintedCauses
 
+	holdsWarnings bool
+	held          []string // see HoldWarnings
+
 	logins          logins.Finder
 	passwordOrigins map[string]string // by the variable of a login
 }
