@@ -57,3 +57,41 @@ func TestAnAlterThatMySQLHasFinishedAfterAStopIsNotRepeated(t *testing.T) {
 		}
 	})
 }
+
+func TestColumnsThatMySQLHasSwappedBeforeAStopAreNotSwappedBack(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		if !db.Dialect.IsMySQL() {
+			return
+		}
+		l := beginRangeLoad(t, db)
+		l.end(t)
+		alter := func(from, to replica.Table) {
+			s := l.step(false)
+			s.From, s.Table = &from, &to
+			must(t, l.target.Alter(t.Context(), s))
+		}
+		withNames := func(first, second string) replica.Table {
+			next := *l.table
+			next.Columns = append(slices.Clone(next.Columns),
+				replica.Column{ID: "7", Name: "_deleted", Native: "BIGINT", Type: table.TypeOf(integer), Role: replica.RoleDeleted},
+				replica.Column{ID: "8", Name: first, Native: "BIGINT", Type: table.TypeOf(integer)},
+				replica.Column{ID: "9", Name: second, Native: "BIGINT", Type: table.TypeOf(integer)})
+			return next
+		}
+		alter(*l.table, withNames("a", "b"))
+		_, err := db.Exec("INSERT INTO t (" + l.table.Columns[0].Name + ", a, b) VALUES (-1, 8, 9)")
+		must(t, err)
+
+		for _, names := range [][2]string{{"b", "a"}, {"a", "b"}, {"b", "a"}} {
+			for range 2 { // the second step is that of the next task
+				alter(withNames(names[1], names[0]), withNames(names[0], names[1]))
+
+				var got int
+				must(t, db.QueryRow("SELECT "+names[0]+" FROM t WHERE a IS NOT NULL").Scan(&got))
+				if got != 8 {
+					t.Fatalf("column %s has the value %d of the other column", names[0], got)
+				}
+			}
+		}
+	})
+}

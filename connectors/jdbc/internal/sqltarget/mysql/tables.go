@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -163,7 +164,16 @@ func (d *Dialect) AlterTable(
 		}
 	}
 
-	err := tx.ExecAll(ctx, d.alterStatement(t, alterations, defaults))
+	suffixes := map[string]string{}
+	maps.Copy(suffixes, defaults)
+	for _, c := range takersOfNames(t, alterations) {
+		if isDone, err := d.hasTakenName(ctx, tx, t, c); isDone || err != nil {
+			return err
+		}
+		suffixes[c.ID] = " COMMENT '" + commentFor(c) + "'"
+	}
+
+	err := tx.ExecAll(ctx, d.alterStatement(t, alterations, suffixes))
 	if err != nil && d.isAlteredAlready(ctx, tx, s) {
 		return nil
 	}
@@ -209,17 +219,18 @@ func (d *Dialect) isAlteredAlready(ctx context.Context, tx *batches.Transaction,
 	return changesNames
 }
 
-// alterStatement returns one statement for all alterations, in which columns may swap their names.
-func (d *Dialect) alterStatement(t *replica.Table, alterations []replica.Alteration, defaults map[string]string) string {
+// alterStatement returns one statement for all alterations, in which columns may swap their names. suffixes has what
+// follows the definitions of some columns, by their IDs.
+func (d *Dialect) alterStatement(t *replica.Table, alterations []replica.Alteration, suffixes map[string]string) string {
 	var clauses []string
 	for _, a := range alterations {
 		switch {
 		case a.To == nil:
 			clauses = append(clauses, "DROP COLUMN "+d.Quote(a.From.Name))
 		case a.From == nil:
-			clauses = append(clauses, "ADD COLUMN "+d.DefineColumn(t, a.To)+defaults[a.To.ID])
+			clauses = append(clauses, "ADD COLUMN "+d.DefineColumn(t, a.To)+suffixes[a.To.ID])
 		default:
-			clauses = append(clauses, "CHANGE COLUMN "+d.Quote(a.From.Name)+" "+d.DefineColumn(t, a.To))
+			clauses = append(clauses, "CHANGE COLUMN "+d.Quote(a.From.Name)+" "+d.DefineColumn(t, a.To)+suffixes[a.To.ID])
 		}
 	}
 	return "ALTER TABLE " + d.Quoted(t) + " " + strings.Join(clauses, ", ")
