@@ -56,8 +56,8 @@ type Config struct {
 	Lease     func() error // returns nil while this worker may act on its assignment; see group.Member.Lease
 	Rebalance func()       // asks for a rebalance
 
-	// CheckStateLease is the CheckLease of worker.RemoteState, and may be nil. While it fails the worker can't join its group,
-	// although its broker answers.
+	// CheckStateLease returns an error while the lease of a data directory in an object store has lapsed. The worker then can't
+	// join its group, although its broker answers. It may be nil.
 	CheckStateLease func() error
 
 	// NodeCheck returns why the node does not work although the worker does, for example because of its

@@ -66,8 +66,9 @@ func (s *Session) FollowWith(
 		}
 
 		// On a machine that has stalled, the worker has to join its group again. That must not end the pipeline.
-		// Neither must an outage of the object store with the data directory.
-		if failingSince.IsZero() || s.OwnServer != nil && s.OwnServer.Store != nil && s.OwnServer.Store.IsAway() {
+		// The time for which the object store with the data directory is away does not count.
+		isStoreAway := s.OwnServer != nil && s.OwnServer.Store != nil && s.OwnServer.Store.IsAway()
+		if failingSince.IsZero() || isStoreAway {
 			failingSince = asked
 		}
 		switch {

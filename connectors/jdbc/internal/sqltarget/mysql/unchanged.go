@@ -37,7 +37,7 @@ func (d *Dialect) writeWithoutUnchanged(
 		return err
 	}
 
-	// A further unique index or a foreign key might refuse the rows in another order.
+	// A further unique index, or a constraint of a prepared table, might refuse the rows in another order.
 	order := make([]int, len(b.Rows))
 	for i := range order {
 		order[i] = i
