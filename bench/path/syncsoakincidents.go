@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -40,7 +41,20 @@ func (s *soak) loseBinlog() error {
 	if logs.Next() && logs.Next() {
 		return errors.New("MySQL has kept a binlog with missed changes")
 	}
-	return errors.Join(logs.Err(), s.start())
+	if err := errors.Join(logs.Err(), s.start()); err != nil {
+		return err
+	}
+	return s.awaitStatus()
+}
+
+// awaitStatus returns when a pipeline that has just started takes requests.
+func (s *soak) awaitStatus() (err error) {
+	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); time.Sleep(time.Second) {
+		if _, err = s.client.PipelineStatus(context.Background(), s.name); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 func (s *soak) editAnalyzer() error {
