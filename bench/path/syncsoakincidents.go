@@ -38,7 +38,11 @@ func (s *soak) loseBinlog() error {
 		return err
 	}
 	defer func() { _ = logs.Close() }()
-	if logs.Next() && logs.Next() {
+	count := 0
+	for logs.Next() {
+		count++
+	}
+	if count > 1 {
 		return errors.New("MySQL has kept a binlog with missed changes")
 	}
 	if err := errors.Join(logs.Err(), s.start()); err != nil {
