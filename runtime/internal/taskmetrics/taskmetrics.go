@@ -20,14 +20,14 @@ var taskLabels = []string{"connector", "task"}
 // Counter returns a new counter.
 func (s *Set) Counter(name, help string) *prometheus.CounterVec {
 	counter := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, taskLabels)
-	s.add(counter.MetricVec, nil)
+	s.add(counter, counter.MetricVec, nil)
 	return counter
 }
 
 // Gauge returns a new gauge, which may have further labels.
 func (s *Set) Gauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	gauge := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, slices.Concat(taskLabels, labels))
-	s.add(gauge.MetricVec, labels)
+	s.add(gauge, gauge.MetricVec, labels)
 	return gauge
 }
 
@@ -35,12 +35,12 @@ func (s *Set) Gauge(name, help string, labels ...string) *prometheus.GaugeVec {
 func (s *Set) Seconds(name, help string) *prometheus.HistogramVec {
 	options := prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.001, 4, 8)}
 	histogram := prometheus.NewHistogramVec(options, taskLabels)
-	s.add(histogram.MetricVec, nil)
+	s.add(histogram, histogram.MetricVec, nil)
 	return histogram
 }
 
-func (s *Set) add(metric *prometheus.MetricVec, furtherLabels []string) {
-	s.Registry.MustRegister(metric)
+func (s *Set) add(typed prometheus.Collector, metric *prometheus.MetricVec, furtherLabels []string) {
+	s.Registry.MustRegister(typed) // the page of metrics tells a histogram by its type
 	if len(furtherLabels) == 0 {
 		s.byTask = append(s.byTask, metric)
 	} else {
