@@ -62,7 +62,7 @@ func (s *soak) awaitStatus() (err error) {
 }
 
 func (s *soak) editAnalyzer() error {
-	if err := s.writeFile("english"); err != nil {
+	if err := s.writeFile("keyword"); err != nil {
 		return err
 	}
 
@@ -73,14 +73,14 @@ func (s *soak) editAnalyzer() error {
 	return nil
 }
 
-// checkAnalyzer returns an error unless all events are found by a plural, which only the edited analyzer does.
+// checkAnalyzer returns an error unless each note is one term with its space, as only the edited analyzer leaves it.
 func (s *soak) checkAnalyzer() error {
 	var want int64
 	if err := s.db.QueryRow("select count(*) from events").Scan(&want); err != nil {
 		return err
 	}
 
-	_, body, err := s.search.Do(http.MethodPost, "/events/_count", `{"query": {"match": {"note": "events"}}}`)
+	_, body, err := s.search.Do(http.MethodPost, "/events/_count", `{"query": {"prefix": {"note": "event "}}}`)
 	if got := gjson.GetBytes(body, "count").Int(); err == nil && got != want {
 		err = fmt.Errorf("the edited analyzer finds %d of %d events: %.300s", got, want, body)
 	}
