@@ -289,7 +289,9 @@ func (s *Server) alterConfigs(r *request, req *kmsg.AlterConfigsRequest, resp *k
 }
 
 // incrementalAlterConfigs changes single settings of topics and groups (KIP-339).
-func (s *Server) incrementalAlterConfigs(r *request, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) {
+func (s *Server) incrementalAlterConfigs(
+	r *request, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse,
+) {
 	resp.Resources = make([]kmsg.IncrementalAlterConfigsResponseResource, 0, len(req.Resources))
 
 	alteration := s.newAlteration(r, req.ValidateOnly)

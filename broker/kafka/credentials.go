@@ -80,7 +80,9 @@ type credentialChange struct {
 }
 
 // alterCredentials sets and deletes passwords. It creates users that do not exist. The client has salted the passwords.
-func (s *Server) alterCredentials(r *request, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) {
+func (s *Server) alterCredentials(
+	r *request, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse,
+) {
 	resp.Results = []kmsg.AlterUserSCRAMCredentialsResponseResult{}
 
 	var names []string

@@ -16,7 +16,9 @@ const maxPagePartitions = 2000
 
 // describeTopicPartitions describes topics in pages (KIP-966), so that no response grows with the number of
 // topics. Topics are sorted by name. The cursor of a response names the first partition of the next page.
-func (s *Server) describeTopicPartitions(r *request, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse) {
+func (s *Server) describeTopicPartitions(
+	r *request, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse,
+) {
 	resp.Topics = []kmsg.DescribeTopicPartitionsResponseTopic{}
 
 	remaining := int32(maxPagePartitions)

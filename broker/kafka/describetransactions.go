@@ -60,7 +60,9 @@ func describeProducer(state store.ProducerState) kmsg.DescribeProducersResponseT
 	return p
 }
 
-func (s *Server) describeTransactions(r *request, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse) {
+func (s *Server) describeTransactions(
+	r *request, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse,
+) {
 	ids := distinct(req.TransactionalIDs)
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, 0, len(ids))
 

@@ -271,7 +271,9 @@ func (s *Server) visibleTopicsOf(
 }
 
 // alterShareGroupOffsets makes a group without members begin at other offsets.
-func (s *Server) alterShareGroupOffsets(r *request, req *kmsg.AlterShareGroupOffsetsRequest, resp *kmsg.AlterShareGroupOffsetsResponse) {
+func (s *Server) alterShareGroupOffsets(
+	r *request, req *kmsg.AlterShareGroupOffsetsRequest, resp *kmsg.AlterShareGroupOffsetsResponse,
+) {
 	refuse := func(err error) {
 		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, errorCode(err), errorMessage(err)
 	}
@@ -314,7 +316,9 @@ func (s *Server) alterShareGroupOffsets(r *request, req *kmsg.AlterShareGroupOff
 }
 
 // deleteShareGroupOffsets makes a group without members forget topics.
-func (s *Server) deleteShareGroupOffsets(r *request, req *kmsg.DeleteShareGroupOffsetsRequest, resp *kmsg.DeleteShareGroupOffsetsResponse) {
+func (s *Server) deleteShareGroupOffsets(
+	r *request, req *kmsg.DeleteShareGroupOffsetsRequest, resp *kmsg.DeleteShareGroupOffsetsResponse,
+) {
 	refuse := func(err error) {
 		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, errorCode(err), errorMessage(err)
 	}

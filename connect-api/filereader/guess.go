@@ -61,7 +61,7 @@ type guessable[P any] interface {
 	// fits reports whether a fork has learned nothing that affects a type, a value or a note of its own.
 	fits(fork P) bool
 
-	// skip takes over the counts of a stretch.
+	// skip adds the counts of a stretch, so that the pass need not read its records again.
 	skip(*stretch)
 }
 

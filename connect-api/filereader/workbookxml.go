@@ -218,7 +218,7 @@ func (e *plainElement) takeEndTag(text []byte) (rest []byte) {
 	return rest[1:]
 }
 
-// takeText takes all up to the next tag, which may be nothing.
+// takeText adds a token for the text before the next tag, if there is any text.
 func (e *plainElement) takeText(text []byte) (rest []byte) {
 	size := 0
 	for size < len(text) && isPlainInXML[text[size]] {

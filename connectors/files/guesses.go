@@ -64,7 +64,7 @@ func (s *settings) checkedPath(id cdc.TableID, f inboxFile) string {
 	return s.profilePath(id, f)
 }
 
-// markGuess tells the command that the result of its attempt depends on a guess.
+// markGuess creates the file from which penstock copy learns that a failure may come from guessed types.
 func (s *settings) markGuess() error {
 	if err := os.WriteFile(s.guess.MarkerPath(), nil, 0o600); err != nil {
 		return fmt.Errorf("writing a temporary file: %w. Free some space, or choose another --data-dir", err)

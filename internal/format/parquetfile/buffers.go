@@ -20,7 +20,7 @@ func takeBuffer(size int) []byte {
 	return make([]byte, size, 1<<power)
 }
 
-// freeBuffer takes back a result of takeBuffer, or nil.
+// freeBuffer returns a buffer from takeBuffer to its pool. It ignores nil.
 func freeBuffer(b []byte) {
 	if b != nil {
 		bufferPools[bits.Len(uint(cap(b)-1))].Put(&b)

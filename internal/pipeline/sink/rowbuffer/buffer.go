@@ -82,7 +82,7 @@ func (b *Buffer) add(op contract.Op, from int, missing []int) {
 	b.addEntry(entry{op: op, from: from, to: len(b.data), missing: missing})
 }
 
-// addEntry takes the row at the end of data in the place of any earlier one with its key.
+// addEntry buffers the row at the end of data. That row replaces any earlier row with the same key.
 func (b *Buffer) addEntry(e entry) {
 	key := b.Encoder.appendWithout(b.data, b.data[e.from:], b.others)[e.to:]
 
