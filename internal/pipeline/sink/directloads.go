@@ -45,11 +45,11 @@ func (t *storedTable) isLoadedDirectly() bool {
 	return s.IsPrepared && s.Mode == contract.Mirror && isFirstLoad && s.Staged == nil && t.target.DirectLoader != nil
 }
 
-// checkDirectLoad is called when a load resumes after a restart. A user who has stopped a first load may well have emptied or
-// recreated the table, which then lacks the ranges that count as written. So an empty table is loaded again. The writers wait
-// until this step is stored, or their rows would hide that the table was empty.
+// checkDirectLoad is called when the sink or the source resumes a load. A user who has stopped a first load may well have emptied
+// or recreated the table, which then lacks the ranges that count as written. So an empty table is loaded again. After a restart
+// of the source, the writers wait until this step is stored, or their rows would hide that the table was empty.
 func (ld *loader) checkDirectLoad(ctx context.Context) error {
-	if !ld.table.isLoadedDirectly() || !ld.table.state.TakesRanges() {
+	if !ld.table.isLoadedDirectly() || !ld.table.state.HasLoad() {
 		return nil
 	}
 
@@ -57,5 +57,10 @@ func (ld *loader) checkDirectLoad(ctx context.Context) error {
 	if err != nil || found.HasRows {
 		return err
 	}
-	return ld.writer.abandonRanges("the target's table was empty when its load resumed")
+
+	const cause = "the target's table was empty when its load resumed"
+	err = ld.writer.abandonRanges(cause)
+	ld.table.state.NeedLoad(cause)
+	ld.writer.isDirty = true
+	return err
 }

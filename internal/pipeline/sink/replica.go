@@ -62,5 +62,8 @@ func (t *replica) resume(ctx context.Context, source contract.Name) error {
 	if err := t.table.useShape(); err != nil {
 		return err
 	}
+	if err := t.loader.checkDirectLoad(ctx); err != nil {
+		return err
+	}
 	return t.fullSchema.relax(ctx)
 }

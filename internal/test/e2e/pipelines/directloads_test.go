@@ -202,3 +202,36 @@ func TestADirectLoadBeginsAgainIfItsTableWasEmptied(t *testing.T) {
 		g.expectRows("SELECT count(*) FROM @t", "20000")
 	}
 }
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestADirectLoadBeginsAgainIfItsTableWasEmptiedAfterTheLastRange(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.fill("t", 20_000)
+	p, targets := newSQLPipeline(db, postgres)
+	g := targets[0]
+	g.run("CREATE TABLE @t (id INT PRIMARY KEY, n INT, note VARCHAR(20))")
+	p.useAdoption(db, 200)
+	p.start()
+	g.await("SELECT count(*) FROM @t")
+	p.kill()
+
+	// The replay follows the last range, and waits for a row that the test has locked.
+	lock, err := g.Begin()
+	must(t, err)
+	var id, holder int
+	must(t, lock.QueryRow("SELECT id, pg_backend_pid() FROM "+g.schema+"t ORDER BY id LIMIT 1 FOR UPDATE").Scan(&id, &holder))
+	db.exec(fmt.Sprintf("UPDATE t SET n = -1 WHERE id = %d", id))
+	p.useAdoption(db, 0)
+	p.start()
+	waiters := fmt.Sprintf("FROM pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))", holder)
+	g.await("SELECT count(*) " + waiters + " AND (SELECT count(*) FROM @t) = 20000")
+	p.kill()
+	g.run("SELECT pg_terminate_backend(pid, 60000) " + waiters)
+	must(t, lock.Rollback())
+
+	g.run("TRUNCATE @t")
+	p.once()
+
+	g.expectRows("SELECT count(*), min(n) FROM @t", "20000,-1")
+}
