@@ -1,7 +1,11 @@
 package tablestream_test
 
 import (
+	"encoding/hex"
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -45,5 +49,38 @@ func TestEachChangeGetsItsOwnUnchangedColumns(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: the changes have %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestStoredUnchangedColumnsAreRead(t *testing.T) {
+	const path = "testdata/records-v1-unchanged.hex"
+	if *update {
+		change := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{1, 2, 3}, Row: row(1, "a"), Unchanged: []int{1}}
+		record := tablestream.Record{Definition: definition(t), Data: tablestream.AppendChange(nil, change)}
+		record.Kind, record.Unchanged = tablestream.Changes, record.Unchanged.Append(change)
+		if err := os.WriteFile(path, append(hex.AppendEncode(nil, record.Append(nil)), '\n'), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	value, _ := hex.DecodeString(strings.TrimSpace(string(text)))
+	record, err := tablestream.Decode(value, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var unchanged []int
+	for change, err := range record.All() {
+		if err != nil || !slices.Equal(change.Row, row(1, "a")) {
+			t.Fatalf("the change is %+v: %v", change, err)
+		}
+		unchanged = append(unchanged, change.Unchanged...)
+	}
+	if !slices.Equal(unchanged, []int{1}) {
+		t.Errorf("the unchanged columns are %v", unchanged)
 	}
 }
