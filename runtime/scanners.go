@@ -72,6 +72,7 @@ type SinkReader struct {
 type readerOrigin struct {
 	startedAt time.Time
 	resolve   func() (*providers.Resolved, error)
+	release   func(context.Context) // nil if the process has the limits of a tenant
 }
 
 // StartSinkReader starts the plugin of a sink or of a source, whose configuration may hold references.
@@ -89,12 +90,12 @@ func (e *environment) StartSinkReader(ctx context.Context, connector string, cfg
 	if err != nil {
 		return nil, resolved.HideInError(err)
 	}
-	return &SinkReader{
-		process: process,
-		class:   class.Name,
-		config:  resolved,
-		origin:  &readerOrigin{time.Now(), func() (*providers.Resolved, error) { return e.resolve(cfg) }},
-	}, nil
+
+	origin := &readerOrigin{startedAt: time.Now(), resolve: func() (*providers.Resolved, error) { return e.resolve(cfg) }}
+	if OwnerOf(cfg).User == "" {
+		origin.release = func(ctx context.Context) { e.plugins.Release(ctx, process, class) }
+	}
+	return &SinkReader{process: process, class: class.Name, config: resolved, origin: origin}, nil
 }
 
 // OpenScanner begins a session in which one table is read. See package tablescan.
@@ -124,6 +125,18 @@ func (s *SinkReader) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), stopProcessTimeout)
 	defer cancel()
 	_ = s.process.Stop(ctx) // what its sessions have not committed is loaded again
+}
+
+// Release is like Stop for a process whose sessions are closed. A short run keeps it for the next caller that needs the plugin.
+func (s *SinkReader) Release() {
+	if s.origin == nil || s.origin.release == nil {
+		s.Stop()
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), stopProcessTimeout)
+	defer cancel()
+	s.origin.release(ctx)
 }
 
 // discreetScanner hides secrets in the errors of a session.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -126,10 +127,10 @@ func Approvals(before, after api.Pipeline, stored string, now time.Time) string 
 }
 
 // NeedsValidation reports whether a plugin has to check the next configuration of a connector. What an edit of the rules changes
-// in a sink needs no check, so that a user can hide a column while its target is unreachable.
+// in a sink needs no check, so that a user can hide a column while its target is unreachable. Neither does the next step of a copy.
 func NeedsValidation(stored, next map[string]string) bool {
 	stored, next = maps.Clone(stored), maps.Clone(next)
-	for _, key := range []string{tablestream.HidingKey, ApprovedKey} {
+	for _, key := range []string{tablestream.HidingKey, ApprovedKey, copies.Key} {
 		delete(stored, key)
 		delete(next, key)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -18,5 +19,16 @@ func TestHidingAColumnWarnsOfQueuedEvents(t *testing.T) {
 
 	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "hook: events that are already queued") {
 		t.Errorf("the warnings are %q", warnings)
+	}
+}
+
+func TestTheNextStepOfACopyNeedsNoValidation(t *testing.T) {
+	stored := map[string]string{copies.Key: copies.Loads, "url": "a"}
+
+	if NeedsValidation(stored, map[string]string{copies.Key: copies.Finishes, "url": "a"}) {
+		t.Error("the next step is validated")
+	}
+	if !NeedsValidation(stored, map[string]string{copies.Key: copies.Finishes, "url": "b"}) {
+		t.Error("another URL is not validated")
 	}
 }

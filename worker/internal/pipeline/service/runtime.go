@@ -79,14 +79,20 @@ func (r processRuntime) withScanner(
 	if err != nil {
 		return err
 	}
-	defer reader.Stop()
-
 	scanner, err := reader.OpenScanner(ctx)
 	if err != nil {
+		reader.Stop()
 		return err
 	}
-	defer func() { _ = scanner.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
-	return do(scanner)
+
+	// The session has nothing to store. But after any failure, the process may still be working on a call.
+	err = do(scanner)
+	if closeErr := scanner.Close(context.WithoutCancel(ctx)); err != nil || closeErr != nil || ctx.Err() != nil {
+		reader.Stop()
+	} else {
+		reader.Release()
+	}
+	return err
 }
 
 func (r processRuntime) hurryOffsets(name string) {

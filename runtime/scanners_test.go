@@ -1,0 +1,33 @@
+package runtime
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+func TestAReleasedReaderLeavesItsProcessToTheNextCallerUnlessItIsATenants(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
+	r := newTestRuntime(t)
+	r.plugins = registryWith(t, "connect-api/internal/testplugin")
+	r.plugins.KeepSpares()
+
+	for owner, wantsSpare := range map[string]bool{"": true, "ada": false} {
+		cfg := map[string]string{"name": "numbers", connectorClassKey: "numbers", OwnerKey: owner}
+		reader, err := r.StartSinkReader(t.Context(), "numbers", cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		class, _ := r.ClassOf(t.Context(), cfg)
+
+		reader.Release()
+
+		spare := r.plugins.TakeSpare(class, slog.Default())
+		if (spare == reader.process) != wantsSpare || reader.HasEnded() == wantsSpare {
+			t.Errorf("with the owner %q, the process is a spare: %t; it has ended: %t", owner, spare != nil, reader.HasEnded())
+		}
+		reader.Stop()
+	}
+}
