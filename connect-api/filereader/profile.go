@@ -212,12 +212,11 @@ func (c *columnProfile) learnsNothingFrom(text []byte) bool {
 	return c.knowsNumber(whole, fraction)
 }
 
-// knows is like learnsNothingFrom for a cell that a converter has seen. It reports false for one that may be empty or null.
+// knows is like learnsNothingFrom for a cell that a converter has seen. It reports false for one that is empty or null.
 func (c *columnProfile) knows(text []byte, v *plainValue) bool {
-	const longestNullWord = len("NULL")
 	switch m := &c.moments; {
 	case c.firstTextLine != 0:
-		return len(text) > longestNullWord && isVisible(text[0]) && isVisible(text[len(text)-1])
+		return !isNullWord(text) && isVisible(text[0]) && isVisible(text[len(text)-1])
 	case v.isMoment:
 		return !m.isRefuted && (m.hasTime || !v.hasTime) && (v.hasZone && m.hasZone || !v.hasZone && m.lacksZone)
 	}
