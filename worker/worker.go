@@ -110,6 +110,10 @@ type Options struct {
 	// copy of a data directory, whose work would otherwise be done twice.
 	OnlyPlans bool
 
+	// RunsOnce says that the worker stops when all targets of its pipeline have caught up. A load then waits longer for a late
+	// target, to read the source only once.
+	RunsOnce bool
+
 	// LogLevelRequested is called when somebody asked every worker of the group to change the level of a logger. It
 	// may be nil.
 	LogLevelRequested func(logger, level string)
@@ -363,6 +367,7 @@ func (w *Worker) Run(ctx context.Context) error {
 
 		PipelinesReleased: w.opts.PipelinesReleased,
 		OnlyPlans:         w.opts.OnlyPlans,
+		RunsOnce:          w.opts.RunsOnce,
 		DataDir:           w.opts.DataDir,
 		HasRemoteState:    w.opts.RemoteState != nil,
 		CheckStateLease:   w.remoteState().CheckLease,

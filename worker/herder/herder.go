@@ -66,6 +66,7 @@ type Config struct {
 
 	PipelinesReleased <-chan struct{} // no task of a pipeline starts here until it is closed; nil: they start at once
 	OnlyPlans         bool            // see worker.Options
+	RunsOnce          bool            // see worker.Options
 	HasRemoteState    bool            // see worker.RemoteState
 	DataDir           string          // the same
 

@@ -38,6 +38,7 @@ func (h *Herder) openPipelines(cfg Config) {
 		},
 
 		OnlyPlans: cfg.OnlyPlans,
+		RunsOnce:  cfg.RunsOnce,
 		DataDir:   cfg.DataDir,
 
 		HasRemoteState: cfg.HasRemoteState,

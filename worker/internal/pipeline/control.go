@@ -125,7 +125,7 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 	}
 
 	p := plan{now: now, loads: map[string][]string{}, reasons: map[string]string{}, next: map[Key]tableState{}}
-	p.compared = map[string][]string{}
+	p.compared, p.sharingWait = map[string][]string{}, f.maxSharingWait()
 	undecided, overdue := s.countUnlisted(now)
 	p.unanswered += overdue
 	if f.Source.Tables == nil { // a source may list its tables only with a barrier
@@ -200,6 +200,7 @@ type plan struct {
 
 	scoped       []tablestream.Signal     // see scopes.go
 	awaitsOthers func(barrier int64) bool // see sharedloads.go; for the present table
+	sharingWait  time.Duration
 }
 
 // decide returns the next state of a table. sink is the zero value if the target has not reported it.
@@ -235,7 +236,7 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		p.awaiting = append(p.awaiting, key)
 	case sink.Barrier < t.awaited:
 		p.unanswered++
-	case p.now.Sub(t.needSince) < maxSharingWait && p.awaitsOthers(t.awaited):
+	case p.now.Sub(t.needSince) < p.sharingWait && p.awaitsOthers(t.awaited):
 	case p.now.Before(t.nextLoad), t.loads >= MaxLoads && isRefusingLoads(sink):
 		t.hasFailed = t.loads >= MaxLoads
 	default:

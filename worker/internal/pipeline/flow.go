@@ -24,6 +24,7 @@ type Flow struct {
 	HasServers   bool // its pipeline has several, see servers.go
 	ReadsTopics  bool // no resync can be counted on, so no change is given up
 	HasConnector bool // the topics are those of its own source connector
+	RunsOnce     bool // it stops when all targets have caught up
 }
 
 // Side is the source or a target.

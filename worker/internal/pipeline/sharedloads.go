@@ -12,8 +12,14 @@ import (
 // sink finds that out at its own pace, and the source would read the table once for each. So a load waits until the other targets
 // have reached the same barrier, which shows whether they need it.
 
-// maxSharingWait is how long a load waits for other targets that run, but are behind.
-const maxSharingWait = 20 * time.Second
+// maxSharingWait returns how long a load waits for other targets that run, but are behind. A single run ends only with its last
+// target, so it can wait longer. But with whole transactions, a target may be behind because it waits for another load itself.
+func (f Flow) maxSharingWait() time.Duration {
+	if f.RunsOnce && !slices.ContainsFunc(f.Targets, func(target Side) bool { return target.IsTransactional }) {
+		return 2 * time.Minute
+	}
+	return 20 * time.Second
+}
 
 // hasUndecidedTarget reports whether a target may be about to get a load of a table, and is not ready for that yet. The barrier is
 // the one at which another target has found that it needs the load. A target that is down or paused is not waited for.

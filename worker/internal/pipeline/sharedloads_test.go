@@ -66,7 +66,7 @@ func TestTargetsShareALoadWhoseNeedTheyFindAtDifferentTimes(t *testing.T) {
 }
 
 func TestALoadWaitsOnlyAWhileForAStalledTargetAndNotForOneThatIsDown(t *testing.T) {
-	for isDown, limit := range map[bool]time.Duration{true: time.Second, false: maxSharingWait + time.Second} {
+	for isDown, limit := range map[bool]time.Duration{true: time.Second, false: 21 * time.Second} {
 		w, first, second := newWorldWithANeed(t)
 		w.sink(second.Target).IsUnreachable = isDown
 
@@ -74,6 +74,21 @@ func TestALoadWaitsOnlyAWhileForAStalledTargetAndNotForOneThatIsDown(t *testing.
 
 		if len(w.loads[first]) != 1 {
 			t.Errorf("after %v the other target has had %d loads", limit, len(w.loads[first]))
+		}
+	}
+}
+
+func TestASingleRunWaitsLongerUnlessTransactionsAreWhole(t *testing.T) {
+	for isTransactional, wantLoads := range map[bool]int{false: 0, true: 1} {
+		w, first, second := newWorldWithANeed(t)
+		w.flow.RunsOnce, w.sink(second.Target).IsTransactional = true, isTransactional
+
+		w.runWithout(second, 90*time.Second)
+		early := len(w.loads[first])
+		w.runWithout(second, time.Minute)
+
+		if late := len(w.loads[first]); early != wantLoads || late != 1 {
+			t.Errorf("with whole transactions %t, there were %d loads early and %d late", isTransactional, early, late)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func prepareLocal(command *cobra.Command, listens bool, p *probes) (pipelineclie
 	s.values["log.level"] = s.Get("log.level", "off") // the command itself says what goes wrong
 	s.addProvider("env", "EnvVarConfigProvider")
 	s.addProvider("file", "FileConfigProvider")
-	s.isLocal, s.probes = true, p
+	s.isLocal, s.runsOnce, s.probes = true, !listens, p
 	s.isForOnePipeline = slices.Contains([]string{"sync", "plan", "copy"}, command.Name())
 
 	if !listens {

@@ -341,6 +341,7 @@ func (n *node) workerOptions() worker.Options {
 		ExpectedPipeline:  n.settings.expectedPipeline,
 		Plugins:           n.plugins,
 		OnlyPlans:         n.settings.onlyPlans,
+		RunsOnce:          n.settings.runsOnce,
 		AlwaysSeals:       n.settings.isForOnePipeline, // the directory of a server may have other workers, which lack its key,
 	}
 	options.StartsOnlyNeededPlugins = n.settings.isForOnePipeline

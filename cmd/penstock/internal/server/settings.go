@@ -40,6 +40,7 @@ type Settings struct {
 	expectedPipeline                       *api.Pipeline                        // see worker.Options
 	isForOnePipeline                       bool
 	onlyPlans                              bool // see runOnCopy
+	runsOnce                               bool // it stops when its command has ended
 
 	remoteState *remoteState // nil: the data directory is a folder that lasts
 	probes      *probes      // nil without --probe-listen

@@ -192,7 +192,7 @@ func (s *flowSet) observe(m members) pipeline.Flow {
 	source, _ := s.configs.Get(m.source)
 	f := pipeline.Flow{Prefix: s.herder.Capabilities(source.Config).TopicPrefix(source.Config), Source: s.observeSide(m.source, source)}
 	p, _ := s.configs.Pipeline(m.pipeline)
-	f.Config = runtime.Fingerprint(source.Config)
+	f.Config, f.RunsOnce = runtime.Fingerprint(source.Config), s.runsOnce
 	kind := pipelinefile.KindOf(p.File)
 	f.ReadsTopics, f.HasConnector, f.HasServers = kind.ReadsTopics(), kind.HasConnector(), kind.HasServers
 	retainedWAL := pipelinefile.ForServer(p.File, m.server).Source.MaxRetainedWAL

@@ -110,6 +110,7 @@ type Config struct {
 	Backlog  pipeline.Limits
 
 	OnlyPlans bool   // see worker.Options
+	RunsOnce  bool   // see worker.Options
 	DataDir   string // may be empty
 
 	HasRemoteState bool // see worker.RemoteState
@@ -137,6 +138,7 @@ type environment struct {
 	hasBundledBroker bool
 	backlogLimits    pipeline.Limits
 	onlyPlans        bool
+	runsOnce         bool
 	hasRemoteState   bool
 }
 
@@ -177,6 +179,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		hasBundledBroker: cfg.Info.BundledBroker != "",
 		backlogLimits:    cfg.Backlog,
 		onlyPlans:        cfg.OnlyPlans,
+		runsOnce:         cfg.RunsOnce,
 		hasRemoteState:   cfg.HasRemoteState,
 	}
 	if cfg.Clients != nil {
