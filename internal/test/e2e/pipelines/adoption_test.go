@@ -262,7 +262,7 @@ func TestPreparedIndicesAndCollectionsKeepTheirDefinitions(t *testing.T) {
 	p.expectVerified()
 
 	db.exec("UPDATE hosts SET address = 'unknown'")
-	p.expectFailure("in copy0: paused: a row does not fit", "in copy1: paused: a row does not fit")
+	p.expectFailure("in copy0: paused: a row does not fit", "lacks rows in target copy1 (1 in all)", "of type [ip]")
 }
 
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
