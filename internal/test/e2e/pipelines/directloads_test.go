@@ -235,3 +235,25 @@ func TestADirectLoadBeginsAgainIfItsTableWasEmptiedAfterTheLastRange(t *testing.
 
 	g.expectRows("SELECT count(*), min(n) FROM @t", "20000,-1")
 }
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestAPausedLoadGoesOnWhenItsPreparedTableIsAltered(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.fill("t", 30_000)
+	db.exec("UPDATE t SET note = IF(id = 29000, 'too long', 'ok')")
+	p, targets := newSQLPipeline(db, postgres, mariaDB)
+	for _, g := range targets {
+		g.run("CREATE TABLE @t (id INT PRIMARY KEY, n INT, note VARCHAR(3))")
+	}
+	p.useAdoption(db, 30_000) // so that some ranges are stored before the one that is refused
+
+	p.expectFailure("in copy0: paused: a row does not fit", "in copy1: paused: a row does not fit")
+
+	targets[0].run("ALTER TABLE @t ALTER note TYPE TEXT")
+	targets[1].run("ALTER TABLE t MODIFY note TEXT")
+	p.once()
+	for _, g := range targets {
+		g.expectRows("SELECT count(*), max(note) FROM @t", "30000,too long")
+	}
+}

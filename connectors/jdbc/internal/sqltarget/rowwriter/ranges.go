@@ -220,7 +220,7 @@ func (w *ServerRanges) unlessStored(ctx context.Context, number int64, err error
 		w.isSkipped = true
 		return nil
 	}
-	return w.target.Full.RelaxForLoad(ctx, w.load.Table, err)
+	return w.target.UnlessStagingIsOutdated(ctx, w.load.Table, w.target.Full.RelaxForLoad(ctx, w.load.Table, err))
 }
 
 // EndRange commits the range. Another target may keep the copier from its Commit for a minute, and no lock should last that long.
