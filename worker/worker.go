@@ -110,8 +110,8 @@ type Options struct {
 	// copy of a data directory, whose work would otherwise be done twice.
 	OnlyPlans bool
 
-	// RunsOnce says that the worker stops when all targets of its pipeline have caught up. A load then waits longer for a late
-	// target, to read the source only once.
+	// RunsOnce makes a load wait longer for a late target, so that the source is read only once. Set it for a worker that stops
+	// when all targets have caught up.
 	RunsOnce bool
 
 	// LogLevelRequested is called when somebody asked every worker of the group to change the level of a logger. It

@@ -30,7 +30,7 @@ type Offer struct {
 	// Exact says that they take the vectors of [columns.NewExactVector], which a table without a key needs for its hashes.
 	Exact bool `json:"exact,omitempty"`
 
-	// NeedsNoHashes says that the writers store no row hashes, so a table without a key can be sent as native rows.
+	// NeedsNoHashes is true if the writers store no row hashes. A table without a key can then be sent as native rows.
 	NeedsNoHashes bool `json:"no_hashes,omitempty"`
 
 	PrefersKeyOrder bool `json:"key_order,omitempty"` // one of them is much faster with sorted rows

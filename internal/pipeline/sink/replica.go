@@ -51,14 +51,17 @@ func (t *replica) resume(ctx context.Context, source contract.Name) error {
 	if err := t.table.checkMode(); err != nil {
 		return err
 	}
+
 	t.table.state.MigrateGap()
 	t.table.stored = t.table.state
 	t.table.state.ChooseLayout(t.designer, source)
+
 	t.table.warnOfLayout()
 	t.table.warnOfGap()
 	if len(visibleLeftOut(&t.table.stored)) > 0 {
 		t.table.warnOfLeftOut(t.table.name)
 	}
+
 	if err := t.table.useShape(); err != nil {
 		return err
 	}

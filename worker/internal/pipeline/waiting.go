@@ -127,7 +127,8 @@ func Approvals(before, after api.Pipeline, stored string, now time.Time) string 
 }
 
 // NeedsValidation reports whether a plugin has to check the next configuration of a connector. What an edit of the rules changes
-// in a sink needs no check, so that a user can hide a column while its target is unreachable. Neither does the next step of a copy.
+// in a sink needs no check, so that a user can hide a column while its target is unreachable.
+// The second step of a copy needs no check either, since the first step has just been validated.
 func NeedsValidation(stored, next map[string]string) bool {
 	stored, next = maps.Clone(stored), maps.Clone(next)
 	for _, key := range []string{tablestream.HidingKey, ApprovedKey, copies.Key} {

@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// UnlessStagingIsOutdated returns the error of a writer of ranges. A staging table has the types that its prepared table had when
-// the load began, and so it goes on refusing a row after the user has made room for that. The load then has to begin again.
+// UnlessStagingIsOutdated turns the rejection of a row into ErrNeedsLoad if the user has altered the prepared table since its load
+// began. The staging table still has the former types, so it would go on refusing the row. Other errors are returned unchanged.
 func (w *Writer) UnlessStagingIsOutdated(ctx context.Context, t *replica.Table, cause error) error {
 	if !t.IsStaged || !t.IsPrepared || !table.IsRejection(cause) {
 		return cause
