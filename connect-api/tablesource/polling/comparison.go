@@ -207,11 +207,16 @@ func (c *comparison) send(ctx context.Context) error {
 	if len(c.waiting) == 0 {
 		return nil
 	}
+
+	// After a stop between the commit and the flush, the rows would be in doubt, and a history would show inserts as updates.
+	t, out := c.task, c.task.driver.Writer()
+	if err := t.engine.HoldWorker(ctx); err != nil {
+		return err
+	}
 	if err := c.pass.Commit(); err != nil {
 		return ofStore(err)
 	}
 
-	t, out := c.task, c.task.driver.Writer()
 	place, now := t.Place(), time.Now()
 	for i := range c.waiting {
 		t.replicator.At(place, uint64(i), now)

@@ -97,6 +97,9 @@ func (e *Engine) readNext(ctx context.Context, log Log) error {
 // EndTransaction is called when the source has returned from a transaction.
 func (e *Engine) EndTransaction() { e.Changes().EndTransaction() }
 
+// HoldWorker is called before a source stores that some changes are sent. A stop of the task then waits for the next flush.
+func (e *Engine) HoldWorker(ctx context.Context) error { return e.outbox.Hold(ctx) }
+
 // signalPatience returns how long a stream may wait for a transaction before the loop looks for signals again.
 //
 // A signal can't interrupt that wait. But signals come in series: the worker responds to the start of a stream, to the

@@ -15,7 +15,8 @@ type Buffer struct {
 	Millis int64
 	Times  []byte // that time as three encoded fields, in milli-, micro- and nanoseconds; empty before NoteTime
 
-	checkpoint Checkpoint
+	checkpoint  Checkpoint
+	isContinued bool // Read waits for the next buffer; see [Outbox.Hold]
 }
 
 // Record is a record whose key and value are encoded.

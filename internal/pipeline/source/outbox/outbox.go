@@ -71,6 +71,7 @@ type Outbox struct {
 	err     error // passed to Close
 
 	steadyPause time.Duration // what is left of the interval after FlushedAt; negative while a series may go on
+	isHeld      bool          // since the last flush
 
 	isInTransaction bool // belongs to Read
 }
@@ -105,8 +106,16 @@ func (o *Outbox) Size() int {
 // IsFull reports whether the outbox must be flushed before more is added.
 func (o *Outbox) IsFull() bool { return o.Size() >= bufferBytes }
 
+// Hold waits for a call of Read, and keeps it from returning before the next [Outbox.Flush], which must follow soon. So the
+// worker gets the records up to there even if it stops the task meanwhile.
+func (o *Outbox) Hold(ctx context.Context) error {
+	o.isHeld = true
+	return o.send(ctx, Checkpoint{IsPartial: true})
+}
+
 // Flush hands the records to the worker, with a checkpoint. It waits while the worker takes none.
 func (o *Outbox) Flush(ctx context.Context) error {
+	o.isHeld = false
 	interval := steadyInterval
 	if o.Size() < trickleBytes {
 		interval = trickleInterval
@@ -160,7 +169,7 @@ func (o *Outbox) send(ctx context.Context, checkpoint Checkpoint) error {
 	if o.Collector != nil {
 		o.Collector.EndBuffer()
 	}
-	o.Current.checkpoint = checkpoint
+	o.Current.checkpoint, o.Current.isContinued = checkpoint, o.isHeld
 	select {
 	case o.flushed <- o.Current:
 	case <-ctx.Done():
@@ -183,20 +192,25 @@ func (o *Outbox) Close(err error) {
 
 // Read adds the next flushed buffer to a batch. It is called by the SDK's goroutine.
 func (o *Outbox) Read(ctx context.Context, batch *connectapi.Batch) error {
-	select {
-	case <-ctx.Done():
-		return nil
-	case b, isOpen := <-o.flushed:
-		if !isOpen {
-			return o.err
-		}
+	for stopped := ctx.Done(); ; stopped = nil {
+		select {
+		case <-stopped:
+			return nil
+		case b, isOpen := <-o.flushed:
+			if !isOpen {
+				return o.err
+			}
 
-		defer o.recycle(b)
-		return o.fill(batch, b)
+			isContinued := b.isContinued
+			if err := o.fill(batch, b); err != nil || !isContinued {
+				return err
+			}
+		}
 	}
 }
 
 func (o *Outbox) fill(batch *connectapi.Batch, b *Buffer) error {
+	defer o.recycle(b)
 	if o.options.MarksTransactions && !o.isInTransaction {
 		batch.BeginTransaction()
 		o.isInTransaction = true

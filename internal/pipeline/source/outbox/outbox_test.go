@@ -1,10 +1,39 @@
 package outbox
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
+
+func TestAStopTakesTheRecordsOfAHeldOutbox(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := New(Options{
+			Checkpoint: func() Checkpoint { return Checkpoint{Offset: `{"n":3}`} },
+			Err:        func() error { return nil },
+			HeadersOf:  func(*connectapi.Route) []Header { return nil },
+		})
+		reading, stop := context.WithCancel(t.Context())
+		batch, read := connectapi.NewBatch(connectapi.NewCatalog()), make(chan error)
+		go func() { read <- o.Read(reading, batch) }()
+
+		err := o.Hold(t.Context())
+		stop()
+		synctest.Wait()
+		for range 3 {
+			o.Add(&connectapi.Route{Topic: "rows"}, nil, make([]byte, bufferBytes))
+			err = errors.Join(err, o.FlushIfFull(t.Context()))
+		}
+
+		if err = errors.Join(err, o.Flush(t.Context()), <-read); err != nil || batch.Len() != 3 || len(batch.Marks()) != 1 {
+			t.Errorf("the last batch has %d rows and %d positions: %v", batch.Len(), len(batch.Marks()), err)
+		}
+	})
+}
 
 func TestSteadyChangesShareFlushesAndASingleOneDoesNotWait(t *testing.T) {
 	const changes = 1000
