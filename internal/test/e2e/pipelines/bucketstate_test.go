@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"net/http"
@@ -21,6 +22,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
@@ -332,6 +337,7 @@ func TestNoSecretGoesIntoTheBucketInClear(t *testing.T) {
 	for name := range objects {
 		content, _, err := objstore.ReadAll(t.Context(), bucket.client, name)
 		must(t, err)
+		content = withDecompressedParts(t, content)
 		if bytes.Contains(content, []byte(password)) {
 			t.Errorf("%s has the password", name)
 		}
@@ -357,6 +363,30 @@ func TestNoSecretGoesIntoTheBucketInClear(t *testing.T) {
 	if len(rows) != 2 || rows[0]["mail"] != rows[1]["mail"] || strings.Contains(rows[0]["mail"], "@") {
 		t.Errorf("two runs have hashed one value as %v", rows)
 	}
+}
+
+// withDecompressedParts returns an object of a bucket, followed by all that is compressed in it: its pack, and its record batches.
+func withDecompressedParts(t *testing.T, object []byte) []byte {
+	decoder, err := zstd.NewReader(bytes.NewReader(object), zstd.WithDecoderConcurrency(1))
+	must(t, err)
+	defer decoder.Close()
+	pack, _ := io.ReadAll(decoder) // it fails at the commit that follows, or at once if the pack is not compressed
+
+	const magicAt, checkedFrom, lengthEnd, codecBits = 16, 21, 12, 7
+	stored := slices.Concat(object, pack)
+	all, castagnoli := slices.Clone(stored), crc32.MakeTable(crc32.Castagnoli)
+	for rest := stored; len(rest) > checkedFrom; rest = rest[1:] {
+		var batch kmsg.RecordBatch
+		if rest[magicAt] != 2 || batch.ReadFrom(rest) != nil || len(batch.Records) == 0 ||
+			crc32.Checksum(rest[checkedFrom:lengthEnd+batch.Length], castagnoli) != uint32(batch.CRC) {
+			continue
+		}
+
+		records, err := kgo.DefaultDecompressor().Decompress(batch.Records, kgo.CompressionCodecType(batch.Attributes&codecBits))
+		must(t, err)
+		all = append(all, records...)
+	}
+	return all
 }
 
 func TestWhatCannotUseABucketSaysSo(t *testing.T) {
