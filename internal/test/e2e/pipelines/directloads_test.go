@@ -257,3 +257,21 @@ func TestAPausedLoadGoesOnWhenItsPreparedTableIsAltered(t *testing.T) {
 		g.expectRows("SELECT count(*), max(note) FROM @t", "30000,too long")
 	}
 }
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestAPausedLoadGoesOnWhenItsPreparedTableIsAlteredInSQLite(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.fill("t", 30_000)
+	db.exec("ALTER TABLE t MODIFY n DECIMAL(30, 2); UPDATE t SET n = 12345678901234567890.25 WHERE id = 29000")
+	p, targets := newSQLPipeline(db, sqlite)
+	g := targets[0]
+	g.run("CREATE TABLE t (id INT PRIMARY KEY, n NUMERIC, note TEXT)")
+	p.useAdoption(db, 30_000) // so that some ranges are stored before the one that is refused
+
+	p.expectFailure("use a column of type TEXT")
+
+	g.run("ALTER TABLE t DROP n; ALTER TABLE t ADD n TEXT")
+	p.once()
+	g.expectRows("SELECT count(*), max(n) FILTER (WHERE id = 29000) FROM t", "30000,12345678901234567890.25")
+}

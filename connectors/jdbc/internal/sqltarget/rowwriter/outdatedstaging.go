@@ -21,7 +21,8 @@ func (w *Writer) UnlessStagingIsOutdated(ctx context.Context, t *replica.Table, 
 	prepared, staged := w.typesIn(ctx, w.SQLName(t.Name)), w.typesIn(ctx, w.NameOf(t))
 	for _, c := range t.Columns {
 		name := strings.ToLower(c.Name)
-		if now, was := prepared[name], staged[name]; now != "" && was != "" && !strings.EqualFold(now, was) {
+		preparedType, stagedType := prepared[name], staged[name]
+		if preparedType != "" && stagedType != "" && !strings.EqualFold(preparedType, stagedType) {
 			return fmt.Errorf("%w: somebody has altered its column %s", replica.ErrNeedsLoad, c.Name)
 		}
 	}

@@ -90,7 +90,15 @@ func (w *rangeWriter) add(ctx context.Context, number int64, rows *rowwriter.Row
 			err = w.write(ctx, number, func(*batches.Transaction) error { return nil })
 		}
 	}
-	return err
+	return w.noteFailure(ctx, err)
+}
+
+// noteFailure returns the error of a range, which may be nil. Somebody may alter the table after an error, or has done so.
+func (w *rangeWriter) noteFailure(ctx context.Context, err error) error {
+	if err != nil {
+		w.target.lastLoad = loadLayout{}
+	}
+	return w.target.writer.UnlessStagingIsOutdated(ctx, w.load.Table, err)
 }
 
 // layoutFor describes the table only for the first range that a session has of a load, since the transaction for
@@ -119,7 +127,8 @@ func (w *rangeWriter) layoutFor(ctx context.Context, b *replica.Batch) (*batches
 }
 
 func (w *rangeWriter) EndRange(ctx context.Context, number int64) (wantsMore bool, err error) {
-	return false, w.write(ctx, number, func(tx *batches.Transaction) error { return w.target.writer.RecordRange(ctx, tx, w.load, number) })
+	err = w.write(ctx, number, func(tx *batches.Transaction) error { return w.target.writer.RecordRange(ctx, tx, w.load, number) })
+	return false, w.noteFailure(ctx, err)
 }
 
 // write stores the rows so far, and calls finish in their transaction.
@@ -148,11 +157,9 @@ func (w *rangeWriter) write(ctx context.Context, number int64, finish func(*batc
 	if err == nil && (number > 0 || w.rows.IsFull()) { // a checkpoint for each small table would cost more than it saves
 		r.checkpointBesideWriters(ctx)
 	}
-	if err == nil || errors.Is(err, rowwriter.ErrHasRange) {
+	if errors.Is(err, rowwriter.ErrHasRange) {
 		return nil
 	}
-
-	r.lastLoad = loadLayout{} // somebody may have altered the table
 	return err
 }
 
