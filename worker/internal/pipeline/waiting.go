@@ -131,7 +131,10 @@ func Approvals(before, after api.Pipeline, stored string, now time.Time) string 
 // The second step of a copy needs no check either, since the first step has just been validated.
 func NeedsValidation(stored, next map[string]string) bool {
 	stored, next = maps.Clone(stored), maps.Clone(next)
-	for _, key := range []string{tablestream.HidingKey, ApprovedKey, copies.Key} {
+	if stored[copies.Key] == copies.Loads && next[copies.Key] == copies.Finishes {
+		stored[copies.Key] = copies.Finishes
+	}
+	for _, key := range []string{tablestream.HidingKey, ApprovedKey} {
 		delete(stored, key)
 		delete(next, key)
 	}
