@@ -121,7 +121,7 @@ func (s *Scheduler) progressOf(l *load, now time.Time) Progress {
 	const noticeableWait = 3 * time.Second
 	p := Progress{Targets: l.Targets, Rows: l.Rows, Ranges: l.SplitRanges - int64(len(l.Open)), ExpectedRanges: l.SplitRanges}
 	if !l.IsSplit && l.SplitRanges > 0 {
-		// Ranges may have more rows than were planned. Those of files are planned with one.
+		// Ranges may have more rows than were planned. A range of a file is planned with one row.
 		p.ExpectedRanges++
 		if rowsPerRange := max(l.SplitRows/l.SplitRanges, l.Rows/max(p.Ranges, 1)); rowsPerRange > 1 {
 			p.ExpectedRanges = max(p.ExpectedRanges, l.expectedRows/rowsPerRange)
