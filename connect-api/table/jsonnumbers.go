@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"math"
+	"slices"
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -20,7 +21,7 @@ func (l Limits) replacementOfJSONNumbers(t *Type, v connectapi.Value) (*excess, 
 		case c == '"':
 			i = endOfString(text, i) - 1
 		case c == '-' || '0' <= c && c <= '9':
-			number := text[i : len(text)-len(bytes.TrimLeft(text[i:], "0123456789+-.eE"))]
+			number := leadingNumber(text[i:])
 			isKept, isFinite := l.survivesInJSON(number)
 			if !isFinite {
 				return hugeNumber, nil
@@ -35,10 +36,20 @@ func (l Limits) replacementOfJSONNumbers(t *Type, v connectapi.Value) (*excess, 
 	return nil, nil
 }
 
+// leadingNumber returns the number with which some JSON begins. bytes.TrimLeft would build a set of characters for each number.
+func leadingNumber(text []byte) []byte {
+	for i, c := range text {
+		if (c < '0' || c > '9') && c != '.' && c != '-' && c != '+' && c != 'e' && c != 'E' {
+			return text[:i]
+		}
+	}
+	return text
+}
+
 // survivesInJSON reports whether MySQL gives a number in JSON back with the same value, and whether it takes the number at all.
 func (l Limits) survivesInJSON(number []byte) (isKept, isFinite bool) {
 	const safeLength = 15 // a double keeps so many digits
-	if len(number) <= safeLength && !bytes.ContainsAny(number, "eE") {
+	if len(number) <= safeLength && !slices.Contains(number, 'e') && !slices.Contains(number, 'E') {
 		return true, true
 	}
 	_, signedErr := strconv.ParseInt(string(number), 10, 64)
