@@ -101,7 +101,7 @@ func TestATableThatAReaderKeepsFromGettingItsIndexIsScanned(t *testing.T) {
 	must(t, reader.QueryRow("SELECT count(*) FROM log").Scan(new(int)))
 
 	db.exec("DELETE FROM log WHERE n = 7")
-	p.once()
+	p.expectExit(0, "a table is scanned until its index", append(p.onceArgs(), "--log-level", "warn")...)
 	g.expectRows("SELECT count(*) FROM log", "11998")
 	g.expectHashIndexes("0")
 
