@@ -34,7 +34,7 @@ func waitForChildren(t *testing.T, file string) (pids []int) {
 		pids = nil
 		for _, line := range strings.Fields(string(text)) {
 			pid, err := strconv.Atoi(line)
-			if err != nil {
+			if err != nil || !isSleep(pid) { // a child writes its id before it becomes that program
 				return false
 			}
 			pids = append(pids, pid)
@@ -53,8 +53,8 @@ func waitForChildren(t *testing.T, file string) (pids []int) {
 }
 
 func isSleep(pid int) bool {
-	name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
-	return strings.TrimSpace(string(name)) == "sleep"
+	command, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline")
+	return strings.HasPrefix(string(command), "sleep\x00")
 }
 
 // hasClearedEnvironment reports whether a process is the child of the test plugin that has cleared its environment.

@@ -31,4 +31,7 @@ func TestTheNextStepOfACopyNeedsNoValidation(t *testing.T) {
 	if !NeedsValidation(stored, map[string]string{copies.Key: copies.Finishes, "url": "b"}) {
 		t.Error("another URL is not validated")
 	}
+	if !NeedsValidation(map[string]string{copies.Key: copies.Finishes, "url": "a"}, stored) {
+		t.Error("a new copy is not validated")
+	}
 }

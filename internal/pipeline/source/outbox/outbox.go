@@ -71,7 +71,7 @@ type Outbox struct {
 	err     error // passed to Close
 
 	steadyPause time.Duration // what is left of the interval after FlushedAt; negative while a series may go on
-	isHeld      bool          // since the last flush
+	isHeld      bool          // Hold was called since the last Flush
 
 	isInTransaction bool // belongs to Read
 }
@@ -190,7 +190,8 @@ func (o *Outbox) Close(err error) {
 	close(o.flushed)
 }
 
-// Read adds the next flushed buffer to a batch. It is called by the SDK's goroutine.
+// Read adds the next flushed buffer to a batch. It is called by the SDK's goroutine. After [Outbox.Hold], it adds all buffers
+// up to the next flush, even if ctx ends. The SDK waits ten seconds for that.
 func (o *Outbox) Read(ctx context.Context, batch *connectapi.Batch) error {
 	for stopped := ctx.Done(); ; stopped = nil {
 		select {

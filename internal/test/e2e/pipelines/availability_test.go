@@ -144,7 +144,8 @@ func (c *cluster) freezeTargetInATransaction() {
 	must(c.t, err)
 
 	c.source.exec("UPDATE t SET n = n + 1 WHERE id = 0")
-	c.awaitTargetSession("wait_event_type = 'Lock' AND query_start > now() - interval '2 s'")
+	// A group waits only 100 ms, and would have lost its locks by the time of the freeze. The table then tries alone, for 5 s.
+	c.awaitTargetSession("pid IN (SELECT pid FROM pg_locks WHERE now() - waitstart BETWEEN '0.5 s' AND '2 s')")
 	thaw := c.freeze(withPlugins(worker)...)
 	must(c.t, lock.Rollback())
 	c.awaitTargetSession("state = 'idle in transaction'")

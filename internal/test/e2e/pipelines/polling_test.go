@@ -282,6 +282,28 @@ func TestPollingSQLiteCommitsOnlyWhatDiffers(t *testing.T) {
 	}
 }
 
+func TestAStopInTheMiddleOfARoundLeavesInsertsInTheHistory(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	const stops = 8
+	db, p := newSQLiteSource(t, newTarget(t, sqlite))
+	db.exec("CREATE TABLE orders (id INTEGER PRIMARY KEY, n INT); INSERT INTO orders VALUES (0, 0)")
+	p.useFile(db, `{name: shop, source: {url: "SOURCE", changes: poll}, targets: {copy: {url: "TARGET0", mode: history}}}`)
+	p.once()
+	history := openTargetFile(t, p.targets[0])
+
+	for i := range stops {
+		db.exec("INSERT INTO orders (n) SELECT a.n FROM " + sqliteSeries + " a, " + sqliteSeries + " b WHERE b.n <= 100")
+		p.start()
+		testenv.Eventually(t, patience, "the first new rows arrive", func() bool {
+			return hasRow(history, fmt.Sprint("SELECT 1 FROM orders WHERE rowid > ", 1+i*300_000))
+		})
+		p.stop()
+		p.once()
+	}
+
+	expectRows(t, history, "SELECT count(*), count(*) FILTER (WHERE _op = 'u') FROM orders", fmt.Sprint(1+stops*300_000, ",0"))
+}
+
 func TestPollingPausesTablesUntilAUserResumesThem(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newSQLiteSource(t, newTarget(t, sqlite))

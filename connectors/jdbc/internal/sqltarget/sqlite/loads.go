@@ -90,11 +90,12 @@ func (w *rangeWriter) add(ctx context.Context, number int64, rows *rowwriter.Row
 			err = w.write(ctx, number, func(*batches.Transaction) error { return nil })
 		}
 	}
-	return w.noteFailure(ctx, err)
+	return w.outcomeOf(ctx, err)
 }
 
-// noteFailure returns the error of a range, which may be nil. Somebody may alter the table after an error, or has done so.
-func (w *rangeWriter) noteFailure(ctx context.Context, err error) error {
+// outcomeOf returns the error of a write, which may be nil, or [replica.ErrNeedsLoad] if the prepared table has been altered.
+// After an error it forgets the layout, since the user may alter the table next.
+func (w *rangeWriter) outcomeOf(ctx context.Context, err error) error {
 	if err != nil {
 		w.target.lastLoad = loadLayout{}
 	}
@@ -128,7 +129,7 @@ func (w *rangeWriter) layoutFor(ctx context.Context, b *replica.Batch) (*batches
 
 func (w *rangeWriter) EndRange(ctx context.Context, number int64) (wantsMore bool, err error) {
 	err = w.write(ctx, number, func(tx *batches.Transaction) error { return w.target.writer.RecordRange(ctx, tx, w.load, number) })
-	return false, w.noteFailure(ctx, err)
+	return false, w.outcomeOf(ctx, err)
 }
 
 // write stores the rows so far, and calls finish in their transaction.
