@@ -52,7 +52,8 @@ func (w *tableWriter) indexHashes(ctx context.Context) error {
 	switch err := build(ctx, step); {
 	case errclass.Is(err, errclass.Pending|errclass.Waiting|errclass.Refused):
 		w.index.retryAt = time.Now().Add(max(minIndexPause, indexPauseFactor*time.Since(began)))
-		w.task.Host.Log().Warn("a table is scanned until its index on the hashes is built", "table", w.table.name.String(), "error", err)
+		w.task.Host.Log().Warn("a table is scanned until its index on the hashes is built",
+			"table", w.table.name.String(), "error", err)
 	case err != nil:
 		return fmt.Errorf("building the index by which its rows are found: %w", err)
 	default:
