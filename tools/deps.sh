@@ -85,10 +85,13 @@ install_python() { # install_python FOLDER REQUIREMENT... installs into a virtua
   shift
   ! grep -qsxF -- "$*" "$venv/.has" || return 0
   install_commands python3:python3
-  python3 -c 'import ensurepip' > /dev/null 2>&1 || install_packages python3-venv
+  local python
+  python=python$(< "$here/.python-version")
+  has "$python" || python=python3
+  "$python" -c 'import ensurepip' > /dev/null 2>&1 || install_packages python3-venv
 
   echo "installing $* into $venv"
-  [ -x "$venv/bin/python" ] || python3 -m venv "$venv"
+  [ -x "$venv/bin/python" ] || "$python" -m venv "$venv"
   "$venv/bin/pip" install -q --disable-pip-version-check "$@"
   echo "$*" >> "$venv/.has"
 }
@@ -101,8 +104,8 @@ install_jars() { # install_jars NAME fetches what parts/NAME/pom.xml lists
   touch "$cache/$1/.ok"
 }
 
-pyarrow=pyarrow==26.0.1
-duckdb=(duckdb==1.5.5 duckdb-extension-iceberg==1.5.5 duckdb-extension-avro==1.5.5)
+pyarrow=pyarrow==27.0.0
+duckdb=(duckdb==2.0.0 duckdb-extension-iceberg==2.0.0 duckdb-extension-avro==2.0.0) # an extension fits only its own version
 
 need_demo() { install_commands mariadbd:mariadb-server-core mariadb:mariadb-client-core; }
 
@@ -136,8 +139,8 @@ need_tests() { # what many tests need; make deps installs it
   "$here/connectors/java/fetch-libraries.sh" "$cache/java-libraries"
 
   # These are Kafka clients and their codecs.
-  local python=("confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.1" kafka-python==3.0.12 cramjam==2.14.0
-    python-snappy==0.7.3 lz4==4.4.5 zstandard==0.25.0)
+  local python=("confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.2" kafka-python==3.0.13 cramjam==2.16.0
+    python-snappy==0.7.3 lz4==4.4.5 zstandard==0.26.0)
   mapfile -t -O ${#python[@]} python < "$here/examples/plugin-python/requirements.txt"
   install_python venv "${python[@]}"
 
@@ -194,8 +197,8 @@ need_pg_repack() { # for the system's newest PostgreSQL
   [ -x "$bin/pg_repack" ] || install_packages "postgresql-$(basename "${bin%/bin}")-repack"
 }
 
-need_dbt() { install_python dbt dbt-core==1.10.13 dbt-postgres==1.9.1; }
-need_wagtail() { install_python wagtail wagtail==7.0.10 django==5.2.20 pymysql==1.2.4 "psycopg[binary]==3.3.11"; }
+need_dbt() { install_python dbt dbt-core==1.12.8 dbt-postgres==1.11.0; }
+need_wagtail() { install_python wagtail wagtail==8.1.1 django==6.1.4 pymysql==1.2.4 "psycopg[binary]==3.3.11"; }
 need_pgloader() { install_commands pgloader:pgloader; }
 need_percona_toolkit() { install_commands pt-online-schema-change:percona-toolkit; }
 
@@ -231,7 +234,7 @@ need_kubernetes() { # an API server for the Helm chart, and what its pods talk t
 
 need_qemu() { install_commands qemu-aarch64:qemu-user; }
 
-need_chdb() { install_python chdb --no-deps chdb==4.6.0 chdb-core==26.11.1; } # the others are for data frames
+need_chdb() { install_python chdb --no-deps chdb==4.6.0 chdb-core==26.12.0; } # the others are for data frames
 
 need_clickhouse() {
   ! has clickhouse-server || return 0
@@ -241,7 +244,7 @@ need_clickhouse() {
 
 need_seekdb() {
   install_commands ip:iproute2
-  install_python seekdb --no-deps pylibseekdb==1.4.0.post1
+  install_python seekdb --no-deps pylibseekdb==1.4.1.post3
 }
 
 need_embedding_model() { # the example's server downloads the model itself
@@ -253,7 +256,7 @@ need_embedding_model() { # the example's server downloads the model itself
 need_event_ruler() { install_jars event-ruler; }
 
 need_cloudevents() {
-  install_python cloudevents/venv cloudevents==2.2.0 standardwebhooks==1.1.0
+  install_python cloudevents/venv cloudevents==2.2.0 standardwebhooks==1.4.2
   install_commands node:nodejs npm:npm
   [ -e "$cache/cloudevents/node_modules/.package-lock.json" ] ||
     npm install --silent --ignore-scripts --prefix "$cache/cloudevents" cloudevents@10.0.0
@@ -290,14 +293,14 @@ need_nats() { has nats-server || unpack_package nats-server; }
 need_mosquitto() { install_from_suite mosquitto trixie mosquitto usr/sbin/mosquitto; }
 need_mqtt_clients() {
   install_from_suite mosquitto-clients trixie mosquitto-clients usr/bin/mosquitto_pub usr/bin/mosquitto_sub
-  install_python mqtt-clients/venv paho-mqtt==2.1.0
+  install_python mqtt-clients/venv paho-mqtt==2.2.0
   install_commands node:nodejs npm:npm
   [ -e "$cache/mqtt-clients/node_modules/.package-lock.json" ] ||
-    npm install --silent --ignore-scripts --prefix "$cache/mqtt-clients" mqtt@5.16.0
+    npm install --silent --ignore-scripts --prefix "$cache/mqtt-clients" mqtt@5.18.1
 }
 need_amqp_clients() {
   install_jars amqp-clients
-  install_python amqp-clients/venv pika==1.3.2 celery==5.5.3
+  install_python amqp-clients/venv pika==1.5.2 celery==5.7.0
 }
 need_rabbitmq() { install_conda rabbitmq-server rabbitmq-server=4.2.5 rabbitmq; }
 need_rocketmq() {
@@ -329,13 +332,16 @@ need_artemis() {
 need_iceberg() { install_jars iceberg; }
 need_flink() { install_jars flink; }
 need_streams() { install_jars streams; }
-need_lake_readers() { install_python venv deltalake==1.7.0 hudi==0.5.0; }
-need_duckdb_s3() { install_python venv duckdb-extension-httpfs==1.5.5; }
+need_lake_readers() { install_python venv deltalake==1.8.0 hudi==0.5.0; }
+need_duckdb_s3() { install_python venv duckdb-extension-httpfs==2.0.0; }
+need_load_peers() { # DuckDB's extensions for TPC-H and Excel have no later version
+  install_python load-peers $pyarrow apitap==0.63.0 duckdb==1.5.5 duckdb-extension-{postgres-scanner,sqlite-scanner,tpch,excel}==1.5.5
+}
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
 need_azurite() {
   install_commands node:nodejs npm:npm
   [ -e "$cache/azurite/node_modules/@azure/storage-blob/package.json" ] ||
-    npm install --silent --ignore-scripts --prefix "$cache/azurite" azurite@3.37.0 @azure/storage-blob@12
+    npm install --silent --ignore-scripts --prefix "$cache/azurite" azurite@3.38.0 @azure/storage-blob@12
 }
 need_fake_gcs_server() {
   [ -x "$cache/fake-gcs-server/bin/fake-gcs-server" ] ||

@@ -5,9 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -69,8 +67,8 @@ func bucketSection(rows, _ int) error {
 // prepareLakeSection installs the readers, and makes a signal stop the servers and remove their files.
 func prepareLakeSection() error {
 	stopAllOnSignal()
-	if output, err := exec.Command(filepath.Join(testenv.Root(), "tools/deps.sh"), "lake-readers").CombinedOutput(); err != nil {
-		return fmt.Errorf("installing the reader for Delta Lake: %w: %s", err, output)
+	if err := testenv.Install("lake-readers"); err != nil {
+		return err
 	}
 	return os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 }

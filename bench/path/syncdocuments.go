@@ -171,9 +171,8 @@ func (b documentsBench) preparePenstock() (indexer, error) {
 
 // preparePGSync starts Redis, and lets PGSync create its triggers and its slot. That is not measured.
 func (b documentsBench) preparePGSync() (indexer, error) {
-	output, err := exec.Command(filepath.Join(testenv.Root(), "tools", "deps.sh"), "pgsync").CombinedOutput()
-	if err != nil {
-		return indexer{}, fmt.Errorf("installing PGSync: %w: %s", err, output)
+	if err := testenv.Install("pgsync"); err != nil {
+		return indexer{}, err
 	}
 
 	dir, redisPort := testenv.TempDir("pspgsync"), strconv.Itoa(testenv.FreePort())

@@ -15,10 +15,14 @@ import (
 
 // This file runs the fastest tools that we know, DuckDB and apitap.
 
-// runPeers runs a command of peers.py, after it has installed the peers.
+// pythonWithPeers installs the peers, and returns their interpreter.
+func pythonWithPeers() (string, error) {
+	return filepath.Join(testenv.Cache(), "load-peers", "bin", "python"), testenv.Install("load-peers")
+}
+
+// runPeers runs a command of peers.py.
 func runPeers(args ...string) (cost, string, error) {
-	python, err := pythonWith([]string{"apitap", "duckdb_extension_postgres_scanner", "duckdb_extension_tpch", "duckdb_extension_sqlite_scanner"},
-		"apitap==0.63.0", "duckdb-extension-postgres-scanner==1.5.5", "duckdb-extension-tpch==1.5.5", "duckdb-extension-sqlite-scanner==1.5.5")
+	python, err := pythonWithPeers()
 	if err != nil {
 		return cost{}, "", err
 	}

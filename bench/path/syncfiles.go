@@ -36,8 +36,7 @@ var fileRoutes = []fileRoute{
 
 // runFilesPeer runs a command of files.py, and reads the numbers that it prints.
 func runFilesPeer(args []string, numbers ...any) (cost, error) {
-	python, err := pythonWith([]string{"duckdb_extension_postgres_scanner", "duckdb_extension_excel"},
-		"duckdb-extension-postgres-scanner==1.5.5", "duckdb-extension-excel==1.5.5")
+	python, err := pythonWithPeers()
 	if err != nil {
 		return cost{}, err
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
@@ -102,8 +101,8 @@ func loadFullSchema(source, target string) (cost, error) {
 type pgloaderProgram string
 
 func installPgloader() (pgloaderProgram, error) {
-	if output, err := exec.Command(filepath.Join(testenv.Root(), "tools", "deps.sh"), "pgloader").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("installing pgloader: %w: %s", err, output)
+	if err := testenv.Install("pgloader"); err != nil {
+		return "", err
 	}
 	path, err := testenv.Lookup("pgloader")
 	return pgloaderProgram(path), err

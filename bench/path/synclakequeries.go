@@ -120,8 +120,8 @@ func newCountingProxy(store *testenv.MinIO) *countingProxy {
 }
 
 func connectDuckDB(store *testenv.MinIO, endpoint string) error {
-	if output, err := exec.Command(filepath.Join(testenv.Root(), "tools/deps.sh"), "duckdb-s3").CombinedOutput(); err != nil {
-		return fmt.Errorf("installing DuckDB's extension for S3: %w: %s", err, output)
+	if err := testenv.Install("duckdb-s3"); err != nil {
+		return err
 	}
 	extensions, _ := filepath.Glob(filepath.Join(testenv.Cache(), "venv/lib/*/site-packages/duckdb_extension_httpfs/extensions/*/*_extension"))
 

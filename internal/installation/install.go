@@ -73,7 +73,7 @@ func (g goTool) run(ctx context.Context, args ...string) ([]byte, error) {
 // GoMod returns the go.mod of a module that requires a version or a commit of Penstock. Go raises its go line as needed.
 // Without that line it would load the requirements of all indirect dependencies, of which some do not exist.
 func GoMod(module, query string) string {
-	return fmt.Sprintf("module %s\n\ngo 1.26.0\n\nrequire %s %s\n", module, Module, query)
+	return fmt.Sprintf("module %s\n\ngo 1.27.0\n\nrequire %s %s\n", module, Module, query)
 }
 
 // writeModule writes a go.mod that requires the code of a plugin at a version or a commit of the main module.

@@ -42,7 +42,7 @@ func TestWithoutACloneTheModuleRequiresAVersion(t *testing.T) {
 	}
 
 	text, err := os.ReadFile(filepath.Join(parent, "journal", "go.mod"))
-	if want := "module example.com/journal\n\ngo 1.26.0\n\nrequire " + sdkModule + " v1.2.3\n"; string(text) != want {
+	if want := "module example.com/journal\n\ngo 1.27.0\n\nrequire " + sdkModule + " v1.2.3\n"; string(text) != want {
 		t.Errorf("got %q and %v, want %q", text, err, want)
 	}
 }

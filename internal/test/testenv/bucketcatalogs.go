@@ -25,7 +25,7 @@ type BucketCatalogs struct {
 
 // StartBucketCatalogs starts the catalogs. The caller has to kill them.
 func StartBucketCatalogs(store *MinIO, warehouses ...Warehouse) (*BucketCatalogs, error) {
-	if err := install("iceberg"); err != nil {
+	if err := Install("iceberg"); err != nil {
 		return nil, err
 	}
 	s3Jars, err := fetchJars("iceberg-s3")

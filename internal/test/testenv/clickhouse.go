@@ -39,7 +39,7 @@ func SharedClickHouse(t testing.TB) *ClickHouse {
 // StartClickHouse starts the current engine of ClickHouse, that of chDB, behind parts/clickhouse/front.py. The caller has to
 // stop it.
 func StartClickHouse() (*ClickHouse, error) {
-	if err := install("chdb"); err != nil {
+	if err := Install("chdb"); err != nil {
 		return nil, err
 	}
 
@@ -62,7 +62,7 @@ func StartDebianClickHouse() (*ClickHouse, error) {
 			<password>%s</password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota>
 		</%[3]s></users>
 	</yandex>`
-	if err := install("clickhouse"); err != nil {
+	if err := Install("clickhouse"); err != nil {
 		return nil, err
 	}
 	program, err := Lookup("clickhouse-server")

@@ -40,7 +40,7 @@ func StartElasticsearch(extra string, env ...string) (*Elasticsearch, error) {
 
 // StartOpenSearch starts an OpenSearch, which has the API of Elasticsearch. The caller has to stop it.
 func StartOpenSearch() (*Elasticsearch, error) {
-	if err := install("opensearch"); err != nil {
+	if err := Install("opensearch"); err != nil {
 		return nil, err
 	}
 

@@ -42,7 +42,7 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 
 // StartMariaDB11 is like StartMariaDB, for a version that has vectors.
 func StartMariaDB11() (*MariaDB, error) {
-	if err := install("mariadb-11"); err != nil {
+	if err := Install("mariadb-11"); err != nil {
 		return nil, err
 	}
 	return startMariaDB(filepath.Join(Cache(), "mariadb-11/usr"), nil)

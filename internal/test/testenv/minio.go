@@ -47,7 +47,7 @@ func NewDistantMinIO(buckets ...string) (*MinIO, error) {
 
 // newMinIO starts a server with its files in a folder, through a launcher unless that is nil.
 func newMinIO(dir string, launcher, buckets []string) (*MinIO, error) {
-	if err := install("minio"); err != nil {
+	if err := Install("minio"); err != nil {
 		return nil, err
 	}
 	program := filepath.Join(Cache(), "minio", "bin", "minio")

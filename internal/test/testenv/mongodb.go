@@ -13,7 +13,7 @@ type Mongod struct{ restartable }
 
 // NewMongod returns a server of a replica set that is not started yet.
 func NewMongod(set string, needsLogin bool, more ...string) (*Mongod, error) {
-	if err := install("mongodb"); err != nil {
+	if err := Install("mongodb"); err != nil {
 		return nil, err
 	}
 	s := &Mongod{restartable{Port: FreePort(), name: "MongoDB", dir: TempDir("psmongo")}}

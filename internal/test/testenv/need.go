@@ -15,7 +15,7 @@ var installations sync.Map
 func Need(t testing.TB, name string) {
 	t.Helper()
 	NeedServers(t)
-	if err := install(name); err != nil {
+	if err := Install(name); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -31,7 +31,8 @@ func Program(t testing.TB, need, name string) string {
 	return path
 }
 
-func install(name string) error {
+// Install is [Need] for callers that have no test, such as benchmarks.
+func Install(name string) error {
 	once, _ := installations.LoadOrStore(name, sync.OnceValue(func() error {
 		out, err := exec.Command(filepath.Join(Root(), "tools", "deps.sh"), name).CombinedOutput()
 		if err != nil {

@@ -28,7 +28,7 @@ func SharedOceanBase(t testing.TB) *OceanBase {
 }
 
 func startOceanBase() (s *OceanBase, err error) {
-	if err := install("seekdb"); err != nil {
+	if err := Install("seekdb"); err != nil {
 		return nil, err
 	}
 	programs, _ := filepath.Glob(filepath.Join(Cache(), "seekdb/lib/*/site-packages/pylibseekdb/seekdb"))

@@ -12,7 +12,7 @@ type Redis struct{ restartable }
 
 // NewRedis starts a server of the flavor redis or valkey, with further arguments. The caller has to kill it.
 func NewRedis(flavor string, args ...string) (*Redis, error) {
-	if err := install(flavor); err != nil {
+	if err := Install(flavor); err != nil {
 		return nil, err
 	}
 	program := filepath.Join(Cache(), "valkey", "bin", "valkey-server")

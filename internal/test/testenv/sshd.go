@@ -52,7 +52,7 @@ ForceCommand internal-sftp -u 0
 func NewSSHD() (*SSHD, error) { return newSSHD("DisableForwarding yes") }
 
 func newSSHD(forwarding string) (*SSHD, error) {
-	if err := install("sshd"); err != nil {
+	if err := Install("sshd"); err != nil {
 		return nil, err
 	}
 	program, err := Lookup("sshd")

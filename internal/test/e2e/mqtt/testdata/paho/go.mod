@@ -1,10 +1,10 @@
 module paho
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/eclipse/paho.golang v0.23.0
-	github.com/eclipse/paho.mqtt.golang v1.5.1
+	github.com/eclipse/paho.golang v0.24.0
+	github.com/eclipse/paho.mqtt.golang v1.5.2
 )
 
 require (
