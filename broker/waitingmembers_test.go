@@ -1,8 +1,11 @@
 package broker
 
 import (
+	"errors"
+	"os"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,19 +53,25 @@ func sendTogether(t *testing.T, members []*groupMember, request func(*groupMembe
 	}
 }
 
+// paddedRequest has some bytes after its last field, which a broker ignores.
+type paddedRequest struct {
+	kmsg.Request
+	padding int
+}
+
+func (r paddedRequest) AppendTo(dst []byte) []byte {
+	return append(r.Request.AppendTo(dst), make([]byte, r.padding)...)
+}
+
 // A member can wait for half an hour, and meanwhile its request counts against no budget.
 func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
 	const members, padding = 32, 3 << 20
 	padded := map[string]func(*groupMember) kmsg.Request{
 		"Stable": func(m *groupMember) kmsg.Request {
-			req := m.joinRequest("changed") // so it waits for the leader
-			req.Version, req.Reason = 8, new(string(make([]byte, padding)))
-			return req
+			return paddedRequest{m.joinRequest("changed"), padding} // after a change it waits for the leader
 		},
 		"CompletingRebalance": func(m *groupMember) kmsg.Request {
-			req := m.syncRequest(map[string]string{string(make([]byte, padding)): ""})
-			req.Version = 4 // it allows long strings
-			return req
+			return m.syncRequest(map[string]string{m.id: string(make([]byte, padding))}) // only the leader's assignments count
 		},
 	}
 
@@ -86,5 +95,10 @@ func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
 
 		// The pool of buffers keeps 16 MiB.
 		waitFor(t, "the requests are freed in "+state, func() bool { return liveHeap()-before < members*padding/3 })
+
+		followers[0].conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+		if _, err := followers[0].read(); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("in %s the member does not wait: %v", state, err)
+		}
 	}
 }

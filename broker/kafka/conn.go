@@ -367,7 +367,11 @@ func (c *conn) send(r *pendingResponse) error {
 	}
 
 	buf := responseBuffers.Get().(*[]byte)
-	encoded := encodeResponse((*buf)[:0], r.correlationID, r.body, r.recordBatches)
+	encoded, err := encodeResponse((*buf)[:0], r.correlationID, r.body, r.recordBatches)
+	if err != nil {
+		c.server.limiters.brokenConns.Log(c.log, slog.LevelWarn, "ending a connection", "error", err)
+		return err
+	}
 	defer func() {
 		if cap(encoded.buf) <= maxPooledBuffer {
 			*buf = encoded.buf[:0]

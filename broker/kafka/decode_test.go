@@ -1,18 +1,22 @@
 package kafka
 
 import (
+	"bytes"
 	"encoding/binary"
 	"runtime"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestStringsAreNoLongerThanInKafka(t *testing.T) {
 	for length, isValid := range map[int]bool{1<<15 - 1: true, 1 << 15: false} {
-		req := &kmsg.ProduceRequest{Version: 9, TransactionID: new(strings.Repeat("x", length))}
-		data := new(kmsg.RequestFormatter).AppendRequest(nil, req, 1)[4:]
+		// kmsg does not encode a string that is too long, so it takes the place of a short one.
+		req := &kmsg.ProduceRequest{Version: 9, TransactionID: new("id")}
+		short, long := kbin.AppendCompactString(nil, "id"), kbin.AppendCompactString(nil, strings.Repeat("x", length))
+		data := bytes.Replace(new(kmsg.RequestFormatter).AppendRequest(nil, req, 1)[4:], short, long, 1)
 
 		if _, err := decodeRequest(data, func(int64) error { return nil }); (err == nil) != isValid {
 			t.Errorf("%d bytes: got %v", length, err)
@@ -62,7 +66,10 @@ func FuzzDecodeRequest(f *testing.F) {
 
 		resp := decoded.body.ResponseKind()
 		resp.SetVersion(decoded.body.GetVersion())
-		encoded := appendResponse(nil, 1, resp)
+		encoded, err := appendResponse(nil, 1, resp)
+		if err != nil {
+			t.Fatal(err)
+		}
 		if size := int(binary.BigEndian.Uint32(encoded)); size != len(encoded)-4 {
 			t.Fatalf("the response states %d bytes and has %d", size, len(encoded)-4)
 		}

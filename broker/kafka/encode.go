@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,15 +49,17 @@ func (e *encodedResponse) appendRange(r *commitlog.Range) {
 
 // encodeResponse encodes a response, using the memory of dst. batches are the record batches of a Fetch that are not in
 // its body.
-func encodeResponse(dst []byte, correlationID int32, body kmsg.Response, batches []partitionBatches) encodedResponse {
+func encodeResponse(dst []byte, correlationID int32, body kmsg.Response, batches []partitionBatches) (encodedResponse, error) {
 	if fetch, ok := body.(*kmsg.FetchResponse); ok {
-		return encodeFetchResponse(dst, correlationID, fetch, batches)
+		return encodeFetchResponse(dst, correlationID, fetch, batches), nil
 	}
-	return encodedResponse{buf: appendResponse(dst, correlationID, body)}
+
+	buf, err := appendResponse(dst, correlationID, body)
+	return encodedResponse{buf: buf}, err
 }
 
 // appendResponse appends a response with its size and header.
-func appendResponse(dst []byte, correlationID int32, body kmsg.Response) []byte {
+func appendResponse(dst []byte, correlationID int32, body kmsg.Response) ([]byte, error) {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0) // the size
 	dst = binary.BigEndian.AppendUint32(dst, uint32(correlationID))
@@ -66,9 +69,11 @@ func appendResponse(dst []byte, correlationID int32, body kmsg.Response) []byte 
 		dst = append(dst, 0)
 	}
 
-	dst = body.AppendTo(dst)
+	if dst = body.AppendTo(dst); dst == nil {
+		return nil, fmt.Errorf("the response to %s has a string that is too long for Kafka's protocol", kmsg.NameForKey(body.Key()))
+	}
 	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
-	return dst
+	return dst, nil
 }
 
 // partitionBatches are the record batches of one partition of a Fetch, if at least one of them is sent from a file.

@@ -2,8 +2,10 @@ package kafka
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,11 +31,11 @@ func TestFetchIsEncodedLikeKmsgInAllVersions(t *testing.T) {
 			resp.Topics = append(resp.Topics, topic)
 		}
 
-		encoded := encodeResponse(nil, 42, resp, nil)
+		encoded, _ := encodeResponse(nil, 42, resp, nil)
 		if len(encoded.inserts) != 2 {
 			t.Fatalf("%d record batches were inserted instead of copied, want 2", len(encoded.inserts))
 		}
-		if !bytes.Equal(sentBytes(t, &encoded), appendResponse(nil, 42, resp)) {
+		if want, _ := appendResponse(nil, 42, resp); !bytes.Equal(sentBytes(t, &encoded), want) {
 			t.Fatalf("version %d differs", version)
 		}
 	}
@@ -55,4 +57,16 @@ func sentBytes(t *testing.T, encoded *encodedResponse) []byte {
 	}
 	near.Close()
 	return <-received
+}
+
+func TestAResponseWithTooLongAStringIsAnError(t *testing.T) {
+	long := strings.Repeat("x", 1<<15)
+
+	if _, err := appendResponse(nil, 1, &kmsg.FindCoordinatorResponse{Version: 3, Host: long}); err == nil {
+		t.Error("a host that is too long is encoded")
+	}
+	quoting := &kmsg.FindCoordinatorResponse{Version: 3, ErrorMessage: errorMessage(errors.New("there is no group " + long))}
+	if _, err := appendResponse(nil, 1, quoting); err != nil {
+		t.Errorf("an error that quotes a long name gives: %v", err)
+	}
 }

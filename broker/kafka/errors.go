@@ -90,7 +90,10 @@ func errorMessage(err error) *string {
 			}
 		}
 	}
-	return &message
+
+	// A string has at most 32,767 bytes, and the message may quote a name of that length.
+	const maxBytes = 32_000
+	return new(shorten.Middle(message, maxBytes, "…"))
 }
 
 // partitionErrorMessage is errorMessage for one of many partitions. It leaves out the middle of a long message, which may

@@ -156,7 +156,11 @@ func (c *conn) answerLoginRequest(ctx context.Context, data []byte) error {
 		}
 	}
 
-	if _, err := c.netConn.Write(appendResponse(nil, decoded.correlationID, resp.body)); err != nil {
+	encoded, err := appendResponse(nil, decoded.correlationID, resp.body)
+	if err != nil {
+		return err
+	}
+	if _, err := c.netConn.Write(encoded); err != nil {
 		return err
 	}
 	return resp.endsConnection

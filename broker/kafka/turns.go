@@ -150,7 +150,11 @@ func (r *request) tryInTurn(answer func() (response, error)) (response, error) {
 		return resp, nil // all that is missing are error codes, for which the request has reserved memory
 	}
 
-	resp.encoded, resp.body = appendResponse(nil, r.correlationID, resp.body), nil
+	if resp.encoded, err = appendResponse(nil, r.correlationID, resp.body); err != nil {
+		return response{}, err
+	}
+	resp.body = nil
+
 	size := int64(cap(resp.encoded))
 	if size <= r.memory.requestBytes { // the memory of a request includes that of an ordinary response
 		size = 0

@@ -53,8 +53,7 @@ func sendAs(ctx context.Context, s *Server, user string, key kmsg.Key) *reservat
 }
 
 func responseOfSize(size int) kmsg.Response {
-	groups := []kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("x", size)}}
-	return &kmsg.ListGroupsResponse{Version: 3, Groups: groups}
+	return &kmsg.SyncGroupResponse{MemberAssignment: make([]byte, size)}
 }
 
 func TestEveryKindOfRequestIsHandledInATurnAndCharged(t *testing.T) {
