@@ -3,6 +3,7 @@ package keystore
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha1"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -11,6 +12,7 @@ import (
 	"io"
 	"math/big"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -23,7 +25,10 @@ import (
 // maxStoreBytes limits a file of certificates. All public authorities together take about 200 KB.
 const maxStoreBytes = 4 << 20
 
-const jksMagic = "\xfe\xed\xfe\xed"
+const (
+	jksMagic        = "\xfe\xed\xfe\xed"
+	jksDigestPrefix = "Mighty Aphrodite" // the digest covers the password, this text and the entries
+)
 
 // ErrPassword is the error for a store that its password does not open.
 var ErrPassword = errors.New("the password is wrong")
@@ -79,13 +84,7 @@ func (s Store) ReadCertificate() (*tls.Certificate, error) {
 	return &certificate, nil
 }
 
-func (s Store) readAsPEM(p purpose) (_ []byte, err error) {
-	defer func() {
-		if recover() != nil { // keystore-go panics on a key that is too short
-			err = errDamagedStore
-		}
-	}()
-
+func (s Store) readAsPEM(p purpose) ([]byte, error) {
 	if s.Path == "" {
 		return s.convertPEM([]byte(s.PEM), p)
 	}
@@ -124,18 +123,21 @@ func ReadFile(path string) ([]byte, error) {
 
 // convertJKS returns as PEM the first key of a key store with its chain, or the certificates of a trust store.
 func (s Store) convertJKS(content []byte, p purpose) ([]byte, error) {
-	if !isCompleteJKS(content) {
+	signed, isComplete := signedPartOfJKS(content)
+	if !isComplete {
 		return nil, fmt.Errorf("decoding JKS: %w", errDamagedStore)
+	}
+	if s.Password == "" { // Java then skips the check of the digest, which keystore-go can't. So the digest is made to fit.
+		digest := sha1.Sum(slices.Concat([]byte(jksDigestPrefix), signed))
+		content = slices.Concat(signed, digest[:])
 	}
 
 	file := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
 	if err := file.Load(bytes.NewReader(content), []byte(s.Password)); err != nil {
-		if !strings.Contains(err.Error(), "invalid digest") {
-			return nil, fmt.Errorf("decoding JKS: %w", err)
-		}
-		if s.Password != "" { // as in Java, certificates can be read without a password
+		if isWrongPassword(err) {
 			return nil, ErrPassword
 		}
+		return nil, fmt.Errorf("decoding JKS: %w", err)
 	}
 
 	var out []byte
@@ -150,9 +152,14 @@ func (s Store) convertJKS(content []byte, p purpose) ([]byte, error) {
 	return out, nil
 }
 
-// isCompleteJKS reports whether a file contains as much as its lengths and counts say. keystore-go allocates memory for
-// them before it reads.
-func isCompleteJKS(content []byte) bool {
+// isWrongPassword reads an error of keystore-go, which has no value for that cause.
+func isWrongPassword(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "invalid digest")
+}
+
+// signedPartOfJKS returns what comes before a file's digest. It also reports whether the file contains as much as its lengths
+// and counts say, since keystore-go allocates memory for them before it reads.
+func signedPartOfJKS(content []byte) (_ []byte, isComplete bool) {
 	const privateKeyTag, timeBytes = 1, 8
 
 	rest, isComplete := content[len(jksMagic):], true
@@ -180,13 +187,16 @@ func isCompleteJKS(content []byte) bool {
 			take(number(4))
 		}
 	}
-	return isComplete
+	return content[:len(content)-len(rest)], isComplete && len(rest) >= sha1.Size
 }
 
 func (s Store) convertJKSKey(file jks.KeyStore, alias string) ([]byte, error) {
 	entry, err := file.GetPrivateKeyEntry(alias, []byte(s.keyPassword()))
-	if err != nil {
+	switch {
+	case isWrongPassword(err):
 		return nil, fmt.Errorf("%w (%s): %w", ErrKeyPassword, alias, err)
+	case err != nil:
+		return nil, fmt.Errorf("decoding the key %s: %w: %w", alias, err, errDamagedStore)
 	}
 
 	out := appendPEM(nil, "PRIVATE KEY", entry.PrivateKey)
