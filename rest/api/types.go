@@ -159,7 +159,7 @@ type CreateRequest struct {
 func (r *CreateRequest) UnmarshalJSON(b []byte) error {
 	var body struct {
 		Name         json.RawMessage `json:"name"`
-		Config       Config          `json:"config"`
+		Config       rawObject       `json:"config"` // the error of a Config would not name this field
 		InitialState *string         `json:"initial_state"`
 	}
 	decoder := json.NewDecoder(bytes.NewReader(b))
@@ -168,7 +168,12 @@ func (r *CreateRequest) UnmarshalJSON(b []byte) error {
 		return err
 	}
 
-	*r = CreateRequest{Config: body.Config, InitialState: body.InitialState}
+	config, err := body.Config.asConfig()
+	if err != nil {
+		return err
+	}
+
+	*r = CreateRequest{Config: config, InitialState: body.InitialState}
 	if body.Name == nil {
 		return nil
 	}
@@ -198,22 +203,12 @@ type Config map[string]string
 
 // UnmarshalJSON decodes a flat object.
 func (c *Config) UnmarshalJSON(b []byte) error {
-	if bytes.Equal(bytes.TrimSpace(b), []byte("null")) {
-		*c = nil
-		return nil
+	var raw rawObject
+	err := json.Unmarshal(b, &raw)
+	if err == nil {
+		*c, err = raw.asConfig()
 	}
-	values, err := decodeFlatObject(b)
-	if err != nil {
-		return err
-	}
-
-	*c = make(Config, len(values))
-	for key, value := range values {
-		if value != nil {
-			(*c)[key] = *value
-		}
-	}
-	return nil
+	return err
 }
 
 // Patch is the body of PATCH /connectors/{name}/config. A key with null, which is nil here, is deleted.
@@ -221,19 +216,35 @@ type Patch map[string]*string
 
 // UnmarshalJSON decodes a flat object.
 func (p *Patch) UnmarshalJSON(b []byte) error {
-	values, err := decodeFlatObject(b)
-	*p = values
+	var raw rawObject
+	err := json.Unmarshal(b, &raw)
+	if err == nil {
+		*p, err = raw.asPatch()
+	}
 	return err
 }
 
-// decodeFlatObject decodes an object without nested values. The value of a key with null is nil.
-func decodeFlatObject(b []byte) (map[string]*string, error) {
-	var raw map[string]json.RawMessage
-	if err := json.Unmarshal(b, &raw); err != nil {
+// rawObject is a JSON object whose values are not decoded yet. It is nil for null.
+type rawObject map[string]json.RawMessage
+
+func (raw rawObject) asConfig() (Config, error) {
+	values, err := raw.asPatch()
+	if err != nil || raw == nil {
 		return nil, err
 	}
 
-	values := make(map[string]*string, len(raw))
+	config := make(Config, len(values))
+	for key, value := range values {
+		if value != nil {
+			config[key] = *value
+		}
+	}
+	return config, nil
+}
+
+// asPatch refuses nested values.
+func (raw rawObject) asPatch() (Patch, error) {
+	values := make(Patch, len(raw))
 	for key, rawValue := range raw {
 		value, err := decodeScalar(rawValue)
 		if err != nil {
