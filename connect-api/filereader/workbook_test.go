@@ -100,6 +100,9 @@ func TestCellsKeepTheirValuesWhateverTheirFormats(t *testing.T) {
 		{1.25, "[h]:mm", `"30:00:00"`},
 	} {
 		content := workbookOf(t, [][]any{{"v"}, {c.value}}, func(book *excelize.File) {
+			if number, ok := c.value.(float64); ok { // excelize would round it to 15 digits
+				must(t, book.SetCellDefault("Sheet1", "B3", fmt.Sprint(number)))
+			}
 			if c.format != "" {
 				style, err := book.NewStyle(&excelize.Style{CustomNumFmt: &c.format})
 				must(t, err)

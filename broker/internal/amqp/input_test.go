@@ -72,6 +72,7 @@ func TestBadInputIsRefusedWithItsCode(t *testing.T) {
 		input []byte
 		code  int
 	}{
+		"prefetch size":  {method(1, wire.Begin(wire.BasicQos).Long(1).Short(1).Bits()), 540},
 		"huge frame":     {[]byte{1, 0, 1, 255, 255, 255, 255}, 501},
 		"no end marker":  {[]byte{8, 0, 0, 0, 0, 0, 0, 0}, 501},
 		"huge message":   {publishOf(math.MaxUint64), 406},

@@ -287,7 +287,7 @@ func refusesMistakes(_ testing.TB, c *client) {
 	c.expectRefusal(406, func(c *client) { c.Ack(7, false) })
 	c.expectRefusal(406, func(c *client) { c.publish("", q, message{UserId: "somebody"}) })
 	c.expectRefusal(406, func(c *client) { c.publish("", q, message{Expiration: "soon"}) })
-	c.expectRefusal(540, func(c *client) { c.Qos(1, 1, false) })
+	c.expectRefusal(540, func(c *client) { c.Flow(false) })
 }
 
 func keepsOrderOfABacklog(t testing.TB, c *client) {
