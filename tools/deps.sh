@@ -97,11 +97,8 @@ install_python() { # install_python FOLDER REQUIREMENT... installs into a virtua
 }
 
 install_jars() { # install_jars NAME fetches what parts/NAME/pom.xml lists
-  [ ! -e "$cache/$1/.ok" ] || return 0
   install_commands javac:default-jdk-headless mvn:maven
-  echo "fetching the jars of $1 into $cache/$1"
-  mvn -q -B -f "$parts/$1/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/$1/lib"
-  touch "$cache/$1/.ok"
+  bash "$parts/jars.sh" "$cache" "$1"
 }
 
 pyarrow=pyarrow==27.0.0
@@ -251,6 +248,18 @@ need_embedding_model() { # the example's server downloads the model itself
   local python
   mapfile -t python < "$here/examples/embeddings/requirements.txt"
   install_python embeddings "${python[@]}"
+}
+
+need_java_17() { # for programs that don't run on a newer Java; testenv.Java17 returns the folder
+  [ ! -x "$cache/java-17/bin/java" ] || return 0
+
+  local debian=(/usr/lib/jvm/java-17-openjdk-*/bin/java)
+  if [ -x "${debian[0]}" ]; then
+    ln -sfn "${debian[0]%/bin/java}" "$cache/java-17"
+  else
+    install_conda java openjdk=17 openjdk-17
+    ln -sfn openjdk-17/lib/jvm "$cache/java-17"
+  fi
 }
 
 need_event_ruler() { install_jars event-ruler; }

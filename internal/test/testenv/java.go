@@ -10,6 +10,11 @@ import (
 // JavaLibraries returns the folder with the jars that the Java host needs.
 func JavaLibraries() string { return filepath.Join(Cache(), "java-libraries") }
 
+// Java17 returns the home of Java 17, for programs that don't run on a newer Java. The first call installs it.
+func Java17() (home string, err error) {
+	return filepath.Join(Cache(), "java-17"), Install("java-17")
+}
+
 // AddJavaPlugin installs jars as a Java plugin of a server that has the plugin java. The server may be running.
 func (s *Penstock) AddJavaPlugin(t testing.TB, name string, jars ...string) {
 	t.Helper()
