@@ -1,6 +1,7 @@
 #!/bin/bash
 # build-host.sh LIBRARIES   compiles the folder host into host.jar; `make java-host` calls it. The jar is committed, so that
 # nobody needs a JDK to build Penstock. It notes a checksum of its sources, which a test compares.
+# It is compiled for Java 17, since installed workers run on that, and some connectors don't run on a newer Java.
 set -euo pipefail
 libraries=$(realpath "${1:?the folder with the libraries}")
 cd "$(dirname "$0")"

@@ -88,6 +88,27 @@ func copyClasses(t *testing.T, from, to string) {
 	}
 }
 
+func TestAJavaThatIsTooOldIsNamed(t *testing.T) {
+	const java11 = `#!/bin/sh
+for argument; do
+  case $argument in --enable-native-access*) echo "Unrecognized option: $argument" >&2 && exit 1 ;; esac
+done`
+	java := filepath.Join(t.TempDir(), "java")
+	if err := os.WriteFile(java, []byte(java11), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	p, conn, err := startProcess(options{java: java}, machineSettings{heap: "32m"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	if err := p.wait(); !strings.Contains(err.Error(), java+" is older than Java 17") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestAJarThatIsBeingCopiedIsNamed(t *testing.T) {
 	folder := t.TempDir()
 	if err := os.WriteFile(filepath.Join(folder, "half.jar"), hostJar[:1000], 0o600); err != nil {

@@ -20,6 +20,9 @@ import (
 //go:embed host.jar
 var hostJar []byte
 
+// nativeAccessOption is unknown before Java 17, so an older Java ends with its name in the message.
+const nativeAccessOption = "--enable-native-access"
+
 // process is the process of a JVM.
 type process struct {
 	cmd         *exec.Cmd
@@ -73,6 +76,10 @@ func arguments(o options, s machineSettings, dir string) []string {
 		"-XX:-UsePerfData",
 		"-XX:-CreateCoredumpOnCrash",
 		"-XX:ErrorFile=" + filepath.Join(dir, "crash.log"),
+		// Codecs and drivers use native libraries and sun.misc.Unsafe, and Java 24 and later warn of both. The second
+		// is set as a property, since Java 17 refuses the option --sun-misc-unsafe-memory-access.
+		nativeAccessOption + "=ALL-UNNAMED",
+		"-Dsun.misc.unsafe.memory.access=allow",
 		"-Djava.io.tmpdir=" + dir,
 		"-Djava.awt.headless=true",
 		"-Dorg.apache.kafka.automatic.config.providers=none", // or each Kafka client would read any file that its keys name
@@ -145,7 +152,7 @@ func (p *process) wait() error {
 	case strings.Contains(words, "OutOfMemoryError: Java heap space"):
 		return fmt.Errorf("the connector's Java heap of %s is full: raise %s in its configuration, or let the "+
 			"connector hold fewer records, as Debezium does with max.queue.size.in.bytes", p.heap, heapKey)
-	case strings.Contains(words, "UnsupportedClassVersionError: io/penstock"):
+	case strings.Contains(words, "Unrecognized option: "+nativeAccessOption):
 		return fmt.Errorf("%s is older than Java 17: install a newer one, or set the worker's java.home", p.cmd.Path)
 	case words == "":
 		return fmt.Errorf("the connector's Java process has ended (%s)", p.cmd.ProcessState)

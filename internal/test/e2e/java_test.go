@@ -330,6 +330,30 @@ func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
 }
 
 //tier:long It runs a hand-written connector with real servers.
+func TestJavaConnectorUsesNativeCodeWithoutWarningsOnOldAndNewJava(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
+	java17, err := testenv.Java17()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for name, home := range map[string]string{"default": "", "17": java17} {
+		t.Run(name, func(t *testing.T) {
+			s := scriptedServer(t, "java.home="+home)
+			cfg, calls := scripted(t, "Numbers", "numbers", config{"in.start": "restricted"})
+
+			s.Create(t, "numbers", cfg)
+			calls.awaitLine(t, "commit 3")
+
+			if log := s.Log(); strings.Contains(log, "WARNING") {
+				t.Errorf("the JVM has warned:\n%s", log)
+			}
+		})
+	}
+}
+
+//tier:long It runs a hand-written connector with real servers.
 func TestJavaTaskThatNeverStopsIsKilled(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()

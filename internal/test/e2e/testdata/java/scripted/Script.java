@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.common.config.AbstractConfig;
 import org.apache.kafka.common.config.ConfigDef;
+import org.xerial.snappy.Snappy;
 
 /** Script has what the connectors of the tests share: a journal of their calls, and ways to misbehave. */
 record Script(Map<String, String> config) {
@@ -38,6 +39,7 @@ record Script(Map<String, String> config) {
             case "provider" -> new AbstractConfig(new ConfigDef(), Map.of("config.providers", "d",
                 "config.providers.d.class", "org.apache.kafka.common.config.provider.DirectoryConfigProvider"));
             case "crash" -> crash();
+            case "restricted" -> useRestrictedMethods();
             case "hang" -> {
                 while (true) {
                     LockSupport.park();
@@ -52,12 +54,22 @@ record Script(Map<String, String> config) {
         }
     }
 
+    /** Uses a native codec and sun.misc.Unsafe, as Kafka's clients and many drivers do. */
+    private static void useRestrictedMethods() {
+        Snappy.maxCompressedLength(1);
+        callUnsafe("freeMemory", new Class<?>[] {long.class}, 0L);
+    }
+
     private static void crash() {
+        callUnsafe("putAddress", new Class<?>[] {long.class, long.class}, 0L, 0L);
+    }
+
+    private static void callUnsafe(String method, Class<?>[] types, Object... arguments) {
         try {
             Field field = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");
             field.setAccessible(true);
             Object unsafe = field.get(null);
-            unsafe.getClass().getMethod("putAddress", long.class, long.class).invoke(unsafe, 0L, 0L);
+            unsafe.getClass().getMethod(method, types).invoke(unsafe, arguments);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(e);
         }
