@@ -4,7 +4,7 @@
 # The server is unpacked once into ES_CACHE (default DIR) and shared; DIR/{config,data,logs,tmp} are made anew at each start.
 # Both, and every folder above them, must be searchable by user nobody (mktemp -d and Go's t.TempDir give 0700 parents). Needs mvn, javac, unzip.
 # Environment, all optional:
-#   ES_VERSION     8.19.7 (default), 8.6.2 or 7.17.29 on Java 17; 9.5.3 with ES_JAVA_HOME naming a newer one
+#   ES_VERSION     8.19.7 (default) or 9.5.3; 8.6.2 or 7.17.29 with ES_JAVA_HOME naming Java 17 (tools/deps.sh java-17)
 #   ES_JAVA_HOME, ES_JAVA_OPTS, ES_EXTRA_YML (lines added to elasticsearch.yml)
 #   ES_USER        name:password (6 characters or more): security on, that superuser in the file realm
 #   ES_ONLY_FETCH  set: unpack into ES_CACHE and end
@@ -26,7 +26,7 @@ if [ ! -e "$H/.ok" ]; then
     P=$H/plugins/rest-root; mkdir -p "$P" "$CACHE/build"
     cp "$HERE/restroot/RestRootPlugin.java" "$CACHE/build/"
     case $V in 9.*) sed -i '/\/\/ 8\.x$/d; s#//9\.x ##' "$CACHE/build/RestRootPlugin.java";; esac
-    "$JH/bin/javac" -nowarn -proc:none -cp "$H/lib/*" -d "$CACHE/build/classes" "$CACHE/build/RestRootPlugin.java"
+    "$JH/bin/javac" --release 17 -nowarn -proc:none -cp "$H/lib/*" -d "$CACHE/build/classes" "$CACHE/build/RestRootPlugin.java"
     "$JH/bin/jar" --create --file "$P/rest-root.jar" -C "$CACHE/build/classes" .
     printf '%s\n' name=rest-root 'description=answers GET /' version=1.0 "elasticsearch.version=$V" java.version=17 \
       classname=RestRootPlugin has.native.controller=false > "$P/plugin-descriptor.properties"
