@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,10 +70,12 @@ type oracle struct {
 func newOracle(t *testing.T) *oracle {
 	o := &oracle{t: t}
 
-	scripting := filepath.Join(testenv.Cache(), "debezium", "scripting")
+	// The parent of debezium-scripting is not published, and later versions of the plugin refuse to copy a jar without it.
+	const copyJar = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
+	scripting := t.TempDir()
 	o.output(exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", "testdata/pom.xml",
 		"dependency:copy-dependencies", "-DoutputDirectory="+scripting,
-		"dependency:copy", "-Dartifact=io.debezium:debezium-scripting:3.5.0.Final")) // Maven can't resolve its parent
+		copyJar, "-Dartifact=io.debezium:debezium-scripting:3.5.0.Final"))
 	debeziumJars, err := testenv.DebeziumJars("mysql")
 	o.check(err)
 	o.classPath = fmt.Sprintf("%s/kafka/lib/*:%s/*:%s/*", testenv.Cache(), debeziumJars, scripting)
