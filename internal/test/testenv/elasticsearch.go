@@ -1,12 +1,14 @@
 package testenv
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -44,7 +46,15 @@ func StartOpenSearch() (*Elasticsearch, error) {
 		return nil, err
 	}
 
-	return startSearchServer("opensearch", []string{"OS_CACHE=" + filepath.Join(Cache(), "opensearch")})
+	env := []string{"OS_CACHE=" + filepath.Join(Cache(), "opensearch")}
+	if version := os.Getenv("OS_VERSION"); version == "" || strings.HasPrefix(version, "2.") {
+		javaHome, err := Java17() // OpenSearch 2 needs the security manager, which Java 24 has removed
+		if err != nil {
+			return nil, err
+		}
+		env = append(env, "OS_JAVA_HOME="+cmp.Or(os.Getenv("OS_JAVA_HOME"), javaHome))
+	}
+	return startSearchServer("opensearch", env)
 }
 
 func startSearchServer(product string, env []string) (*Elasticsearch, error) {

@@ -87,9 +87,15 @@ func jarsOf(part, pattern string) string {
 
 // runSpark runs a program with the Python of a virtual environment in the cache.
 func runSpark(t testing.TB, venv, program string, args ...string) (values []string, err error) {
+	javaHome, err := Java17() // Spark's Hadoop calls Subject.getSubject, which fails on Java 24 and later
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	python := exec.CommandContext(t.Context(), filepath.Join(Cache(), venv, "bin", "python"), append([]string{"-c", program}, args...)...)
 	python.Dir = t.TempDir()
-	python.Env = append(python.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
+	python.Env = append(python.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_HOME="+javaHome,
+		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 	printed, err := runWith(python, nil)
 
 	for line := range strings.Lines(string(printed)) {

@@ -3,7 +3,7 @@
 # This process becomes the server, and SIGTERM stops it. The server comes from conda-forge and its plugin for vectors
 # from Maven, once, into OS_CACHE. With OS_ONLY_FETCH set, the script ends after that.
 # User nobody must be able to search both folders.
-# OS_VERSION chooses another version, and OS_JAVA_HOME the Java for it: OpenSearch 3 needs 21 or later.
+# OS_VERSION chooses another version, and OS_JAVA_HOME the Java for it: 17 for OpenSearch 2, and 21 or later for OpenSearch 3.
 set -euo pipefail
 DIR=$(mkdir -p "$1" && cd "$1" && pwd)
 PORT=$2
