@@ -46,6 +46,7 @@ var openedForFlink = []string{
 func (f *FlinkIceberg) Command(args ...string) *exec.Cmd {
 	options := []string{
 		"-cp", f.classPath, "-Duser.timezone=UTC",
+		"--enable-native-access=ALL-UNNAMED", "-Dsun.misc.unsafe.memory.access=allow", // or warnings fill the output
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-Dorg.slf4j.simpleLogger.log.org.apache.iceberg.flink.maintenance=warn",
 	}
 	for _, name := range openedForFlink {
