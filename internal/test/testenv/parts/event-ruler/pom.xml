@@ -2,6 +2,8 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>example</groupId><artifactId>event-ruler</artifactId><version>1</version><packaging>pom</packaging>
   <dependencies>
-    <dependency><groupId>software.amazon.event.ruler</groupId><artifactId>event-ruler</artifactId><version>2.1.0</version></dependency>
+    <dependency>
+      <groupId>software.amazon.event.ruler</groupId><artifactId>event-ruler</artifactId><version>2.1.0</version>
+    </dependency>
   </dependencies>
 </project>

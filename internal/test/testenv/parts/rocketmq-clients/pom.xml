@@ -5,6 +5,8 @@
   <artifactId>rocketmq-clients</artifactId>
   <version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client-java</artifactId><version>5.2.2</version></dependency>
+    <dependency>
+      <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client-java</artifactId><version>5.2.2</version>
+    </dependency>
   </dependencies>
 </project>
