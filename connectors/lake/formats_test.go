@@ -82,7 +82,7 @@ func TestDuckDBReadsEveryTypeInEveryFormat(t *testing.T) {
 			if format == "csv" || format == "json" {
 				wantPythonAgrees(t, dir, format)
 			}
-			if format == "avro" { // DuckDB reads its decimals as bytes
+			if format == "avro" {
 				golden(t, "fastavro.golden", runPython(t, "testdata/read_avro.py", dir+"/t/partition=0/t+0+0000000000.avro"))
 			}
 		})
@@ -139,7 +139,7 @@ func TestAbsentFieldsGetTheirDefaultOrNull(t *testing.T) {
 
 			h.wantFailures()
 			wantNames(t, dir, "t/partition=0/t+0+0000000000."+format)
-			rows := duckDB(t, dir, "SELECT COLUMNS(c -> c != '__offset')::VARCHAR FROM read_"+format+"('DIR/t/*/*')").Rows
+			rows := duckDB(t, dir, "SELECT COLUMNS(lambda c: c != '__offset')::VARCHAR FROM read_"+format+"('DIR/t/*/*')").Rows
 			if d := cmp.Diff(rows[0], rows[1]); d != "" {
 				t.Errorf("%s (-written +absent):\n%s", format, d)
 			}
@@ -205,7 +205,7 @@ func TestAvroFailsOnlyTheRecordsThatItCannotHold(t *testing.T) {
 
 	h.wantFailures("0: column unit-price: 100.00 has more than", "2: column note: ", `3: the fields "a-b" and "a.b"`)
 	wantNames(t, dir, "t/partition=0/t+0+0000000001.avro")
-	wantRows(t, dir, "SELECT unit_price, note FROM read_avro('DIR/t/*/*')", "0x80|fine")
+	wantRows(t, dir, "SELECT unit_price, note FROM read_avro('DIR/t/*/*')", "-1.28|fine")
 }
 
 func TestAvroTakesAStructThatIsThereTwice(t *testing.T) {

@@ -230,6 +230,7 @@ func TestStringsThatLookLikeNullStayStrings(t *testing.T) {
 	h.write(schemaless(0, `{"g":null}`, `{"g":"null"}`, `{"g":"NULL"}`, `{"g":"__HIVE_DEFAULT_PARTITION__"}`)...)
 	h.commit(true)
 
-	wantRows(t, dir, "SELECT __offset, g IS NULL, g FROM 'DIR/t/*/*.parquet'",
-		"0|true|NULL", "1|false|null", "2|false|NULL", "3|false|__HIVE_DEFAULT_PARTITION__")
+	wantRows(t, dir, "SELECT __offset, g IS NULL, g FROM 'DIR/t/*/*.parquet' WHERE __offset > 0",
+		"1|false|null", "2|false|NULL", "3|false|__HIVE_DEFAULT_PARTITION__")
+	wantRows(t, dir, "SELECT __offset, g IS NULL FROM read_parquet('DIR/t/g=null/*.parquet', hive_partitioning=false)", "0|true")
 }

@@ -34,10 +34,10 @@ func (e *parquetEncoder) closeWriter() error {
 		return err
 	}
 
-	end := heldBack.Bytes()
-	if meta := e.writer.File().Metadata(); removeLongStatistics(meta) {
+	end, meta := heldBack.Bytes(), e.writer.File().Metadata()
+	if isChanged, indexBytes := removeLongStatistics(meta); isChanged {
 		var err error
-		if end, err = replaceFooter(end, meta); err != nil {
+		if end, err = replaceFooter(end, meta, indexBytes); err != nil {
 			return err
 		}
 	}
@@ -46,29 +46,29 @@ func (e *parquetEncoder) closeWriter() error {
 }
 
 // removeLongStatistics removes the minimum and maximum of column chunks where they are long, and reports whether it has
-// changed anything.
-func removeLongStatistics(meta *parquetformat.FileMetaData) bool {
-	changed, wrongIndex := false, false
+// changed anything. If the page index has a long one too, the file loses that index, whose size is then returned.
+func removeLongStatistics(meta *parquetformat.FileMetaData) (isChanged bool, indexBytes int) {
+	isIndexLong := false
 	for chunk := range chunks(meta) {
 		stats := &chunk.MetaData.Statistics
+		if len(stats.MinValue)+len(stats.MaxValue) <= MaxStatistics {
+			continue
+		}
 
-		// The column index rounds a maximum up when it shortens it. That is impossible if all bytes it keeps are 0xff:
-		// readers would then skip pages that have what they look for.
+		// The index rounds a maximum up to shorten it. That is impossible if all bytes it would keep are 0xff.
 		if len(stats.MaxValue) > indexedBytes && allOnes(stats.MaxValue[:indexedBytes]) {
-			wrongIndex = true
+			isIndexLong = true
 		}
-		if len(stats.MinValue)+len(stats.MaxValue) > MaxStatistics {
-			stats.MinValue, stats.MaxValue = nil, nil
-			changed = true
-		}
+		stats.MinValue, stats.MaxValue, isChanged = nil, nil, true
 	}
 
-	if wrongIndex { // parquet-go cannot read a file where only some columns have an index
+	if isIndexLong { // parquet-go cannot read a file where only some columns have an index
 		for chunk := range chunks(meta) {
-			chunk.ColumnIndexOffset, chunk.ColumnIndexLength = 0, 0
+			indexBytes += int(chunk.ColumnIndexLength + chunk.OffsetIndexLength)
+			chunk.ColumnIndexOffset, chunk.ColumnIndexLength, chunk.OffsetIndexOffset, chunk.OffsetIndexLength = 0, 0, 0, 0
 		}
 	}
-	return changed || wrongIndex
+	return isChanged, indexBytes
 }
 
 // chunks returns the column chunks of all row groups.
@@ -88,11 +88,11 @@ func allOnes(b []byte) bool {
 	return len(bytes.Trim(b, "\xff")) == 0
 }
 
-// replaceFooter returns the end of a Parquet file with another footer. Behind the footer are its length, in 4 bytes, and
-// the 4 bytes "PAR1".
-func replaceFooter(end []byte, meta *parquetformat.FileMetaData) ([]byte, error) {
+// replaceFooter returns the end of a Parquet file with another footer, and without the indexBytes before the old one.
+// Behind the footer are its length, in 4 bytes, and the 4 bytes "PAR1".
+func replaceFooter(end []byte, meta *parquetformat.FileMetaData, indexBytes int) ([]byte, error) {
 	const trailer = 8
-	length := int(binary.LittleEndian.Uint32(end[len(end)-trailer:]))
+	length := int(binary.LittleEndian.Uint32(end[len(end)-trailer:])) + indexBytes
 	start := len(end) - trailer - length
 	if start < 0 {
 		return nil, fmt.Errorf("the footer has %d bytes, but only %d were written", length, len(end)-trailer)
