@@ -194,7 +194,7 @@ func (b documentsBench) preparePGSync() (indexer, error) {
 	if err := startProcess(redis); err != nil {
 		return x, err
 	}
-	_, _, err = measureCommand(command("bootstrap"), "")
+	_, _, err := measureCommand(command("bootstrap"), "")
 	return x, err
 }
 

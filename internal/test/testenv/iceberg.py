@@ -1,9 +1,10 @@
 """Reads tables with DuckDB, pyiceberg, deltalake and hudi. Each line of the input is a request, and gets a line of JSON."""
 
-import decimal, glob, importlib, json, os, sys, time
+import decimal, glob, importlib, json, os, sys, time, warnings
 
 import duckdb, pyarrow
 
+warnings.filterwarnings("ignore", "Arrow output on a DB-API result")  # db.sql, which it suggests, has no result for some statements
 db = duckdb.connect()
 db.execute("SET enable_progress_bar = false")  # a slow query or LOAD would draw it among the answers
 for name in ("avro", "iceberg"):
