@@ -57,5 +57,15 @@ func compareAPIs(t *testing.T, apidiff string, released, current []byte) []strin
 	check(t, os.WriteFile(filepath.Join(dir, "current"), current, 0o644))
 
 	changes := run(t, dir, apidiff, "-m", "-incompatible", "released", "current")
-	return slices.DeleteFunc(strings.Split(changes, "\n"), func(s string) bool { return s == "" })
+	return slices.DeleteFunc(strings.Split(changes, "\n"), func(s string) bool { return s == "" || isOnlyTheAliasRawMessage(s) })
+}
+
+// isOnlyTheAliasRawMessage reports whether a change is none. The releases were recorded with Go 1.26, where json.RawMessage
+// is a type of its own. Since Go 1.27 it is an alias, which apidiff takes for another type.
+func isOnlyTheAliasRawMessage(change string) bool {
+	const alias, declared = "encoding/json.RawMessage", "encoding/json/jsontext.Value"
+
+	_, types, _ := strings.Cut(change, ": changed from ")
+	was, is, _ := strings.Cut(types, " to ")
+	return strings.Contains(was, alias) && was == strings.ReplaceAll(is, declared, alias)
 }

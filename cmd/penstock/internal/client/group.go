@@ -38,10 +38,17 @@ func (b Brokers) Group(ctx context.Context, name string) (DescribedGroup, error)
 	return group, nil
 }
 
+// lacksClassicGroup finds the cause that Lag hides. Lag asks for a missing group again in the consumer protocol of Kafka 4,
+// and returns that request's error if the broker does not serve it.
+func (b Brokers) lacksClassicGroup(ctx context.Context, name string) bool {
+	groups, _ := b.DescribeGroups(ctx, name)
+	return errors.Is(groups[name].Err, kerr.GroupIDNotFound)
+}
+
 func (b Brokers) consumerGroup(ctx context.Context, name string) (DescribedGroup, error) {
 	groups, err := b.Lag(ctx, name)
 	g := groups[name]
-	if g.State == "Dead" {
+	if g.State == "Dead" || g.DescribeErr != nil && b.lacksClassicGroup(ctx, name) {
 		return DescribedGroup{}, kerr.GroupIDNotFound
 	}
 
