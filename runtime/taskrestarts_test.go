@@ -88,6 +88,7 @@ func TestFailedTaskIsStartedAgainByItself(t *testing.T) {
 }
 
 func TestPermanentErrors(t *testing.T) {
+	var unknownTransform error = &permanentError{errors.New("unknown transform")}
 	for _, c := range []struct {
 		name string
 		err  error
@@ -97,7 +98,7 @@ func TestPermanentErrors(t *testing.T) {
 		{"not connected", connectapi.NotConnectedError(errors.New("refused")), false},
 		{"of the configuration, from a plugin", connectapi.ConfigError("database.user", errors.New("lacks a grant")), false},
 		{"of a record", fmt.Errorf("writing: %w", connectapi.DataError(errors.New("too long"))), true},
-		{"of the configuration, from the runtime", fmt.Errorf("starting: %w", &permanentError{errors.New("unknown transform")}), true},
+		{"of the configuration, from the runtime", fmt.Errorf("starting: %w", unknownTransform), true},
 	} {
 		if got := isPermanent(c.err); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
