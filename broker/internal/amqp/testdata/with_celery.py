@@ -30,7 +30,9 @@ if sys.argv[2:] == ["worker"]:
 
 worker = subprocess.Popen([sys.executable, *sys.argv, "worker"])
 try:
-    for _ in range(2):  # the worker holds these, and raises its prefetch count to go on
+    with app.connection() as connection:  # on RabbitMQ 4, Celery can't raise the prefetch count of a running worker
+        held = 0 if connection.connection.server_properties["product"] == "RabbitMQ" else 2
+    for _ in range(held):  # the worker holds these, and raises its prefetch count to go on
         add.apply_async((0, 0), countdown=3600)
     results = [add.delay(i, i) for i in range(10)]
     assert [result.get(timeout=30) for result in results] == list(range(0, 20, 2))

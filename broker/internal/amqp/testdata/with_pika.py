@@ -16,8 +16,6 @@ replies = channel.queue_declare("", exclusive=True).method.queue
 
 with check.assertRaises(pika.exceptions.UnroutableError):
     channel.basic_publish("pika", "nobody", b"", mandatory=True)
-with check.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404"):
-    connection.channel().queue_declare("pika_missing", passive=True)
 
 
 def serve(channel, method, properties, body):
@@ -38,5 +36,9 @@ channel.basic_publish("pika", "rpc.upper", b"x" * 100_000, sent)
 _, properties, body = next(channel.consume(replies, auto_ack=True, inactivity_timeout=30))
 check.assertEqual((vars(properties), body), (vars(sent), b"X" * 100_000))
 check.assertEqual(channel.basic_get("pika_requests"), (None, None, None))
+
+# This comes last, since pika raises the error again when the connection next waits.
+with check.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404"):
+    connection.channel().queue_declare("pika_missing", passive=True)
 connection.close()
 print("passed")

@@ -51,7 +51,7 @@ def fence(servers, topic):
     send(first, topic, "a-fenced")
     second = producer(servers, topic + "-fenced")
     try:
-        send(first, topic, "a-late")
+        first.produce(topic, b"a-late", partition=0)  # a callback could run after the fatal error, which the client can't handle
         first.commit_transaction(30)
         print("fenced not at all")
     except KafkaException as e:
