@@ -96,6 +96,18 @@ install_python() { # install_python FOLDER REQUIREMENT... installs into a virtua
   echo "$*" >> "$venv/.has"
 }
 
+install_javascript() { # install_javascript FOLDER PACKAGE... installs into a folder of the cache
+  local folder=$cache/$1
+  shift
+  ! grep -qsxF -- "$*" "$folder/.has" || return 0
+  install_commands node:nodejs npm:npm
+
+  echo "installing $* into $folder"
+  mkdir -p "$folder"
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" "$@"
+  echo "$*" > "$folder/.has"
+}
+
 install_jars() { # install_jars NAME fetches what parts/NAME/pom.xml lists
   install_commands javac:default-jdk-headless mvn:maven
   bash "$parts/jars.sh" "$cache" "$1"
@@ -141,13 +153,7 @@ need_tests() { # what many tests need; make deps installs it
   mapfile -t -O ${#python[@]} python < "$here/examples/plugin-python/requirements.txt"
   install_python venv "${python[@]}"
 
-  local javascript=(kafkajs@2.2.4 @kafkajs/confluent-schema-registry@4.1.0)
-  if [ "$(cat "$cache/javascript/.has" 2> /dev/null)" != "${javascript[*]}" ]; then
-    echo "installing ${javascript[*]} into $cache/javascript"
-    mkdir -p "$cache/javascript"
-    npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$cache/javascript" "${javascript[@]}"
-    echo "${javascript[*]}" > "$cache/javascript/.has"
-  fi
+  install_javascript javascript kafkajs@2.2.4 @kafkajs/confluent-schema-registry@4.1.0
 }
 
 need_postgres() {
@@ -266,9 +272,7 @@ need_event_ruler() { install_jars event-ruler; }
 
 need_cloudevents() {
   install_python cloudevents/venv cloudevents==2.2.0 standardwebhooks==1.4.2
-  install_commands node:nodejs npm:npm
-  [ -e "$cache/cloudevents/node_modules/.package-lock.json" ] ||
-    npm install --silent --ignore-scripts --prefix "$cache/cloudevents" cloudevents@10.0.0
+  install_javascript cloudevents cloudevents@10.0.0
 }
 
 need_spark() {
@@ -303,9 +307,7 @@ need_mosquitto() { install_from_suite mosquitto trixie mosquitto usr/sbin/mosqui
 need_mqtt_clients() {
   install_from_suite mosquitto-clients trixie mosquitto-clients usr/bin/mosquitto_pub usr/bin/mosquitto_sub
   install_python mqtt-clients/venv paho-mqtt==2.2.0
-  install_commands node:nodejs npm:npm
-  [ -e "$cache/mqtt-clients/node_modules/.package-lock.json" ] ||
-    npm install --silent --ignore-scripts --prefix "$cache/mqtt-clients" mqtt@5.18.1
+  install_javascript mqtt-clients mqtt@5.18.1
 }
 need_amqp_clients() {
   install_jars amqp-clients
@@ -320,9 +322,7 @@ need_rocketmq_clients() {
   install_jars rocketmq-clients
   install_python rocketmq-clients/venv rocketmq-python-client==5.1.2
   go -C "$here/examples/rocketmq" mod download # a test in a network namespace could not
-  install_commands node:nodejs npm:npm
-  [ -e "$cache/rocketmq-clients/node_modules/.package-lock.json" ] ||
-    npm install --silent --ignore-scripts --prefix "$cache/rocketmq-clients" rocketmq-client-nodejs@1.0.8
+  install_javascript rocketmq-clients rocketmq-client-nodejs@1.0.8
 }
 need_rocketmq_classic() {
   locked rocketmq need_rocketmq
@@ -348,9 +348,7 @@ need_load_peers() { # DuckDB's extensions for TPC-H and Excel have no later vers
 }
 need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
 need_azurite() {
-  install_commands node:nodejs npm:npm
-  [ -e "$cache/azurite/node_modules/@azure/storage-blob/package.json" ] ||
-    npm install --silent --ignore-scripts --prefix "$cache/azurite" azurite@3.38.0 @azure/storage-blob@12
+  install_javascript azurite azurite@3.38.0 @azure/storage-blob@12
 }
 need_fake_gcs_server() {
   [ -x "$cache/fake-gcs-server/bin/fake-gcs-server" ] ||

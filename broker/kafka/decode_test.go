@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -15,10 +14,11 @@ func TestStringsAreNoLongerThanInKafka(t *testing.T) {
 	for length, isValid := range map[int]bool{1<<15 - 1: true, 1 << 15: false} {
 		// kmsg does not encode a string that is too long, so it takes the place of a short one.
 		req := &kmsg.ProduceRequest{Version: 9, TransactionID: new("id")}
-		short, long := kbin.AppendCompactString(nil, "id"), kbin.AppendCompactString(nil, strings.Repeat("x", length))
+		short, long := []byte("\x03id"), append(binary.AppendUvarint(nil, uint64(length+1)), strings.Repeat("x", length)...)
 		data := bytes.Replace(new(kmsg.RequestFormatter).AppendRequest(nil, req, 1)[4:], short, long, 1)
 
-		if _, err := decodeRequest(data, func(int64) error { return nil }); (err == nil) != isValid {
+		_, err := decodeRequest(data, func(int64) error { return nil })
+		if (err == nil) != isValid || err != nil && !strings.Contains(err.Error(), "the limit is 32767") {
 			t.Errorf("%d bytes: got %v", length, err)
 		}
 	}

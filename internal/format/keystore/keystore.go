@@ -158,7 +158,7 @@ func isWrongPassword(err error) bool {
 }
 
 // signedPartOfJKS returns what comes before a file's digest. It also reports whether the file contains as much as its lengths
-// and counts say, since keystore-go allocates memory for them before it reads.
+// and counts say.
 func signedPartOfJKS(content []byte) (_ []byte, isComplete bool) {
 	const privateKeyTag, timeBytes = 1, 8
 

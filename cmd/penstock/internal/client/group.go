@@ -38,9 +38,13 @@ func (b Brokers) Group(ctx context.Context, name string) (DescribedGroup, error)
 	return group, nil
 }
 
-// lacksClassicGroup finds the cause that Lag hides. Lag asks for a missing group again in the consumer protocol of Kafka 4,
-// and returns that request's error if the broker does not serve it.
-func (b Brokers) lacksClassicGroup(ctx context.Context, name string) bool {
+// hidesMissingGroup reports whether an error of Lag stands for a missing group. Lag asks for such a group again in the consumer
+// protocol of Kafka 4, and returns the client's own error if the broker does not serve that.
+func (b Brokers) hidesMissingGroup(ctx context.Context, name string, err error) bool {
+	if _, isOfBroker := errors.AsType[*kerr.Error](err); err == nil || isOfBroker {
+		return false
+	}
+
 	groups, _ := b.DescribeGroups(ctx, name)
 	return errors.Is(groups[name].Err, kerr.GroupIDNotFound)
 }
@@ -48,7 +52,7 @@ func (b Brokers) lacksClassicGroup(ctx context.Context, name string) bool {
 func (b Brokers) consumerGroup(ctx context.Context, name string) (DescribedGroup, error) {
 	groups, err := b.Lag(ctx, name)
 	g := groups[name]
-	if g.State == "Dead" || g.DescribeErr != nil && b.lacksClassicGroup(ctx, name) {
+	if g.State == "Dead" || b.hidesMissingGroup(ctx, name, g.DescribeErr) {
 		return DescribedGroup{}, kerr.GroupIDNotFound
 	}
 

@@ -46,7 +46,7 @@ func (e *parquetEncoder) closeWriter() error {
 }
 
 // removeLongStatistics removes the minimum and maximum of column chunks where they are long, and reports whether it has
-// changed anything. If the page index has a long one too, the file loses that index, whose size is then returned.
+// changed anything. If the page index has such a maximum too, the file loses that index, whose size is then returned.
 func removeLongStatistics(meta *parquetformat.FileMetaData) (isChanged bool, indexBytes int) {
 	isIndexLong := false
 	for chunk := range chunks(meta) {
