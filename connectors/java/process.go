@@ -86,6 +86,7 @@ func arguments(o options, s machineSettings, dir string) []string {
 		"-Dpenstock.log.level=" + s.logLevel,
 		"-cp", filepath.Join(dir, "host.jar") + string(os.PathListSeparator) + filepath.Join(o.libraries, "*"),
 	}
+
 	choosesCollector := func(arg string) bool { return strings.HasPrefix(arg, "-XX:+Use") && strings.HasSuffix(arg, "GC") }
 	if !slices.ContainsFunc(o.jvmArgs, choosesCollector) { // Java refuses two
 		own = append(own, "-XX:+UseSerialGC")
