@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -16,9 +15,6 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
-
-var binFolder = flag.String("bin", "", "a folder with penstock and its plugins, which the sections sync-bucket, "+
-	"sync-compare, sync-flink and sync-state measure in the place of a new build")
 
 // bucketPipeline is a pipeline of penstock sync from MySQL into a bucket.
 type bucketPipeline struct {
@@ -35,12 +31,10 @@ func newBucketPipeline(s source, rule, target map[string]any) (*bucketPipeline, 
 }
 
 // newPipelineInto is like newBucketPipeline for the target of any plugin.
-func newPipelineInto(plugin string, s source, rule, target map[string]any) (_ *bucketPipeline, err error) {
-	bin := *binFolder
-	if bin == "" {
-		if bin, err = testenv.Build("mysql", plugin); err != nil {
-			return nil, err
-		}
+func newPipelineInto(plugin string, s source, rule, target map[string]any) (*bucketPipeline, error) {
+	bin, err := programs("mysql", plugin)
+	if err != nil {
+		return nil, err
 	}
 	p := &bucketPipeline{run: syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, name: s.pipeline}
 

@@ -74,7 +74,7 @@ func newSyncRun() (syncRun, error) {
 }
 
 func newSyncRunWith(plugins ...string) (syncRun, error) {
-	bin, err := testenv.Build(plugins...)
+	bin, err := programs(plugins...)
 	return syncRun{program: filepath.Join(bin, "penstock"), dir: testenv.TempDir("pssync")}, err
 }
 

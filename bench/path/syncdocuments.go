@@ -154,7 +154,7 @@ func (b documentsBench) reset() error {
 }
 
 func (b documentsBench) preparePenstock() (indexer, error) {
-	bin, err := testenv.Build("postgres", "elasticsearch")
+	bin, err := programs("postgres", "elasticsearch")
 	if err != nil {
 		return indexer{}, err
 	}

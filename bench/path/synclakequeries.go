@@ -34,7 +34,7 @@ const lakeBatchRows, lakeBatchInterval = 200, 100 * time.Millisecond
 // default layout, and one has sort_by. Both pipelines follow the updates at once, and everything else is measured alone.
 // After a failure, the section goes on with the figures that it can still measure.
 func lakeQueriesSection(rows, _ int) (err error) {
-	bin, err := testenv.Build("postgres", "iceberg")
+	bin, err := programs("postgres", "iceberg")
 	if err != nil {
 		return err
 	}

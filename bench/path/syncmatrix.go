@@ -42,23 +42,8 @@ type cell struct {
 
 var matrixPlugins = []string{"postgres", "mysql", "jdbc", "iceberg", "files", "lake"}
 
-// installPrograms replaces the built programs by copies. Linux may map a file that the linker has just written in huge pages. The
-// processes then seem to need over 100 MB more than those of an installation.
-func installPrograms() error {
-	bin, err := testenv.Build(matrixPlugins...)
-	if err != nil {
-		return err
-	}
-
-	linked := bin + ".linked"
-	if err := os.Rename(bin, linked); err != nil {
-		return err
-	}
-	return errors.Join(exec.Command("cp", "-r", linked, bin).Run(), os.RemoveAll(linked))
-}
-
 func matrixSection(rows, rounds int) error {
-	if err := installPrograms(); err != nil {
+	if err := installPrograms(matrixPlugins...); err != nil {
 		return err
 	}
 

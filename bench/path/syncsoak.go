@@ -96,7 +96,7 @@ func soakSection(_, _ int) error {
 }
 
 func (s *soak) startServers(servers *cleanups) error {
-	bin, err := testenv.Build("mysql", "elasticsearch", "iceberg")
+	bin, err := programs("mysql", "elasticsearch", "iceberg")
 	if err != nil {
 		return err
 	}

@@ -64,12 +64,10 @@ func stateSection(rows, rounds int) error {
 	return nil
 }
 
-func (b *stateBench) start() (err error) {
-	bin := *binFolder
-	if bin == "" {
-		if bin, err = testenv.Build("mysql", "iceberg", "jdbc"); err != nil {
-			return err
-		}
+func (b *stateBench) start() error {
+	bin, err := programs("mysql", "iceberg", "jdbc")
+	if err != nil {
+		return err
 	}
 	b.program = filepath.Join(bin, "penstock")
 

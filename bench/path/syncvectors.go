@@ -83,7 +83,7 @@ func vectorsSection(rows, rounds int) (err error) {
 
 // load measures the first run of a new pipeline. It then calls after, unless that is nil, with the function for further runs.
 func (b *vectorsBench) load(after func(once func() (cost, error)) error) (cost, error) {
-	bin, err := testenv.Build("mysql", "elasticsearch")
+	bin, err := programs("mysql", "elasticsearch")
 	if err != nil {
 		return cost{}, err
 	}
