@@ -49,6 +49,7 @@ type Projection struct {
 	pairs []columnPair // see [Set.NoteCopy]
 
 	sendsOriginals bool
+	isKeyEnforced  bool // by the source, unlike a key that a rule names
 
 	runs []int // see findRuns; the outputs are complete before the first row
 }
@@ -225,6 +226,11 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 
 // AppendUnchanged appends the indexes of the replicated columns that have the same large value in two whole rows.
 func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
+	// Of two rows with the same key, a target may have the other one. It would then keep that row's values.
+	if !p.isKeyEnforced {
+		return dst
+	}
+
 	// Two values with originals may differ although their fields are equal.
 	if len(after.Data) < tablestream.MinUnchangedBytes || len(before.Originals)+len(after.Originals) > 0 {
 		return dst

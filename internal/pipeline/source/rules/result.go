@@ -209,6 +209,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	key, err := s.keyOf(t)
 	p.note(cmp.Or(err, r.checkNewNames(t), s.checkMasks(t)))
 	projection.key, projection.pairs = make([]int, len(key)), s.pairsOf(t)
+	projection.isKeyEnforced = len(t.Key) > 0
 	for i := range t.Columns {
 		hidden := s.hidingOf(t, &t.Columns[i])
 		if hidden == excluded { // so that no target keeps the values that it had before

@@ -115,6 +115,23 @@ func TestAnUnchangedValueIsWrittenIfTheTargetMayLackIt(t *testing.T) {
 	expectSame()
 }
 
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestAMassUpdateDoesNotMixTwoRowsWithTheKeyOfARule(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec("CREATE TABLE t (id INT NOT NULL, n INT, doc TEXT)", "INSERT INTO t SELECT seq, 0, REPEAT('a', 2000) FROM seq_1_to_300")
+	p, targets := newSQLPipeline(db, mariaDB)
+	p.useFile(db, p.fileWith("tables: [{match: t, key: [id]}]"))
+	p.once()
+	db.exec("INSERT INTO t VALUES (2, 100, REPEAT('b', 2000))")
+	p.once()
+
+	db.exec("UPDATE t SET n = 1 WHERE n = 0")
+	p.once()
+
+	targets[0].expectRows("SELECT n, LEFT(doc, 1) FROM t WHERE id = 2", "1,a")
+}
+
 // expectRangeUpdates runs a pipeline once, and fails the test unless the target's server has walked along so many keys.
 // An upsert looks each key up instead.
 func expectRangeUpdates(p *pipeline, target *sqlTarget, minRows int) {
