@@ -92,6 +92,25 @@ func TestAWriterCannotCommitAfterItsLoad(t *testing.T) {
 	})
 }
 
+func TestAWriterThatRepeatsARangeAfterItsLoadReportsNoDuplicate(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		l := beginRangeLoad(t, db)
+		must(t, endRange(t, l.beginRange(t, l.table, 0, 1), 0))
+		late := l.beginRange(t, l.table, 0)
+		l.end(t)
+
+		err := late.Add(t.Context(), 0, l.batches(replica.Append, 1, 2)[0])
+		if err == nil {
+			err = endRange(t, late, 0)
+		}
+
+		if !errors.Is(err, replica.ErrLoadEnded) {
+			t.Errorf("the writer has returned %v", err)
+		}
+		l.Expect("SELECT id FROM t", "1")
+	})
+}
+
 func TestALoadWhoseRangeTheDatabaseHasLostDoesNotEnd(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		l := beginRangeLoad(t, db)

@@ -45,10 +45,15 @@ func (w *Writer) CheckRangeIsNew(ctx context.Context, q sqldb.Querier, l *replic
 // CheckLoad returns replica.ErrLoadEnded unless a load still takes ranges. It locks the table's state, so the load
 // can't end before the transaction does.
 func (w *Writer) CheckLoad(ctx context.Context, tx *batches.Transaction, l *replica.Load) error {
+	return w.checkState(ctx, tx, l, w.Dialect.ShareLock())
+}
+
+// checkState is like CheckLoad with a clause for the lock, which may be empty.
+func (w *Writer) checkState(ctx context.Context, q sqldb.Querier, l *replica.Load, lock string) error {
 	query := "SELECT revision, state FROM " + w.StateTable(l.Table.Name) + " WHERE name = " + w.DB.Dialect.Param(1)
 
 	var state replica.State
-	err := tx.QueryRowContext(ctx, query+w.Dialect.ShareLock(), w.SpellingOf(l.Table.Name)).Scan(&state.Revision, &state.Data)
+	err := q.QueryRowContext(ctx, query+lock, w.SpellingOf(l.Table.Name)).Scan(&state.Revision, &state.Data)
 	if errors.Is(err, sql.ErrNoRows) || err == nil && !l.IsCurrent(state) {
 		return replica.ErrLoadEnded
 	}
@@ -209,16 +214,28 @@ func (w *ServerRanges) openSpool(ctx context.Context) (err error) {
 }
 
 // unlessStored ends the transaction after an error. It returns the error, unless another writer has stored the range.
-// That shows in many ways, such as a duplicate key.
+// That shows in many ways, such as a duplicate key. The end of a load removes the records of its ranges, so after that end
+// any error becomes [replica.ErrLoadEnded].
 func (w *ServerRanges) unlessStored(ctx context.Context, number int64, err error) error {
 	if err == nil {
 		return nil
 	}
 
 	w.Close()
-	if errors.Is(err, ErrHasRange) || errors.Is(w.target.CheckRangeIsNew(ctx, w.target.DB, w.load, number), ErrHasRange) {
+	cause := err
+	if !errors.Is(err, ErrHasRange) {
+		cause = w.target.CheckRangeIsNew(ctx, w.target.DB, w.load, number)
+	}
+	if cause == nil {
+		cause = w.target.checkState(ctx, w.target.DB, w.load, "")
+	}
+
+	switch {
+	case errors.Is(cause, ErrHasRange):
 		w.isSkipped = true
 		return nil
+	case errors.Is(cause, replica.ErrLoadEnded):
+		return cause
 	}
 	return w.target.UnlessStagingIsOutdated(ctx, w.load.Table, w.target.Full.RelaxForLoad(ctx, w.load.Table, err))
 }
