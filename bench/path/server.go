@@ -29,7 +29,7 @@ type server struct {
 }
 
 func startServer(plugins ...string) (*server, error) {
-	bin, err := testenv.Build(plugins...)
+	bin, err := programs(plugins...)
 	if err != nil {
 		return nil, err
 	}
