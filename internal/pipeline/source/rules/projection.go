@@ -49,7 +49,7 @@ type Projection struct {
 	pairs []columnPair // see [Set.NoteCopy]
 
 	sendsOriginals bool
-	isKeyEnforced  bool // by the source, unlike a key that a rule names
+	isKeyEnforced  bool // the source keeps the key unique, which it does not for a key that a rule names
 
 	runs []int // see findRuns; the outputs are complete before the first row
 }
@@ -225,8 +225,8 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 }
 
 // AppendUnchanged appends the indexes of the replicated columns that have the same large value in two whole rows.
+// It appends none if the key may have duplicates. A target may then hold the duplicate, and would keep its large values.
 func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
-	// Of two rows with the same key, a target may have the other one. It would then keep that row's values.
 	if !p.isKeyEnforced {
 		return dst
 	}

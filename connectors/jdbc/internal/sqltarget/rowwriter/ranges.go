@@ -45,11 +45,11 @@ func (w *Writer) CheckRangeIsNew(ctx context.Context, q sqldb.Querier, l *replic
 // CheckLoad returns replica.ErrLoadEnded unless a load still takes ranges. It locks the table's state, so the load
 // can't end before the transaction does.
 func (w *Writer) CheckLoad(ctx context.Context, tx *batches.Transaction, l *replica.Load) error {
-	return w.checkState(ctx, tx, l, w.Dialect.ShareLock())
+	return w.checkLoadWith(ctx, tx, l, w.Dialect.ShareLock())
 }
 
-// checkState is like CheckLoad with a clause for the lock, which may be empty.
-func (w *Writer) checkState(ctx context.Context, q sqldb.Querier, l *replica.Load, lock string) error {
+// checkLoadWith is like CheckLoad with a clause for the lock, which may be empty.
+func (w *Writer) checkLoadWith(ctx context.Context, q sqldb.Querier, l *replica.Load, lock string) error {
 	query := "SELECT revision, state FROM " + w.StateTable(l.Table.Name) + " WHERE name = " + w.DB.Dialect.Param(1)
 
 	var state replica.State
@@ -214,28 +214,28 @@ func (w *ServerRanges) openSpool(ctx context.Context) (err error) {
 }
 
 // unlessStored ends the transaction after an error. It returns the error, unless another writer has stored the range.
-// That shows in many ways, such as a duplicate key. The end of a load removes the records of its ranges, so after that end
-// any error becomes [replica.ErrLoadEnded].
+// That shows in many ways, such as a duplicate key. If the load has ended, it returns [replica.ErrLoadEnded], because the
+// range's record is gone by then.
 func (w *ServerRanges) unlessStored(ctx context.Context, number int64, err error) error {
 	if err == nil {
 		return nil
 	}
 
 	w.Close()
-	cause := err
+	found := err
 	if !errors.Is(err, ErrHasRange) {
-		cause = w.target.CheckRangeIsNew(ctx, w.target.DB, w.load, number)
+		found = w.target.CheckRangeIsNew(ctx, w.target.DB, w.load, number)
 	}
-	if cause == nil {
-		cause = w.target.checkState(ctx, w.target.DB, w.load, "")
+	if found == nil {
+		found = w.target.checkLoadWith(ctx, w.target.DB, w.load, "")
 	}
 
 	switch {
-	case errors.Is(cause, ErrHasRange):
+	case errors.Is(found, ErrHasRange):
 		w.isSkipped = true
 		return nil
-	case errors.Is(cause, replica.ErrLoadEnded):
-		return cause
+	case errors.Is(found, replica.ErrLoadEnded):
+		return found
 	}
 	return w.target.UnlessStagingIsOutdated(ctx, w.load.Table, w.target.Full.RelaxForLoad(ctx, w.load.Table, err))
 }
