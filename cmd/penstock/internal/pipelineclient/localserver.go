@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
@@ -143,6 +144,21 @@ func (s *Session) awaitHealth(ctx context.Context) error {
 		}
 		if !wait.Sleep(ctx, min(2*time.Millisecond+time.Since(began)/20, time.Second)) {
 			return ctx.Err()
+		}
+	}
+}
+
+// AwaitStartup waits while the server of another process is still starting, since a server opens its socket before it is ready.
+// It leaves all errors to the next request.
+func (s *Session) AwaitStartup(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+
+	for {
+		_, err := s.Worker.Health(ctx)
+		refusal, isRefused := errors.AsType[*api.Error](err)
+		if !isRefused || refusal.ErrorCode != http.StatusServiceUnavailable || !wait.Sleep(ctx, 20*time.Millisecond) {
+			return
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // forPipelines makes run the action of a command that talks to a server, or to the socket in a data directory. If nothing runs
-// there, it starts a server for the time of the command.
+// there, it starts a server for the time of the command, unless another server takes the directory first.
 func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra.Command {
 	given := command.Flags().String("data-dir", "",
 		"data `folder` or URL of penstock sync, or the folder of a server; if none runs there, this command "+
@@ -25,8 +25,16 @@ func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra
 		if err != nil {
 			return err
 		}
+		withRunningServer := func() error {
+			return s.RunAdministrative(command, *given, func() error {
+				if dir != "" {
+					s.AwaitStartup(ctx)
+				}
+				return run(ctx, args)
+			})
+		}
 		if dir == "" || pipelineclient.IsServed(ctx, dir) {
-			return s.RunAdministrative(command, *given, func() error { return run(ctx, args) })
+			return withRunningServer()
 		}
 
 		isInStore := client.IsStoreURL(dir)
@@ -41,7 +49,9 @@ func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra
 		if isInStore && slices.Contains([]string{"list", "status", "preview", "versions"}, command.Name()) { // they only read
 			withServer = s.WithServerOnCopy
 		}
-		return withServer(ctx, server, func(ctx context.Context) (err error) {
+		hasStarted := false
+		err = withServer(ctx, server, func(ctx context.Context) (err error) {
+			hasStarted = true
 			if slices.Contains([]string{"list", "status", "apply"}, command.Name()) { // they need no stored login
 				_, err = s.RestorePasswords(ctx)
 			} else {
@@ -52,5 +62,10 @@ func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra
 			}
 			return run(ctx, args)
 		})
+		if !hasStarted && pipelineclient.IsServed(ctx, dir) { // another server was starting, and has taken the data directory
+			s.OwnServer = nil
+			return withRunningServer()
+		}
+		return err
 	})
 }

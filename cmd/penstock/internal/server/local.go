@@ -76,6 +76,7 @@ func prepareLocal(command *cobra.Command, listens bool, p *probes) (pipelineclie
 	s.addProvider("file", "FileConfigProvider")
 	s.isLocal, s.runsOnce, s.probes = true, !listens, p
 	s.isForOnePipeline = slices.Contains([]string{"sync", "plan", "copy"}, command.Name())
+	s.keepsStartLock, s.notes = !s.isForOnePipeline, command.ErrOrStderr()
 
 	if !listens {
 		delete(s.values, "admin.listeners")

@@ -117,7 +117,11 @@ func runNode(ctx context.Context, s *Settings, p parts) (err error) {
 		relaxTimers()
 	}
 
-	defer func() { err = errors.Join(err, n.close(), n.audit.Close()) }()
+	releaseStartLock := func() {}
+	defer func() {
+		err = errors.Join(err, n.close(), n.audit.Close())
+		releaseStartLock()
+	}()
 	if err := n.openListeners(p, rest.Listen); err != nil {
 		return err
 	}
@@ -128,6 +132,10 @@ func runNode(ctx context.Context, s *Settings, p parts) (err error) {
 		defer n.startExpectedPlugins()()
 	}
 	if p.broker {
+		releaseStartLock = n.takeStartLock(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
 		if err := n.startBroker(ctx); err != nil {
 			return err
 		}
@@ -139,6 +147,9 @@ func runNode(ctx context.Context, s *Settings, p parts) (err error) {
 		n.restConfig.Messages, n.restConfig.MQTT = n.broker.Messages(), n.broker.MQTTSessions()
 		n.restConfig.Producers = n.broker.Producers()
 		n.openSocket()
+	}
+	if !s.keepsStartLock {
+		releaseStartLock()
 	}
 	if p.worker {
 		return n.runWorker(ctx)

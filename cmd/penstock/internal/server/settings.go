@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -39,8 +40,10 @@ type Settings struct {
 	pipelinesReleased                      <-chan struct{}                      // see worker.Options
 	expectedPipeline                       *api.Pipeline                        // see worker.Options
 	isForOnePipeline                       bool
-	onlyPlans                              bool // see runOnCopy
-	runsOnce                               bool // it stops when its command has ended
+	onlyPlans                              bool      // see runOnCopy
+	runsOnce                               bool      // it stops when its command has ended
+	keepsStartLock                         bool      // see takeStartLock
+	notes                                  io.Writer // for what the user must see although the log is off; may be nil
 
 	remoteState *remoteState // nil: the data directory is a folder that lasts
 	probes      *probes      // nil without --probe-listen
