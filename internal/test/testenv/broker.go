@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/penstockio/penstock/access/localsocket"
 )
 
 // Broker is a `penstock broker` in a process of its own.
@@ -42,7 +44,7 @@ func NewBroker(t testing.TB, args ...string) *Broker {
 	return b
 }
 
-// Start starts the broker and waits until it listens.
+// Start starts the broker and waits until it has opened its local socket, which comes after its ports.
 func (b *Broker) Start(t testing.TB) {
 	t.Helper()
 	bin, err := Build()
@@ -50,7 +52,8 @@ func (b *Broker) Start(t testing.TB) {
 		t.Fatal(err)
 	}
 
-	args := slices.Concat([]string{"broker", "--data-dir", filepath.Join(b.Dir, "data"), "--broker-listen", b.Addr}, b.Args)
+	dataDir := filepath.Join(b.Dir, "data")
+	args := slices.Concat([]string{"broker", "--data-dir", dataDir, "--broker-listen", b.Addr}, b.Args)
 	cmd := exec.Command(filepath.Join(bin, "penstock"), args...)
 	if b.process, err = start(filepath.Join(b.Dir, "log"), cmd); err != nil {
 		t.Fatal(err)
@@ -58,7 +61,11 @@ func (b *Broker) Start(t testing.TB) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	if err := b.process.await(ctx, "penstock broker", func() bool { return listens(b.Addr) }); err != nil {
+	hasSocket := func() bool {
+		conn, err := localsocket.Dial(ctx, dataDir)
+		return err == nil && conn.Close() == nil
+	}
+	if err := b.process.await(ctx, "penstock broker", hasSocket); err != nil {
 		t.Fatal(err)
 	}
 }
