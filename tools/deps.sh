@@ -200,7 +200,10 @@ need_pg_repack() { # for the system's newest PostgreSQL
   [ -x "$bin/pg_repack" ] || install_packages "postgresql-$(basename "${bin%/bin}")-repack"
 }
 
-need_dbt() { install_python dbt dbt-core==1.12.8 dbt-postgres==1.11.0; }
+need_dbt() { # dbt 1.12 needs a parser that is not on PyPI itself, and 1.11 pins a mashumaro that fails on Python 3.14
+  install_python dbt dbt-core==1.11.17 dbt-postgres==1.11.0
+  install_python dbt --no-deps mashumaro==3.17
+}
 need_wagtail() { install_python wagtail wagtail==8.1.1 django==6.1.4 pymysql==1.2.4 "psycopg[binary]==3.3.11"; }
 need_pgloader() { install_commands pgloader:pgloader; }
 need_percona_toolkit() { install_commands pt-online-schema-change:percona-toolkit; }
