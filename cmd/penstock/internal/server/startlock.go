@@ -27,7 +27,7 @@ const (
 // A command such as penstock pipeline status runs a server of its own if nothing listens in the data directory. With the broker's
 // lock alone, that command would fail a penstock sync that starts at the same moment, or the other way round. So every server
 // holds the start lock until its socket is open, and the server of such a command holds it until it has stopped. Whoever gets
-// the lock then finds either a free data directory or a socket to use.
+// the lock then finds either a free data directory or a socket to use, unless another server is just stopping.
 //
 // After the limit or an error, the server goes on without the lock, and its broker reports why it can't use the directory.
 func (n *node) takeStartLock(ctx context.Context) (release func()) {
