@@ -55,7 +55,8 @@ type TableStatus struct {
 	// Loads describes the progress of loads in ranges, as JSON that only the toolkits and the worker read.
 	Loads string
 
-	// Barrier is the last one that a source has sent for the table, or that a sink has committed.
+	// Barrier is the last one that a source has passed for the table, or that a sink has committed. A sink gets no barrier whose
+	// signal names only other tables.
 	Barrier int64
 
 	// Approval identifies a schema change at which a sink has paused the table. See replica.approved.

@@ -26,7 +26,7 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 
 	switch request := signal.Data.Signal; request.Action {
 	case tablestream.ActionBarrier:
-		e.Barriers.Request(request.Barrier)
+		e.Barriers.Request(request.Barrier, request.Topics...)
 	case tablestream.ActionLoad:
 		r := load.Request{Targets: request.Targets, Reason: request.Reason, Scope: request.Scope}
 		r.IsOptional = request.IsOptional

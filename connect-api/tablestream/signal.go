@@ -13,7 +13,7 @@ const (
 	ActionLoad Action = "load"
 
 	// ActionBarrier has a record with the signal's Barrier sent for each table (S5). It is of the kind Describe, or Drop for a
-	// table that is gone, if the source still knows it.
+	// table that is gone, if the source still knows it. If the signal has Topics, the source may leave out the other tables.
 	ActionBarrier Action = "barrier"
 
 	// ActionResume is a user's answer to a pause in the source. With Topics it ends that of those tables. Without, it accepts a

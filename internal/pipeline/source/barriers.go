@@ -9,7 +9,7 @@ import (
 )
 
 // Barriers waits until the task has reached the end of the log, and then sends the definition of each table. It does so
-// after the task has connected, and on request.
+// after the task has connected, and on request. A request may be for some tables only.
 type Barriers struct {
 	outbox *outbox.Outbox
 	jobs   JobQueue
@@ -22,21 +22,39 @@ type Barriers struct {
 
 	number    int64                // the highest barrier that had been requested when the end was found
 	isReached func() (bool, error) // nil if the present stream has not looked for the end
+
+	// These are not stored, since a task that connects describes all tables.
+	topics                 []string // that the outstanding requests have named
+	askedForAll, sentToAll int64    // the last barriers for all tables
 }
 
-// Request schedules a barrier, which follows all changes that are in the log now.
-func (b *Barriers) Request(number int64) { b.state.AskedBarrier = max(b.state.AskedBarrier, number) }
+// Request schedules a barrier, which follows all changes that are in the log now. It is for the tables of some topics, or
+// without topics for all. A barrier for some tables never stands in for one that all need, even if its number is higher.
+func (b *Barriers) Request(number int64, topics ...string) {
+	b.state.AskedBarrier = max(b.state.AskedBarrier, number)
+	if len(topics) == 0 {
+		b.askedForAll = max(b.askedForAll, number)
+		return
+	}
+
+	b.topics = append(b.topics, topics...)
+	slices.Sort(b.topics)
+	b.topics = slices.Compact(b.topics)
+}
+
+// isOwedToAll reports whether all tables have yet to be described.
+func (b *Barriers) isOwedToAll() bool { return !b.state.isCaughtUp || b.askedForAll > b.sentToAll }
 
 func (b *Barriers) forgetEnd() { b.isReached = nil }
 
-// step describes all tables once the stream has caught up with a barrier, or with the task's start.
+// step describes the tables once the stream has caught up with a barrier, or with the task's start.
 func (b *Barriers) step(ctx context.Context, log Log) (err error) {
-	if b.state.isCaughtUp && b.state.AskedBarrier <= b.state.Barrier {
+	if !b.isOwedToAll() && b.state.AskedBarrier <= b.state.Barrier {
 		return nil
 	}
 
 	if b.isReached == nil {
-		b.number = b.state.AskedBarrier
+		b.number = max(b.state.AskedBarrier, b.askedForAll)
 		b.structures.checkSoon()
 		if b.isReached, err = log.FindEnd(); err != nil {
 			return err
@@ -53,6 +71,7 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 		return err
 	}
 
+	isForAll := b.isOwedToAll()
 	b.isReached = nil
 	b.state.isCaughtUp, b.state.HasBegun, b.state.Barrier = true, true, max(b.state.Barrier, b.number)
 	b.statuses.endReplacement()
@@ -62,8 +81,17 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 	}
 
 	for _, stream := range b.streams.sorted() {
-		b.streams.describeLater(stream)
+		if _, isNamed := slices.BinarySearch(b.topics, stream.route.Topic); isNamed || isForAll {
+			b.streams.describeLater(stream)
+		}
 	}
+	if isForAll {
+		b.sentToAll = b.state.Barrier
+	}
+	if b.state.AskedBarrier <= b.state.Barrier {
+		b.topics = nil
+	}
+
 	b.documents.HoldBarrier(b.state.Barrier)
 	if err := b.streams.describeChanged(ctx); err != nil {
 		return err

@@ -12,7 +12,7 @@
 //	Streams       the table streams: which tables each has, its definition, and why it is paused
 //	ChangeWriter  applies the rules to the changes of the log
 //	Loads         the state machine of loads. A Loader moves the rows
-//	Barriers      describes all tables when the task has reached the end of the log
+//	Barriers      describes the tables when the task has reached the end of the log
 //	StatusTable   what users see of each table
 //	requestQueue  runs the requests of other goroutines, such as those of verify, between two transactions
 //

@@ -172,7 +172,9 @@ func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
 	}
 	s.unanswered = p.unanswered + len(p.awaiting)
 	if len(p.awaiting) > 0 || p.unanswered > 0 && !now.Before(s.resendAt) {
-		signals = append(signals, s.sendBarrier(f, now))
+		barrier := s.sendBarrier(f, now)
+		barrier.Topics = p.barrierTopics(f)
+		signals = append(signals, barrier)
 	} else if p.unanswered == 0 {
 		s.resendDelay = 0
 	}
@@ -194,6 +196,7 @@ type plan struct {
 
 	awaiting   []Key               // tables that need a new barrier
 	unanswered int                 // answers to earlier barriers that are missing
+	behind     []Key               // tables that have not answered the barrier for their own load; they count as unanswered
 	loads      map[string][]string // targets, by topic
 	compared   map[string][]string // the same for those that may get a comparison instead
 	reasons    map[string]string   // by topic
@@ -236,6 +239,7 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		p.awaiting = append(p.awaiting, key)
 	case sink.Barrier < t.awaited:
 		p.unanswered++
+		p.behind = append(p.behind, key)
 	case p.now.Sub(t.needSince) < p.sharingWait && p.awaitsOthers(t.awaited):
 	case p.now.Before(t.nextLoad), t.loads >= MaxLoads && isRefusingLoads(sink):
 		t.hasFailed = t.loads >= MaxLoads
@@ -259,6 +263,27 @@ func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus
 		p.reasons[key.Topic] = cmp.Or(p.reasons[key.Topic], sink.Cause)
 	}
 	return t
+}
+
+// barrierTopics returns the topics that the plan's barrier is for, or nil if it is for all.
+//
+// A resync takes several barriers, and each commits the changes that a target holds back. In an object store, the resync of one
+// table would cost several paid commits of all others. So a barrier that only serves loads names their tables, unless a
+// target commits its tables together.
+func (p *plan) barrierTopics(f Flow) (topics []string) {
+	isTransactional := func(target Side) bool { return target.IsTransactional }
+	if p.unanswered > len(p.behind) || !f.HoldsBack() || slices.ContainsFunc(f.Targets, isTransactional) {
+		return nil
+	}
+
+	for _, key := range slices.Concat(p.awaiting, p.behind) {
+		topics = append(topics, key.Topic)
+	}
+	slices.Sort(topics)
+	if topics = slices.Compact(topics); len(topics) > maxSignalTopics {
+		return nil
+	}
+	return topics
 }
 
 // loadSignals returns the signals for the plan's loads and comparisons.

@@ -29,6 +29,7 @@ type world struct {
 	isBroken  map[Key]bool // no load helps
 	loads     map[Key][]time.Time
 	sent      int
+	isPaced   bool // the sinks hold changes back
 }
 
 // record is a barrier, or else a load.
@@ -119,7 +120,10 @@ func (w *world) readSignal() {
 		case table.State == connectapi.TablePaused:
 		case signal.Action == tablestream.ActionBarrier:
 			table.Barrier = signal.Barrier
-			w.flow.Source.Tables[key.Topic], w.unread[key] = table, append(w.unread[key], record{signal.Barrier})
+			w.flow.Source.Tables[key.Topic] = table
+			if len(signal.Topics) == 0 || slices.Contains(signal.Topics, key.Topic) {
+				w.unread[key] = append(w.unread[key], record{signal.Barrier})
+			}
 		case slices.Contains(signal.Topics, key.Topic) && slices.Contains(signal.Targets, key.Target):
 			w.unread[key] = append(w.unread[key], record{})
 		}
@@ -144,6 +148,7 @@ func (w *world) report(key Key, barrier int64) {
 		sink.Tables = map[string]connectapi.TableStatus{}
 	}
 	status := connectapi.TableStatus{Topic: key.Topic, State: connectapi.TableStreaming, Barrier: max(barrier, sink.Tables[key.Topic].Barrier)}
+	status.Commits.IsPaced = w.isPaced
 	if w.needsLoad[key] {
 		status.State, status.NeedsLoad, status.Cause = connectapi.TableResyncing, true, "records are missing"
 	}
@@ -171,6 +176,7 @@ func TestTablesConvergeWhateverIsLostOrRestarted(t *testing.T) {
 	for round := range uint64(60) {
 		random, w := rand.New(rand.NewPCG(seed, round)), newWorld(t, "a1", "a2", "b")
 		keys := w.keys()
+		w.isPaced = round%2 == 1
 
 		for range 400 {
 			switch key, n := keys[random.IntN(len(keys))], random.IntN(100); {
@@ -205,9 +211,15 @@ func TestTablesConvergeWhateverIsLostOrRestarted(t *testing.T) {
 			w.sink(key.Target).IsRunning = true
 			w.setSourceState(key.Topic, connectapi.TableStreaming)
 		}
-		w.state, _ = Request(w.state, w.flow, w.now) // its signal is lost
-		requested := w.state.Barrier
+		var requested int64
+		if round%4 < 2 { // otherwise the controller's own barriers have to do
+			w.state, _ = Request(w.state, w.flow, w.now) // its signal is lost
+			requested = w.state.Barrier
+		}
 		w.run(maxLoadDelay + 2*maxResendDelay)
+		if w.isPaced { // barriers are repeated less often
+			w.run(2 * longestAutoInterval)
+		}
 
 		for _, key := range keys {
 			if got := w.sink(key.Target).Tables[key.Topic]; w.needsLoad[key] || got.Barrier < requested {
@@ -305,6 +317,31 @@ func TestATargetThatIsAwayDoesNotMakeALakeCommitAllTheTime(t *testing.T) {
 
 	if w.sent < 12 || w.sent > 20 {
 		t.Errorf("a barrier without an answer is sent %d more times in an hour", w.sent)
+	}
+}
+
+func TestAResyncSendsNoBarrierThroughOtherTablesOfALakeUnlessAUserWaits(t *testing.T) {
+	w := newWorld(t, "a", "b")
+	w.isPaced = true
+	w.run(time.Minute)
+	resynced, other := Key{"some", topicOf("a")}, Key{"all", topicOf("b")}
+	barrierOf := func(key Key) int64 { return w.sink(key.Target).Tables[key.Topic].Barrier }
+
+	before := barrierOf(other)
+	w.needsLoad[resynced] = true
+	w.report(resynced, 0)
+	if w.run(time.Minute); w.needsLoad[resynced] {
+		t.Fatal("the table got no load")
+	}
+	if barrierOf(other) != before {
+		t.Errorf("the other table has gone from barrier %d to %d", before, barrierOf(other))
+	}
+
+	w.state, _ = Request(w.state, w.flow, w.now) // its signal is lost
+	w.needsLoad[resynced] = true
+	w.report(resynced, 0)
+	if w.run(time.Millisecond); barrierOf(other) < w.state.requested { // that is one step
+		t.Errorf("the other table has barrier %d, and a user waits for %d", barrierOf(other), w.state.requested)
 	}
 }
 

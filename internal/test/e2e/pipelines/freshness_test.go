@@ -128,6 +128,39 @@ func TestATagAndACutoverCommitTheChangesThatWait(t *testing.T) {
 	expectEqual(db, lake)
 }
 
+func TestAResyncLeavesTheChangesOfOtherTablesWaiting(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, lake := newDatabase(t, mariaDB), newTarget(t, iceberg)
+	db.exec("CREATE TABLE logs (id INT PRIMARY KEY)", "INSERT INTO logs VALUES (1)",
+		`CREATE TABLE events (id INT PRIMARY KEY) PARTITION BY RANGE (id)
+			(PARTITION p1 VALUES LESS THAN (2), PARTITION p2 VALUES LESS THAN (3), PARTITION p3 VALUES LESS THAN (4))`,
+		"INSERT INTO events VALUES (1), (2), (3)")
+	p := newPipelineOf(t, db.url, mySQL, lake)
+	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, targets: {lake: {url: "TARGET0", freshness: 1h}}}`)
+	p.start()
+	p.awaitStreaming()
+
+	countRows := func(table string) string {
+		return inDuckDB(t, fmt.Sprintf("SELECT count(*) FROM iceberg_scan('%s/%s/%s')", lake.folder(), db.namespace, table))[0]
+	}
+	dropPartition := func(name, rowsLeft string) {
+		db.exec("ALTER TABLE events DROP PARTITION " + name)
+		p.awaitStatus("the resync has ended", func(status api.PipelineStatus) bool {
+			return status.State == api.TableStreaming && countRows("events") == rowsLeft
+		})
+	}
+
+	dropPartition("p1", "2") // after that, no barrier of the pipeline's start is on its way
+	db.exec("INSERT INTO logs VALUES (2)")
+	dropPartition("p2", "1")
+	if got := countRows("logs"); got != "1" {
+		t.Errorf("the other table has %s rows, although its change should wait for an hour", got)
+	}
+
+	p.expectWaitToEnd()
+	expectEqual(db, lake)
+}
+
 func TestRepairsOfCascadesWaitWithTheirTablesUntilSomebodyNeedsThem(t *testing.T) {
 	tier.In(t, tier.Full)
 	const children = 10 // more than are repaired at once
