@@ -233,13 +233,21 @@ func (g *CatchUpGoal) Check(status api.PipelineStatus, now time.Time) (isOver bo
 		return false, nil
 	}
 
-	isOver, isListed := g.hasSourceAnswered(status, now), false
+	hasAnswered := g.hasSourceAnswered(status, now)
+	isOver, isListed := hasAnswered, false
 	for _, table := range status.Tables {
 		isListed = isListed || table.Source != nil
+		isAnswerDue := !hasAnswered && canCarryBarrier(table.Source)
 		for _, target := range status.Targets {
 			state, isKept := table.Targets[target.Name]
 			if !isKept || isGivenUp[target.Name] {
 				continue
+			}
+
+			// An edit or a correction that ends a table's failure reaches the target just before the barrier. So the patience
+			// with the table only begins when the source has answered.
+			if isAnswerDue {
+				delete(g.since, [2]string{target.Name, table.Topic})
 			}
 			isSettled, problem := g.checkTable(table, target, state, now)
 			if isOver = isOver && isSettled; problem != "" {
@@ -268,7 +276,7 @@ func (g *CatchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 			if source.Barrier >= g.Barrier {
 				return true
 			}
-			canAnswer = canAnswer || source.State != api.TablePaused && source.State != api.TableFailed
+			canAnswer = canAnswer || canCarryBarrier(source)
 		}
 	}
 
@@ -279,6 +287,11 @@ func (g *CatchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 		return false
 	}
 	return g.lasted(source.Connector, what, now) >= failedTablePatience
+}
+
+// canCarryBarrier reports whether a source will send barriers for a table. The state is nil if it does not have the table.
+func canCarryBarrier(source *api.TableState) bool {
+	return source != nil && source.State != api.TablePaused && source.State != api.TableFailed
 }
 
 func isReplaced(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }

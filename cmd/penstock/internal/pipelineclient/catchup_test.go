@@ -68,6 +68,35 @@ func TestCatchingUpEndsWhenNothingIsLeftToWaitFor(t *testing.T) {
 	}
 }
 
+// The source passes an edited rule on to the target, which may end the failure.
+func TestAFailedTableGetsItsTimeAfterASlowSourceHasAnswered(t *testing.T) {
+	source := &api.TableState{State: api.TableStreaming, Barrier: 4}
+	status := api.PipelineStatus{
+		Source:  api.PipelineConnector{Connector: "p.source", HasListed: true},
+		Targets: []api.PipelineConnector{{Name: "x", Connector: "p.x"}},
+		Tables: []api.PipelineTable{
+			{Name: "a", Topic: "a", Source: source, Targets: map[string]api.TableState{"x": {State: api.TableFailed}}},
+		},
+	}
+	goal, start := NewCatchUpGoal(), time.Now()
+	goal.Barrier = 5
+
+	const answerAfter = 20 * time.Second
+	var waited time.Duration
+	for ; waited < time.Minute; waited += time.Second {
+		if isOver, _ := goal.Check(status, start.Add(waited)); isOver {
+			break
+		}
+		if waited == answerAfter {
+			source.Barrier = 5
+		}
+	}
+
+	if want := answerAfter + failedTablePatience; waited != want {
+		t.Errorf("the table is given up after %v, want %v", waited, want)
+	}
+}
+
 func TestTargetsKeepTheirNamesWhenTheirURLsAreReordered(t *testing.T) {
 	stored := map[string]api.PipelineTarget{"db": {URL: "db://u:[hidden]@a/d"}, "db2": {URL: "db://b/d"}}
 
