@@ -304,6 +304,19 @@ func TestRestoreRefusesWhatIsNotTheBackup(t *testing.T) {
 	}
 }
 
+func TestRestoreTakesAFolderInWhichAServerHasFailedToStart(t *testing.T) {
+	b, dir := startBrokerWithBackups(t, nil), t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, StartLockFile), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	restored, err := Restore{Backup: makeBackup(t, b, "a").Path, DataDir: dir}.Run(t.Context(), discardLogs())
+
+	if err != nil || restored.ClusterID != b.ClusterID() {
+		t.Errorf("the restore has ended with %+v, %v", restored, err)
+	}
+}
+
 func TestRestoreOfACopyNamesExpiredTopicsAndKeepsOthersOut(t *testing.T) {
 	b := startBrokerWithBackups(t, nil)
 	createTopic(t, b, "brief", 1, "retention.ms", "1")

@@ -18,6 +18,9 @@ import (
 // restoringFile is in a data directory until its restore is complete. No broker serves clients from it meanwhile.
 const restoringFile = "RESTORING"
 
+// StartLockFile is the name of the empty file in a data directory that a server locks while it starts.
+const StartLockFile = "LOCK.start"
+
 // Restore says how a data directory is made from a backup, or from tiered storage.
 type Restore struct {
 	Backup  string // its folder
@@ -120,10 +123,10 @@ func (r Restore) fillDataDir(fill func() (Restored, error)) (Restored, error) {
 	return restored, disk.OS{}.SyncDir(r.DataDir)
 }
 
-// dataDirContent returns the names in the data directory, except the one that a new file system has.
+// dataDirContent returns the names in the data directory, except those that a new file system or a failed start has left.
 func (r Restore) dataDirContent() ([]string, error) {
 	names, err := disk.OS{}.List(r.DataDir)
-	return slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" }), err
+	return slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" || name == StartLockFile }), err
 }
 
 // claimDataDir marks an empty data directory as being restored. Of two calls at the same time, one fails.

@@ -8,13 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
-	startLockFile = "LOCK.start"
-
 	// startLockLimit is longer than the minute for which a command waits for an unreachable source or target.
 	startLockLimit = 2 * time.Minute
 
@@ -45,7 +44,7 @@ func (n *node) takeStartLock(ctx context.Context) (release func()) {
 	})
 
 	for began := time.Now(); ; {
-		lock, err := disk.OS{}.Lock(filepath.Join(dataDir, startLockFile))
+		lock, err := disk.OS{}.Lock(filepath.Join(dataDir, broker.StartLockFile))
 		if err == nil {
 			return sync.OnceFunc(func() { _ = lock.Close() })
 		}
