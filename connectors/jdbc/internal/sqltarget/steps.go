@@ -26,7 +26,7 @@ func (r *Target) Create(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	r.Cache.HasKey.Set(r.NameOf(s.Table), false)
+	r.ForgetIndexes(s.Table)
 	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		if !lockstep.IsMember(ctx) { // if somebody has dropped the namespace, a member fails and tries again alone
 			if err := r.PrepareNamespace(ctx, tx, s.Table.Name); err != nil {
@@ -129,7 +129,7 @@ func (r *Target) Rename(ctx context.Context, s *replica.Step) error {
 	statements := slices.Insert(r.Dialect.RenameTable(s.From, s.Table), 0, "DROP TABLE IF EXISTS "+r.QuoteTable(r.OwnName("new", from)))
 
 	r.Cache.Layouts.Clear()
-	r.Cache.HasKey.Set(r.NameOf(s.Table), false)
+	r.ForgetIndexes(s.Table)
 	return r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		for _, step := range []func() error{
 			func() error { return r.PrepareNamespace(ctx, tx, to) },

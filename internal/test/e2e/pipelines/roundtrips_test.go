@@ -194,6 +194,13 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 			p.once()
 
 			p.expectPerTable("an idle run", budget{}, p.once)
+
+			// A table without a key gets the index of its hashes at its first update, in a transaction of its own.
+			for i := range keyless {
+				db.exec(fmt.Sprintf("UPDATE t%d SET mood = 'glad' WHERE id = 5", manyTables+i))
+			}
+			p.expectPerTable("the first update without a key", budget{target: 6 * keyless / manyTables}, p.once)
+
 			db.exec(strings.Join(changes, "; "))
 			p.expectPerTable("a backlog", budget{}, p.once)
 

@@ -141,40 +141,6 @@ func (d *Dialect) EnsureKey(ctx context.Context, t *replica.Table) error {
 	return err
 }
 
-func (*Dialect) IndexesInBackground() bool { return true }
-
-// watchClient lets the server end a statement whose client is gone, if it can. It would otherwise finish the index of a killed
-// task only to roll it back, and the next task could not write the table until then.
-const watchClient = `SELECT set_config(name, '1s', true) FROM pg_settings
-WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'`
-
-// IndexHashes does not build its index CONCURRENTLY. A plain build only keeps out the table's writers, and the task waits for it
-// anyway. A concurrent one would read the table twice, would wait for each long query in the database, and would leave an invalid
-// index after a kill. An invalid index that a user has left does not count.
-func (d *Dialect) IndexHashes(ctx context.Context, t *replica.Table) error {
-	const query = `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
-		WHERE indrelid = $1::regclass AND attname = $2 AND indisvalid AND indpred IS NULL`
-	hash := t.ColumnWith(replica.RoleHash).Name
-
-	return d.InDDLTransaction(ctx, func(tx *batches.Transaction) error {
-		if exists, err := sqldb.FindsRow(ctx, tx, query, d.Quoted(t), hash); exists || err != nil {
-			return err
-		}
-		if lockstep.IsMember(ctx) {
-			return errSlowStep
-		}
-
-		// Without statistics, each lookup of some hashes would scan the table. Their lock also waits for the build of another task.
-		if err := tx.ExecAll(ctx, watchClient, sortMemory, "ANALYZE "+d.Quoted(t)+" ("+d.Quote(hash)+")"); err != nil {
-			return err
-		}
-		if exists, err := sqldb.FindsRow(ctx, tx, query, d.Quoted(t), hash); exists || err != nil {
-			return err
-		}
-		return tx.ExecAll(ctx, d.IndexOn(t, replica.RoleHash)...)
-	})
-}
-
 // copyRanges writes ranges into PostgreSQL, and also accepts the tuples of another server's binary COPY. It passes the
 // tuples on unchanged, unless the table has columns that the source lacks.
 type copyRanges struct {

@@ -52,6 +52,7 @@ type Dialect struct {
 
 	typeChanges singleflight.Group
 	large       largeObjects
+	hashIndexes hashIndexes
 }
 
 const concurrency = 8

@@ -142,7 +142,7 @@ func (s *Store) CheckRevision(ctx context.Context, tx *batches.Transaction, name
 // databases commit each DDL statement, and an interrupted step must not leave a state that says that it is done.
 func (s *Store) Define(ctx context.Context, step *replica.Step, run func(*batches.Transaction) error) error {
 	s.Cache.Layouts.Clear()
-	s.Cache.HasKey.Set(s.NameOf(step.Table), false)
+	s.ForgetIndexes(step.Table)
 	change := func(tx *batches.Transaction) error {
 		name := step.Table.Name
 		if step.State.Revision == 1 {

@@ -123,8 +123,17 @@ type Cache struct {
 	Layouts LockedMap[sqldb.TableName, *Layouts]
 	HasKey  LockedMap[sqldb.TableName, bool] // true if the table is known to have its primary key
 
+	// IsRedefined has the tables that a step of this target may have replaced or altered.
+	IsRedefined LockedMap[replica.Name, bool]
+
 	// spellings has the names under which states are stored, where they differ in case from those that were inspected.
 	spellings LockedMap[replica.Name, string]
+}
+
+// ForgetIndexes is called before a step that may replace or alter a table.
+func (s *Store) ForgetIndexes(t *replica.Table) {
+	s.Cache.HasKey.Set(s.NameOf(t), false)
+	s.Cache.IsRedefined.Set(t.Name, true)
 }
 
 // Layouts are the layouts of the batches of one table.
