@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // exactType is a type of a server, with SQL for its extreme values.
@@ -249,8 +250,28 @@ func TestGeneratedTablesArriveExactly(t *testing.T) {
 			g.change()
 			p.once()
 			g.compare(targets[0])
-			p.expectExact()
+			g.expectOnlyStarsForJSON(p)
 		})
+	}
+}
+
+// expectOnlyStarsForJSON fails the test unless verify finds all tables equal. The only star that it may give is the one for
+// the largest unsigned integer in MySQL's JSON, which verify compares as a float.
+func (g *exactGenerator) expectOnlyStarsForJSON(p *pipeline) {
+	isJSON := map[string]bool{}
+	for _, table := range g.tables {
+		for i, c := range table.columns {
+			isJSON[fmt.Sprintf("%s.%s.c%d", g.db.name, table.name, i)] = g.db.kind == mySQL && c.declared == "JSON"
+		}
+	}
+
+	for _, table := range p.verify().Tables {
+		isUnexpected := func(e api.Exception) bool {
+			return !isJSON[table.Table+"."+e.Column] || !strings.Contains(e.Reason, "digits of a 64-bit float")
+		}
+		if table.Verdict != api.VerdictEqual && table.Verdict != api.VerdictSkipped || slices.ContainsFunc(table.Exceptions, isUnexpected) {
+			p.t.Errorf("verify reports %+v", table)
+		}
 	}
 }
 

@@ -154,7 +154,9 @@ func TestDuckDBReadsExportsBack(t *testing.T) {
 		"'FILE.parquet'", "read_csv('FILE.csv.gz', header = true, allow_quoted_nulls = false, " + columns,
 		"(SELECT * REPLACE (c9::BLOB AS c9) FROM read_json('FILE.jsonl.zst', " + strings.Replace(columns, "BYTEA", "TEXT", 1) + ")",
 	} {
-		if got := inDuckDB(t, "SELECT COLUMNS(*)::TEXT FROM "+strings.Replace(from, "FILE", p.pathOf("t"), 1)); !slices.Equal(got, want) {
+		// Unless the rows are materialized, DuckDB hands the cast to its CSV reader, which then returns the file's own text.
+		read := "WITH r AS MATERIALIZED (FROM " + strings.Replace(from, "FILE", p.pathOf("t"), 1) + ") SELECT COLUMNS(*)::TEXT FROM r"
+		if got := inDuckDB(t, read); !slices.Equal(got, want) {
 			t.Errorf("%.30s has %q, want %q", from, got, want)
 		}
 	}
