@@ -246,8 +246,9 @@ func (g *CatchUpGoal) Check(status api.PipelineStatus, now time.Time) (isOver bo
 
 			// An edit or a correction that ends a table's failure reaches the target just before the barrier. So the patience
 			// with the table only begins when the source has answered.
-			if isAnswerDue {
-				delete(g.since, [2]string{target.Name, table.Topic})
+			if key := [2]string{target.Name, table.Topic}; isAnswerDue {
+				delete(g.since, key)
+				delete(g.lastAttempts, key)
 			}
 			isSettled, problem := g.checkTable(table, target, state, now)
 			if isOver = isOver && isSettled; problem != "" {
@@ -289,7 +290,7 @@ func (g *CatchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 	return g.lasted(source.Connector, what, now) >= failedTablePatience
 }
 
-// canCarryBarrier reports whether a source will send barriers for a table. The state is nil if it does not have the table.
+// canCarryBarrier reports whether a source will send barriers for a table. It is given nil for a table that the source lacks.
 func canCarryBarrier(source *api.TableState) bool {
 	return source != nil && source.State != api.TablePaused && source.State != api.TableFailed
 }

@@ -97,6 +97,28 @@ func TestAFailedTableGetsItsTimeAfterASlowSourceHasAnswered(t *testing.T) {
 	}
 }
 
+func TestRetriesBeforeASlowSourceHasAnsweredDoNotCount(t *testing.T) {
+	goal := NewCatchUpGoal()
+	goal.Barrier = 5
+
+	for _, step := range []struct {
+		barrier, failedAttempts int64
+		isOver                  bool
+	}{{4, 1, false}, {4, 3, false}, {5, 3, false}, {5, 4, true}} {
+		failed := api.TableState{State: api.TableFailed, Retry: api.RetryDue, FailedAttempts: step.failedAttempts}
+		source := &api.TableState{State: api.TableStreaming, Barrier: step.barrier}
+		status := api.PipelineStatus{
+			Source:  api.PipelineConnector{Connector: "p.source", HasListed: true},
+			Targets: []api.PipelineConnector{{Name: "x", Connector: "p.x"}},
+			Tables:  []api.PipelineTable{{Name: "a", Topic: "a", Source: source, Targets: map[string]api.TableState{"x": failed}}},
+		}
+
+		if isOver, _ := goal.Check(status, time.Now()); isOver != step.isOver {
+			t.Errorf("%+v: got %t", step, isOver)
+		}
+	}
+}
+
 func TestTargetsKeepTheirNamesWhenTheirURLsAreReordered(t *testing.T) {
 	stored := map[string]api.PipelineTarget{"db": {URL: "db://u:[hidden]@a/d"}, "db2": {URL: "db://b/d"}}
 
