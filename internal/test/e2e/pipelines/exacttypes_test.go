@@ -265,7 +265,11 @@ func (g *exactGenerator) expectOnlyStarsForJSON(p *pipeline) {
 		}
 	}
 
-	for _, table := range p.verify().Tables {
+	report := p.verify()
+	if len(report.Tables) != len(g.tables) {
+		p.t.Errorf("verify reports %d of %d tables", len(report.Tables), len(g.tables))
+	}
+	for _, table := range report.Tables {
 		isUnexpected := func(e api.Exception) bool {
 			return !isJSON[table.Table+"."+e.Column] || !strings.Contains(e.Reason, "digits of a 64-bit float")
 		}

@@ -56,6 +56,28 @@ func TestATableWithoutAKeyGetsItsIndexAtItsFirstDelete(t *testing.T) {
 }
 
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestATableThatIsCreatedAgainGetsANewHashIndex(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabaseWithLog(t)
+	p, targets := newSQLPipeline(db, postgres)
+	g := targets[0]
+	p.once()
+	db.exec("DELETE FROM log WHERE n = 7")
+	p.once()
+
+	p.start()
+	db.exec("DELETE FROM log WHERE n = 8")
+	g.awaitCount("SELECT count(*) FROM @log", 11996)
+	g.run("DROP TABLE @log")
+	db.exec("INSERT INTO log VALUES (-1)")
+	g.awaitCount("SELECT count(*) FROM @log", 11997)
+
+	db.exec("DELETE FROM log WHERE n = 9")
+	g.awaitCount("SELECT count(*) FROM @log", 11995)
+	g.expectHashIndexes("1")
+}
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestTheBuildOfAHashIndexHoldsUpNobodyAndOutlastsAKill(t *testing.T) {
 	tier.In(t, tier.Full)
 	const builds = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'"

@@ -54,7 +54,7 @@ type hashIndexes struct {
 }
 
 // hadHashIndex reports whether a table is known to have an index on a column. It asks the server only once for all tables,
-// since each run would otherwise take some round trips for each table without a key. After an error, no table is known.
+// since each run would otherwise take some round trips for each table without a key. An error only makes fewer tables known.
 func (d *Dialect) hadHashIndex(ctx context.Context, t *replica.Table, column string) bool {
 	const query = `SELECT nspname, relname, attname FROM pg_index
 		JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
