@@ -39,7 +39,7 @@ type report struct {
 func (s suite) run(ctx context.Context, jobs []job, passed *results) error {
 	format, timeout := "pkgname", "65m"
 	if s.isLong {
-		format, timeout = "testname", "2h"
+		format, timeout = "testname", "8h" // the chaos tests of pipelines take hours on two cores
 	}
 	printer := exec.Command("tools/bin/gotestsum", "--format", format, "--raw-command", "--", "cat")
 	printer.Stdout, printer.Stderr = os.Stdout, os.Stderr
