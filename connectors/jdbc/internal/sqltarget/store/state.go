@@ -143,6 +143,7 @@ func (s *Store) CheckRevision(ctx context.Context, tx *batches.Transaction, name
 func (s *Store) Define(ctx context.Context, step *replica.Step, run func(*batches.Transaction) error) error {
 	s.Cache.Layouts.Clear()
 	s.ForgetIndexes(step.Table)
+
 	change := func(tx *batches.Transaction) error {
 		name := step.Table.Name
 		if step.State.Revision == 1 {
@@ -153,11 +154,13 @@ func (s *Store) Define(ctx context.Context, step *replica.Step, run func(*batche
 		if err := s.CheckRevision(ctx, tx, name, step.State); err != nil {
 			return err
 		}
+
 		if err := s.Dialect.AllowingWidth(ctx, tx, step.Table, func() error { return run(tx) }); err != nil {
 			return err
 		}
 		return s.StoreState(ctx, tx, step)
 	}
+
 	return s.ExplainLock(ctx, step.Table, dialect.ToAlter, s.Dialect.ChangeDefinition(ctx, change))
 }
 

@@ -130,7 +130,7 @@ type Cache struct {
 	spellings LockedMap[replica.Name, string]
 }
 
-// ForgetIndexes is called before a step that may replace or alter a table.
+// ForgetIndexes drops what the cache knows of a table's key and indexes, before a step that may replace or alter the table.
 func (s *Store) ForgetIndexes(t *replica.Table) {
 	s.Cache.HasKey.Set(s.NameOf(t), false)
 	s.Cache.IsRedefined.Set(t.Name, true)
