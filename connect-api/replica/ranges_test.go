@@ -32,6 +32,7 @@ type pipeline struct {
 	further                []tablestream.Column // for tests that send no rows while a table has these
 	key                    []int
 	topics                 map[string][][]byte
+	formerNames            map[string]string // of the tables that are renamed
 	position               uint64
 	nextCommit             *tablestream.Commit // nil unless the target keeps transactions whole
 	next, committed, seeks connectapi.Offsets
@@ -98,12 +99,18 @@ func (p *pipeline) restart() {
 	task, err := replica.Open(p.t.Context(), p, p.config, p.target)
 	must(p.t, err)
 	p.task, p.next = task, maps.Clone(p.committed)
+
+	_, err = task.(connectapi.Assigner).Assigned(p.t.Context(), maps.Clone(p.committed))
+	must(p.t, err)
 }
 
 func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: p.key}
 	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 	d.Columns = append(d.Columns, p.further...)
+	if former := p.formerNames[topic]; former != "" {
+		d.FormerName, d.FormerTopic = replica.Name{Table: former}, former
+	}
 	must(p.t, d.Seal())
 
 	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()

@@ -504,8 +504,9 @@ func (d *dispatcher) flushTogether(ctx context.Context, due []*topic) error {
 
 // Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).
 func (d *dispatcher) Assigned(_ context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
-	for tp := range committed {
+	for tp, offset := range committed {
 		d.remove(tp.Topic)
+		d.catalog.beganAt[tp.Topic] = offset
 	}
 	return nil, nil
 }
@@ -518,6 +519,7 @@ func (d *dispatcher) Revoked(_ context.Context, partitions []connectapi.TopicPar
 	for _, tp := range partitions {
 		d.remove(tp.Topic)
 		delete(d.catalog.identities, tp.Topic)
+		delete(d.catalog.beganAt, tp.Topic)
 	}
 	d.report()
 	return nil

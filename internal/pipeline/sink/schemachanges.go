@@ -291,7 +291,7 @@ var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it wait
 func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
 	for _, name := range sc.designer.TableNames(d.FormerName) {
 		former, err := sc.catalog.inspect(ctx, name)
-		s, keepsName := former.state, sc.catalog.isSameName(name, sc.table.name)
+		s, keepsName, hasSkipped := former.state, sc.catalog.isSameName(name, sc.table.name), false
 		switch {
 		case err != nil:
 			return err
@@ -309,6 +309,9 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 			continue
 		case mayWait:
 			return errRenamePending
+		case sc.catalog.beganAt[d.FormerTopic] > s.Offset:
+			// An earlier task has skipped records of the former name (I3), and the awaited one may be among them.
+			hasSkipped = true
 		case s.KeepsPastRows():
 			// The wait has lasted long, but a table with past rows keeps waiting. A new table would lack the changes until its
 			// load (I7).
@@ -325,7 +328,7 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		}
 		if s.MovedTo == "" || origin.Offset > 0 {
 			cause := "it was renamed, and the target has not taken all changes under both names in their order"
-			if len(sc.cfg.Tables) > 0 {
+			if len(sc.cfg.Tables) > 0 || hasSkipped {
 				cause = "it was renamed while the target's list of tables had only one of its names"
 			}
 			if s.NeedLoad(cause); s.KeepsPastRows() {
