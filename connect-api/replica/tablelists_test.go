@@ -98,7 +98,7 @@ func TestATableIsRenamedAlthoughAnEarlierTaskHasSkippedItsRename(t *testing.T) {
 		if got := eventsOf(m.readAll(t)); got != "r1 c2" || m.tables[replica.Name{Table: "new"}] == nil {
 			t.Errorf("the history is %q, want r1 c2 under the new name; the status is %+v", got, p.report())
 		}
-		if warning := p.gapWarning(); !strings.Contains(warning, "only one of its names") {
+		if warning := p.gapWarning(); !strings.Contains(warning, "it was renamed") {
 			t.Errorf("the warning is %q", warning)
 		}
 	})
@@ -107,8 +107,8 @@ func TestATableIsRenamedAlthoughAnEarlierTaskHasSkippedItsRename(t *testing.T) {
 func TestAHistoryKeepsWaitingForARenameThatWasNotSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, m := newRenamedHistory(t)
-		p.insert("old", 2)
-		p.position++
+		renamedAt := p.position + 2
+		p.position = renamedAt
 		p.insert("new", 3)
 		for range 10 {
 			p.run()
@@ -117,7 +117,9 @@ func TestAHistoryKeepsWaitingForARenameThatWasNotSkipped(t *testing.T) {
 			t.Fatal("the table was renamed before its last record")
 		}
 
-		p.position-- // the rename is before the last insert
+		p.position = renamedAt - 2
+		p.insert("old", 2)
+		p.position++
 		p.send("old", tablestream.Header{Kind: tablestream.Drop, MovedTo: "new"}, nil)
 		for range 10 {
 			p.run()

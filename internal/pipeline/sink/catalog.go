@@ -21,7 +21,7 @@ type catalog struct {
 	newTable func(contract.Name) *storedTable
 
 	identities map[string]string                     // by topic, see contract.Identifier; kept here since an error discards a table's replica
-	beganAt    map[string]int64                      // by topic, the offset that was committed when the task got it
+	beganAt    map[string]int64                      // for each topic that has had no record yet, the offset at which the task has begun
 	prefetched map[contract.Name]contract.Inspection // each result is used once, or for as long as isPlanning is set
 	isPlanning bool                                  // a plan is being made, which changes no table
 }

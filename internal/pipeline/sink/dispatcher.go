@@ -147,6 +147,7 @@ func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *ta
 	t := d.topics[origin.Topic]
 	if t == nil {
 		t = &topic{partition: origin.TopicPartition()}
+		delete(d.catalog.beganAt, origin.Topic)
 	}
 	if t.definition != r.Definition {
 		t.definition, t.isIgnored = r.Definition, d.catalog.ignores(r.Definition.Name)

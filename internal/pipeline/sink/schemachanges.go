@@ -291,7 +291,7 @@ var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it wait
 func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
 	for _, name := range sc.designer.TableNames(d.FormerName) {
 		former, err := sc.catalog.inspect(ctx, name)
-		s, keepsName, hasSkipped := former.state, sc.catalog.isSameName(name, sc.table.name), false
+		s, keepsName := former.state, sc.catalog.isSameName(name, sc.table.name)
 		switch {
 		case err != nil:
 			return err
@@ -310,8 +310,8 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		case mayWait:
 			return errRenamePending
 		case sc.catalog.beganAt[d.FormerTopic] > s.Offset:
-			// An earlier task has skipped records of the former name (I3), and the awaited one may be among them.
-			hasSkipped = true
+			// No record has come under the former name, and the table lacks earlier ones (I3). So the awaited one is gone, as
+			// when an earlier task had only the new name in its list.
 		case s.KeepsPastRows():
 			// The wait has lasted long, but a table with past rows keeps waiting. A new table would lack the changes until its
 			// load (I7).
@@ -328,7 +328,7 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		}
 		if s.MovedTo == "" || origin.Offset > 0 {
 			cause := "it was renamed, and the target has not taken all changes under both names in their order"
-			if len(sc.cfg.Tables) > 0 || hasSkipped {
+			if len(sc.cfg.Tables) > 0 {
 				cause = "it was renamed while the target's list of tables had only one of its names"
 			}
 			if s.NeedLoad(cause); s.KeepsPastRows() {
