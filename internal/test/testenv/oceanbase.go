@@ -31,7 +31,7 @@ func startOceanBase() (s *OceanBase, err error) {
 	if err := Install("seekdb"); err != nil {
 		return nil, err
 	}
-	programs, _ := filepath.Glob(filepath.Join(Cache(), "seekdb/lib/*/site-packages/pylibseekdb/seekdb"))
+	programs, _ := filepath.Glob(filepath.Join(Cache(), "seekdb/lib/*/site-packages/pylibseekdb/bin/seekdb"))
 	if len(programs) == 0 {
 		return nil, fmt.Errorf("%s/seekdb has no program seekdb", Cache())
 	}
