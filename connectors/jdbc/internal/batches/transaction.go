@@ -36,6 +36,8 @@ type Transaction struct {
 	// AllowsRanges reports whether updates may replace upserts, see keyranges.go. It is nil except for a backlog into MySQL.
 	AllowsRanges func() (bool, error)
 
+	Gate Gate // nil if ExecAll runs each statement at once
+
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt
 	preparedAs   statements.Statement
@@ -55,14 +57,30 @@ func (tx *Transaction) prepare(ctx context.Context, d sqldb.Dialect, s statement
 	return tx.prepared, err
 }
 
+// A Gate returns when a statement may run. The function leave is called after the statement.
+type Gate func(ctx context.Context, tx *Transaction, statement string) (leave func(), err error)
+
 // ExecAll runs statements, and ends at the first error.
 func (tx *Transaction) ExecAll(ctx context.Context, statements ...string) error {
 	for _, statement := range statements {
-		if _, err := tx.ExecContext(ctx, statement); err != nil {
+		if err := tx.exec(ctx, statement); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (tx *Transaction) exec(ctx context.Context, statement string) error {
+	if tx.Gate != nil {
+		leave, err := tx.Gate(ctx, tx, statement)
+		if err != nil {
+			return err
+		}
+		defer leave()
+	}
+
+	_, err := tx.ExecContext(ctx, statement)
+	return err
 }
 
 // ExecCounting runs a statement, and returns the number of rows that it has found.

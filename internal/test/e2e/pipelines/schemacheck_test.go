@@ -194,6 +194,33 @@ func TestMySQLAndMariaDBRaiseNoFalseAlarm(t *testing.T) {
 	}
 }
 
+// MariaDB hangs if it alters such tables at once.
+//
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestTablesWhoseForeignKeysFormACycleAreMigratedAndCutOver(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, mariaDB), newDatabase(t, mariaDB)
+	tables := []string{"a", "b", "`c``d`"}
+	for _, table := range tables {
+		db.exec("CREATE TABLE " + table + " (id INT AUTO_INCREMENT PRIMARY KEY, next INT); INSERT INTO " + table + " VALUES (1, 1)")
+	}
+	for i, table := range tables {
+		db.exec("ALTER TABLE " + table + " ADD FOREIGN KEY (next) REFERENCES " + tables[(i+1)%len(tables)] + " (id)")
+	}
+	p := newMove(db, copied, "database")
+	p.once()
+
+	for _, column := range []string{"x", "y", "z"} {
+		for _, table := range tables {
+			db.exec("ALTER TABLE " + table + " ADD " + column + " INT DEFAULT 7, ADD INDEX (" + column + ")")
+		}
+	}
+	p.once()
+
+	p.expectNoDifference()
+	expectRows(t, copied.DB, "SELECT x, y, z FROM `c``d`", "7,7,7")
+}
+
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnIndexMayRelyOnTheSearchPathOfItsDatabase(t *testing.T) {
 	tier.In(t, tier.Full)

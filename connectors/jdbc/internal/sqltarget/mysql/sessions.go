@@ -36,7 +36,8 @@ type Dialect struct {
 	server     server                          // ReadFeatures sets it once, before anything else uses it
 	collations atomic.Pointer[map[string]bool] // nil until they are read, and without the full schema
 
-	loaders store.LockedMap[sqldb.TableName, *batches.DataLoader]
+	loaders  store.LockedMap[sqldb.TableName, *batches.DataLoader]
+	altering chan struct{} // full while a table with a foreign key is altered, see awaitTurnToAlter
 }
 
 // server is what the dialect knows about its server.
@@ -59,7 +60,10 @@ func New(w *rowwriter.Writer) (*Dialect, error) {
 		return nil, connectapi.ConfigErrorf(tablestream.SchemaKey, "the full schema is not supported in OceanBase. Remove the setting")
 	}
 	w.SizePool(concurrency)
-	return &Dialect{Store: w.Store, full: w.Full, writer: w}, nil
+
+	d := &Dialect{Store: w.Store, full: w.Full, writer: w, altering: make(chan struct{}, 1)}
+	d.Gate = d.awaitTurnToAlter
+	return d, nil
 }
 
 func (d *Dialect) Traits() replica.Traits {

@@ -37,6 +37,7 @@ type Store struct {
 	DB      *sqldb.DB
 	Dialect dialect.Dialect // it is set once, before any other use of the store
 	Cache   Cache
+	Gate    batches.Gate // for all transactions; the dialect may set it before any other use
 
 	User          string
 	Owner         string // see replica.Config

@@ -77,7 +77,7 @@ func (s *Store) BeginOn(ctx context.Context, conn *sql.Conn) (_ *batches.Transac
 		return nil, err
 	}
 
-	tx := &batches.Transaction{Conn: conn}
+	tx := &batches.Transaction{Conn: conn, Gate: s.Gate}
 	if tx.Tx, err = conn.BeginTx(ctx, nil); err != nil {
 		return nil, err
 	}

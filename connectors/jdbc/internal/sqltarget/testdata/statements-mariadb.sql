@@ -217,6 +217,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_constraints WHERE constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? LIMIT 1
 ALTER TABLE `mirror` DROP COLUMN `at`, CHANGE COLUMN `name` `title` LONGTEXT, ADD COLUMN `size` INT DEFAULT '7'
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -226,6 +227,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `mirror` CHANGE COLUMN `size` `size` BIGINT
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -388,6 +390,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `long_keys` DROP PRIMARY KEY, MODIFY `id` LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_nopad_bin NOT NULL, ADD _penstock_key BINARY(32) AS (UNHEX(SHA2(CONCAT(SHA2(`id`, 256)), 256))) STORED INVISIBLE, ADD UNIQUE KEY _penstock_key (_penstock_key), ADD KEY _penstock_prefixes (`id`(768))
 COMMIT
 SET wait_timeout = 30
@@ -511,11 +514,13 @@ SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `referred` DROP COLUMN `at`, CHANGE COLUMN `name` `name` BIGINT, ADD COLUMN `size` BIGINT
 SET @_penstock_foreign_key_checks = @@SESSION.foreign_key_checks
 SET SESSION foreign_key_checks = 0
 UPDATE `referred` SET `name` = NULL
 SET SESSION foreign_key_checks = @_penstock_foreign_key_checks
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `referred` DROP COLUMN `at`, CHANGE COLUMN `name` `name` BIGINT, ADD COLUMN `size` BIGINT
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -703,6 +708,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `history` ADD COLUMN `size` BIGINT
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -823,6 +829,7 @@ DROP TABLE IF EXISTS `_penstock_ref_8b7c59df`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SHOW VARIABLES WHERE variable_name IN ('sql_require_primary_ ... 4ec1b455
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `keyless` DROP COLUMN `_row_hash`, DROP COLUMN `_row_number`
 COMMIT
 SET wait_timeout = 30
@@ -952,6 +959,7 @@ SELECT @@max_allowed_packet - 1024
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `prepared` ADD COLUMN `at` DATETIME(6)
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1025,6 +1033,7 @@ SELECT @@max_allowed_packet - 1024
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `prepared_keyless` ADD COLUMN `_row_hash` CHAR(32) CHARACTER SET ascii, ADD COLUMN `_row_number` BIGINT, ADD UNIQUE INDEX RANDOM (`_row_number`)
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1060,6 +1069,7 @@ SET SESSION innodb_strict_mode = 0
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `prepared` ADD COLUMN `size` BIGINT, RENAME COLUMN `name` TO `title`
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -1347,12 +1357,14 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT 'found' FROM `parents` WHERE `id` IS NULL LIMIT 1
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `id` bigint NOT NULL AUTO_INCREMENT, MODIFY `size` bigint NOT NULL DEFAULT 5, ADD (size), ADD CONSTRAINT `is_small` CHECK ((size < 100)), COMMENT 'a comment'
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT 'found' FROM `parents` WHERE `id` IS NULL LIMIT 1
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `id` bigint NOT NULL AUTO_INCREMENT, MODIFY `size` bigint NOT NULL
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1365,16 +1377,19 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `size` bigint NOT NULL DEFAULT 5, ADD (size), ADD CONSTRAINT `is_small` CHECK ((size < 100)), COMMENT 'a comment'
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `size` bigint NOT NULL DEFAULT 5, ADD (size)
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `size` bigint NOT NULL DEFAULT 5
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1387,11 +1402,13 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` ADD (size)
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` ADD CONSTRAINT `is_small` CHECK ((size < 100)), COMMENT 'a comment'
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1459,6 +1476,7 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` DROP CONSTRAINT `is_small`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1597,12 +1615,14 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT 'found' FROM `parents` WHERE `id` IS NULL LIMIT 1
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `id` bigint NOT NULL AUTO_INCRE ... 64806784
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT 'found' FROM `parents` WHERE `id` IS NULL LIMIT 1
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `id` bigint NOT NULL AUTO_INCREMENT, MODIFY `size` bigint NOT NULL
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1615,16 +1635,19 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `size` bigint NOT NULL DEFAULT  ... b25e9cbe
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `size` bigint NOT NULL DEFAULT 5, ADD (size)
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` MODIFY `size` bigint NOT NULL DEFAULT 5
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1637,11 +1660,13 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` ADD (size)
 ROLLBACK
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` ADD CONSTRAINT `is_small` CHECK ((size < 100)), COMMENT 'a comment'
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1726,6 +1751,7 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` DROP CONSTRAINT `is_small`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -1744,6 +1770,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` DROP COLUMN `size`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -1768,6 +1795,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `adopted` RENAME TO `_penstock_dropped_adopted`
 COMMIT
 SET wait_timeout = 30
@@ -1781,6 +1809,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT column_name FROM information_schema.columns WHERE tab ... e6b67790
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `parents` AUTO_INCREMENT = 50
 COMMIT
 -- ^ set the sequences
@@ -1859,6 +1888,7 @@ DROP TABLE IF EXISTS `_penstock_ref_eb19a238`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SHOW VARIABLES WHERE variable_name IN ('sql_require_primary_ ... 4ec1b455
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `children` DROP COLUMN `_row_hash`, DROP COLUMN `_row_number`
 COMMIT
 SET wait_timeout = 30
@@ -2077,12 +2107,14 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT(`id`), CONCAT(`name`) FROM `_penstock_new_ad133987`
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `_penstock_new_ad133987` MODIFY `id` int(11), MODIFY `name` varchar(20) COLLATE utf8mb4_general_ci
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT 'found' FROM `_penstock_new_ad133987` WHERE `id` IS NULL LIMIT 1
 SELECT 'found' FROM `_penstock_new_ad133987` WHERE `name` IS NULL LIMIT 1
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `_penstock_new_ad133987` MODIFY `id` int(11) NOT NULL, MODIFY `name` varchar(20) COLLATE utf8mb4_general_ci NOT NULL, ADD PRIMARY KEY (`id`)
 COMMIT
 -- ^ keep the constraints
