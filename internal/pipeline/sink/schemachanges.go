@@ -310,8 +310,8 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 		case mayWait:
 			return errRenamePending
 		case sc.catalog.beganAt[d.FormerTopic] > s.Offset:
-			// No record has come under the former name, and the table lacks earlier ones (I3). So the awaited one is gone, as
-			// when an earlier task had only the new name in its list.
+			// This task has got no record under the former name, and the table lacks records before the task's start (I3). So
+			// the record of the rename is gone, as when an earlier task had only the new name in its list.
 		case s.KeepsPastRows():
 			// The wait has lasted long, but a table with past rows keeps waiting. A new table would lack the changes until its
 			// load (I7).

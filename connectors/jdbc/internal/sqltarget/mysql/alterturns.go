@@ -13,10 +13,11 @@ import (
 // alteredTable finds the database, if there is one, and the table in an ALTER TABLE of ours.
 var alteredTable = regexp.MustCompile("^ALTER TABLE (?:`((?:[^`]|``)+)`\\.)?`((?:[^`]|``)+)`")
 
-// awaitTurnToAlter lets MariaDB alter only one table with a foreign key at a time. It is a [batches.Gate].
+// awaitTurnToAlter waits until this target alters no other table with a foreign key in MariaDB. It is a [batches.Gate].
 //
 // If tables refer to each other in a cycle and are altered at once, MariaDB 10.11 retries their locks without end. Neither
-// a timeout nor KILL stops that, so the user would have to restart the server. A cycle is costly to find, so any key counts.
+// a timeout nor KILL stops that, so the user would have to restart the server. A cycle is costly to find, so any
+// foreign key counts.
 func (d *Dialect) awaitTurnToAlter(ctx context.Context, tx *batches.Transaction, statement string) (leave func(), err error) {
 	if needsTurn, err := d.altersTableWithForeignKey(ctx, tx, statement); !needsTurn {
 		return func() {}, err
