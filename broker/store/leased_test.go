@@ -106,6 +106,17 @@ func TestRunsWithALeaseFollowTheModel(t *testing.T) {
 	}
 }
 
+// watchedContext tells when a call has begun to wait.
+type watchedContext struct {
+	context.Context
+	isAwaited atomic.Bool
+}
+
+func (c *watchedContext) Done() <-chan struct{} {
+	c.isAwaited.Store(true)
+	return c.Context.Done()
+}
+
 func TestReadersGetOnlyWhatTheBucketHas(t *testing.T) {
 	n := newLeasedNode(t)
 	open(t, n.store, forever, 1, 2)
@@ -121,8 +132,9 @@ func TestReadersGetOnlyWhatTheBucketHas(t *testing.T) {
 	put(t, n.store, 2, newBatch(t, 1, "b"))
 	woken, uploaded := make(chan error, 1), make(chan error, 1)
 	go func() { woken <- n.store.Wait(t.Context(), 1, Cursor{Queue: 1}) }()
-	go func() { uploaded <- n.store.AwaitUpload(t.Context()) }()
-	waitUntil(t, "the reader waits", func() bool { return n.store.WaitingReaders() == 1 })
+	awaiting := &watchedContext{Context: t.Context()}
+	go func() { uploaded <- n.store.AwaitUpload(awaiting) }()
+	waitUntil(t, "both wait", func() bool { return n.store.WaitingReaders() == 1 && awaiting.isAwaited.Load() })
 
 	n.bucket.SetFault(failAll)
 	if err := n.store.Upload(t.Context()); err == nil {
