@@ -106,7 +106,7 @@ func TestRunsWithALeaseFollowTheModel(t *testing.T) {
 	}
 }
 
-// watchedContext tells when a call has begun to wait.
+// watchedContext records whether Done has been called.
 type watchedContext struct {
 	context.Context
 	isAwaited atomic.Bool

@@ -244,15 +244,16 @@ func (g *CatchUpGoal) Check(status api.PipelineStatus, now time.Time) (isOver bo
 				continue
 			}
 
+			isSettled, problem := g.checkTable(table, target, state, now)
+			if isOver = isOver && isSettled; problem != "" {
+				problems = append(problems, problem)
+			}
+
 			// An edit or a correction that ends a table's failure reaches the target just before the barrier. So the patience
 			// with the table only begins when the source has answered.
 			if key := [2]string{target.Name, table.Topic}; isAnswerDue {
 				delete(g.since, key)
 				delete(g.lastAttempts, key)
-			}
-			isSettled, problem := g.checkTable(table, target, state, now)
-			if isOver = isOver && isSettled; problem != "" {
-				problems = append(problems, problem)
 			}
 		}
 	}
@@ -290,7 +291,7 @@ func (g *CatchUpGoal) hasSourceAnswered(status api.PipelineStatus, now time.Time
 	return g.lasted(source.Connector, what, now) >= failedTablePatience
 }
 
-// canCarryBarrier reports whether a source will send barriers for a table. It is given nil for a table that the source lacks.
+// canCarryBarrier reports whether a source will send barriers for a table. source is nil if the source lacks the table.
 func canCarryBarrier(source *api.TableState) bool {
 	return source != nil && source.State != api.TablePaused && source.State != api.TableFailed
 }

@@ -92,7 +92,8 @@ func TestAFailedTableGetsItsTimeAfterASlowSourceHasAnswered(t *testing.T) {
 		}
 	}
 
-	if want := answerAfter + failedTablePatience; waited != want {
+	// The goal sees the answer with its next check.
+	if want := answerAfter + time.Second + failedTablePatience; waited != want {
 		t.Errorf("the table is given up after %v, want %v", waited, want)
 	}
 }
@@ -104,7 +105,7 @@ func TestRetriesBeforeASlowSourceHasAnsweredDoNotCount(t *testing.T) {
 	for _, step := range []struct {
 		barrier, failedAttempts int64
 		isOver                  bool
-	}{{4, 1, false}, {4, 3, false}, {5, 3, false}, {5, 4, true}} {
+	}{{4, 1, false}, {4, 3, false}, {5, 4, false}, {5, 5, true}} {
 		failed := api.TableState{State: api.TableFailed, Retry: api.RetryDue, FailedAttempts: step.failedAttempts}
 		source := &api.TableState{State: api.TableStreaming, Barrier: step.barrier}
 		status := api.PipelineStatus{
