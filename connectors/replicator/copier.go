@@ -177,11 +177,13 @@ func (c *copier) describeCopies(ctx context.Context) (kadm.Metadata, error) {
 }
 
 // idOf returns the id of a topic, or "" if its cluster has none.
-func idOf(topic kadm.TopicDetail) string {
-	if topic.ID == (kadm.TopicID{}) {
+func idOf(topic kadm.TopicDetail) string { return idText(topic.ID) }
+
+func idText(id kadm.TopicID) string {
+	if id == (kadm.TopicID{}) {
 		return ""
 	}
-	return topic.ID.String()
+	return id.String()
 }
 
 func (c *copier) connect(ctx context.Context, b *connectapi.Batch, source kadm.Metadata) error {
@@ -274,16 +276,11 @@ func (c *copier) fetch(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PollTimeout)
 	defer cancel()
 
-	poll(ctx, c.consumer).EachPartition(func(fetched kgo.FetchTopicPartition) {
-		p := c.partitions[connectapi.TopicPartition{Topic: fetched.Topic, Partition: fetched.Partition}]
-		if p != nil && len(fetched.Records) > 0 {
-			p.end, c.backlog = fetched.HighWatermark, append(c.backlog, fetchedRecords{p, fetched.Records})
-		}
-
-		if _, isTruncated := errors.AsType[*kgo.ErrDataLoss](fetched.Err); isTruncated && p != nil { // the client goes on
-			c.warn(p, codeSourceReset, connectapi.SeverityWarning, "has lost records in a leader election. The target keeps them")
-		} else if fetched.Err != nil && !errors.Is(fetched.Err, ctx.Err()) {
-			err = fmt.Errorf("reading partition %d of the source's topic %s: %w", fetched.Partition, fetched.Topic, fetched.Err)
+	poll(ctx, c.consumer).EachTopic(func(topic kgo.FetchTopic) {
+		for _, fetched := range topic.Partitions {
+			if failure := c.take(topic, fetched); failure != nil && !errors.Is(failure, ctx.Err()) {
+				err = fmt.Errorf("reading partition %d of the source's topic %s: %w", fetched.Partition, topic.Topic, failure)
+			}
 		}
 	})
 
@@ -291,6 +288,27 @@ func (c *copier) fetch(ctx context.Context) (err error) {
 		c.retry.Reset()
 	}
 	return err
+}
+
+// take puts the records of a partition into the backlog. A consumer looks up the id of a topic by itself, so it may read a
+// newer topic than the one that its offsets are for.
+func (c *copier) take(topic kgo.FetchTopic, fetched kgo.FetchPartition) error {
+	p := c.partitions[connectapi.TopicPartition{Topic: topic.Topic, Partition: fetched.Partition}]
+	if p == nil {
+		return fetched.Err
+	}
+	if id := idText(topic.TopicID); id != "" && p.topicID != "" && id != p.topicID {
+		return errors.New("the topic was created again")
+	}
+
+	if len(fetched.Records) > 0 {
+		p.end, c.backlog = fetched.HighWatermark, append(c.backlog, fetchedRecords{p, fetched.Records})
+	}
+	if _, isTruncated := errors.AsType[*kgo.ErrDataLoss](fetched.Err); isTruncated { // the client goes on
+		c.warn(p, codeSourceReset, connectapi.SeverityWarning, "has lost records in a leader election. The target keeps them")
+		return nil
+	}
+	return fetched.Err
 }
 
 // offset returns the source offset of a partition.
