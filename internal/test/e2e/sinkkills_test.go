@@ -228,6 +228,9 @@ func TestSinksEqualTheSourceAfterKills(t *testing.T) {
 		s.AwaitRunningAgain(t, "tables")
 	}
 
+	if hasOwnServers {
+		w.must(w.search.Await())
+	}
 	w.awaitEquality(newShell(t, s.REST, s.Broker))
 }
 

@@ -69,18 +69,21 @@ func startSearchServer(product string, env []string) (*Elasticsearch, error) {
 	}
 
 	s := &Elasticsearch{URL: "http://127.0.0.1:" + strconv.Itoa(port), Dir: dir, process: p}
-
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
-	defer cancel()
-	err = p.await(ctx, product, func() bool {
-		code, _, err := s.Do("GET", "/_cluster/health?wait_for_status=yellow&timeout=1s", "")
-		return err == nil && (code == 200 || code == 401)
-	})
-	if err != nil {
+	if err := s.Await(); err != nil {
 		s.Stop()
 		return nil, err
 	}
 	return s, nil
+}
+
+// Await waits until the server has started. Its error has the end of the server's log.
+func (s *Elasticsearch) Await() error {
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
+	return s.process.await(ctx, "the search server", func() bool {
+		code, _, err := s.Do("GET", "/_cluster/health?wait_for_status=yellow&timeout=1s", "")
+		return err == nil && (code == 200 || code == 401)
+	})
 }
 
 // Stop ends the server.
