@@ -291,7 +291,8 @@ func (c *copier) fetch(ctx context.Context) (err error) {
 }
 
 // take puts the records of a partition into the backlog. A consumer looks up the id of a topic by itself, so it may read a
-// newer topic than the one that its offsets are for.
+// newer topic than the one that its offsets are for. Such records are dropped with an error, after which the copier connects
+// anew. Before Kafka 3.1 a fetch has no id, and only [copier.ensureConnected] notices the new topic.
 func (c *copier) take(topic kgo.FetchTopic, fetched kgo.FetchPartition) error {
 	p := c.partitions[connectapi.TopicPartition{Topic: topic.Topic, Partition: fetched.Partition}]
 	if p == nil {

@@ -61,21 +61,26 @@ func TestATopicThatIsCreatedAgainWhileTheCopierConnectsIsCopiedFromItsStart(t *t
 	defer c.disconnect()
 
 	batch := connectapi.NewBatch(connectapi.NewCatalog())
-	createOrders(t, source, 3)
-	for batch.Len() < 3 {
-		must(t, c.read(t.Context(), batch))
+	readRows := func(count int) {
+		for deadline := time.Now().Add(time.Minute); batch.Len() < count; {
+			if time.Now().After(deadline) {
+				t.Fatalf("the copier has read %d rows, want %d", batch.Len(), count)
+			}
+			must(t, c.read(t.Context(), batch))
+		}
 	}
+	createOrders(t, source, 3)
+	readRows(3)
 
 	c.disconnect()
 	listed, err := f.source.describe(t.Context(), "orders")
 	must(t, err)
 	createOrders(t, source, 10)
 	must(t, c.connect(t.Context(), batch, listed))
-	c.checkedAt = time.Now()
+	c.checkedAt = time.Now().Add(time.Hour) // so that the copier's regular check does not find the new topic first
 
-	for batch.Len() == 3 {
-		must(t, c.read(t.Context(), batch))
-	}
+	readRows(4)
+
 	if first := c.spans[0].first; first != 0 {
 		t.Errorf("the new topic is copied from offset %d", first)
 	}
