@@ -55,7 +55,8 @@ func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt tim
 	isRecent := s.Offset-w.table.stored.Offset <= maxIdleRecords && time.Since(w.idleSince) < maxIdleAge
 	s.Offset, s.Barrier, s.Run = w.table.stored.Offset, w.table.stored.Barrier, w.table.stored.Run
 	isUnchanged := !s.IsApplying() && reflect.DeepEqual(s, w.table.stored)
-	w.isIdle = isUnchanged && isRecent && (wasIdle || w.due.IsZero()) && w.table.stillExists(ctx)
+	w.isIdle = isUnchanged && isRecent && (wasIdle || w.due.IsZero()) &&
+		!w.shared.AwaitsAlteration(w.table.name) && w.table.stillExists(ctx)
 	if w.isIdle {
 		w.idleBarrier = w.table.state.Barrier
 	}

@@ -367,7 +367,21 @@ func (t *sharedTable) finishAlter(ctx context.Context) error {
 // target refuses that.
 func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 	s := t.stored.Load()
-	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == contract.KeepColumns || s.Live == t.unprunable {
+	used := t.withoutUnusedColumns(s)
+	if used == nil {
+		return nil
+	}
+
+	t.unprunable.Store(s.Live)
+	if err := t.alter(ctx, s.clone(), t.designer.Evolve(s.Live, used).Next); errclass.Is(err, errclass.Away) {
+		return err
+	}
+	return nil
+}
+
+// withoutUnusedColumns returns the columns that some part has, or nil unless there are others that can be dropped now.
+func (t *sharedTable) withoutUnusedColumns(s *state) *tablestream.Definition {
+	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == contract.KeepColumns || s.Live == t.unprunable.Load() {
 		return nil
 	}
 
@@ -393,12 +407,7 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 	for _, name := range keyNames(all) {
 		used.Key = append(used.Key, indexOf(used, name))
 	}
-
-	t.unprunable = s.Live
-	if err := t.alter(ctx, s.clone(), t.designer.Evolve(s.Live, used).Next); errclass.Is(err, errclass.Away) {
-		return err
-	}
-	return nil
+	return used
 }
 
 // rebuild has all servers loaded again, into a staging table with a shape. A table with past rows gets the shape itself.

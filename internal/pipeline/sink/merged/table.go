@@ -25,15 +25,15 @@ type sharedTable struct {
 	planned *tablestream.Definition // belongs to Target.Plan
 	amended sync.Map                // has the definition that Target.Amend has got last for each server
 
-	stored     atomic.Pointer[state] // as it was last read or written; never nil
-	isDefining atomic.Bool           // a step is under way that may take hours
+	stored     atomic.Pointer[state]        // as it was last read or written; never nil
+	isDefining atomic.Bool                  // a step is under way that may take hours
+	unprunable atomic.Pointer[shapes.Shape] // the target has refused to drop columns of it
 
 	// stepping is held during each call of the real target but a scan, and protects these.
 	stepping     sync.Mutex
 	isKnown      bool // the target has the state in stored
 	encoder      *rowbuffer.Encoder
 	schemas      map[string]*connectapi.Schema // of batches, by the IDs of their columns in the encoder
-	unprunable   *shapes.Shape                 // the target has refused to drop columns of it
 	identity     string                        // see contract.Identifier; empty after a step that may change it
 	replacements int                           // how often somebody else has changed the identity
 
