@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -12,43 +13,72 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// revertingLake can go back to the moment before its last alteration, as if the task had been killed then.
+// revertingLake can go back to the moments around its last alteration, as if the task had been killed then.
 type revertingLake struct {
 	*committingMemory
-	revert func()
+	reverts map[string]func()
+}
+
+func (l *revertingLake) remember(moment string, name replica.Name) {
+	table := l.tables[name]
+	states, columns := maps.Clone(l.states), slices.Clone(table.columns)
+	l.reverts[moment] = func() { l.states, table.columns = states, columns }
+}
+
+func (l *revertingLake) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
+	if bytes.Contains(s.State.Data, []byte(`"altering"`)) {
+		l.remember("before the alteration is noted", s.Table.Name)
+	}
+	return l.committingMemory.Write(ctx, s, batches)
 }
 
 func (l *revertingLake) Alter(ctx context.Context, s *replica.Step) error {
-	table := l.tables[s.Table.Name]
-	states, columns := maps.Clone(l.states), slices.Clone(table.columns)
-	l.revert = func() { l.states, table.columns = states, columns }
+	l.remember("after the alteration is noted", s.Table.Name)
 	return l.committingMemory.Alter(ctx, s)
 }
 
 func TestTheNextRunDropsAColumnOfAMergedTableThatAKillHasLeft(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const topic = "shop.id.eu.a"
-		lake := &revertingLake{committingMemory: newLake()}
-		p := newPipeline(t, lake)
-		p.config.Servers = []string{"eu", "us"}
-		p.further = []tablestream.Column{{ID: "2", Name: "note", Schema: tablestream.Schema{Schema: connectapi.OptionalStringSchema}}}
+	for _, moment := range []string{"before the alteration is noted", "after the alteration is noted"} {
+		t.Run(moment, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { testKillWhileAColumnIsDropped(t, moment) })
+		})
+	}
+}
+
+func testKillWhileAColumnIsDropped(t *testing.T, moment string) {
+	const topic = "shop.id.eu.a"
+	lake, name := &revertingLake{committingMemory: newLake(), reverts: map[string]func(){}}, replica.Name{Table: topic}
+	p := newPipeline(t, lake)
+	runTo := func(barrier int64) {
 		p.restart()
-		p.beginLoad(topic, 1)
-		p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepEnd})
+		p.send(topic, tablestream.Header{Kind: tablestream.Describe, Barrier: barrier, IsSettled: true}, nil)
 		p.run()
-
-		p.further = nil
-		p.send(topic, tablestream.Header{Kind: tablestream.Describe}, nil)
-		p.run()
-		p.restart()
-		lake.revert()
-
-		p.send(topic, tablestream.Header{Kind: tablestream.Describe, Barrier: 1, IsSettled: true}, nil)
-		p.run()
-
-		columns, status := lake.tables[replica.Name{Table: topic}].columns, p.statusOf(topic)
-		if !slices.Equal(columns, []string{"id"}) || status.Barrier != 1 || status.State != connectapi.TableStreaming {
-			t.Errorf("the table has the columns %q, and the status %+v", columns, status)
+		if got := p.statusOf(topic); got.Barrier != barrier || got.State != connectapi.TableStreaming {
+			t.Fatalf("after barrier %d the status is %+v", barrier, got)
 		}
-	})
+	}
+
+	p.config.Servers = []string{"eu", "us"}
+	p.further = []tablestream.Column{{ID: "2", Name: "note", Schema: tablestream.Schema{Schema: connectapi.OptionalStringSchema}}}
+	p.restart()
+	p.beginLoad(topic, 1)
+	p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepEnd})
+	p.run()
+
+	p.further = nil
+	p.send(topic, tablestream.Header{Kind: tablestream.Describe}, nil)
+	p.run()
+	p.restart()
+	lake.reverts[moment]()
+
+	runTo(1)
+	if got := lake.tables[name].columns; !slices.Equal(got, []string{"id"}) {
+		t.Errorf("the table has the columns %q", got)
+	}
+
+	revision := lake.states[name].Revision
+	runTo(2)
+	if got := lake.states[name].Revision; got != revision {
+		t.Errorf("the run after that has taken %d commits", got-revision)
+	}
 }

@@ -40,7 +40,7 @@ func (d *dispatcher) idleLinger() time.Duration {
 }
 
 // noteIdleness notes whether the table is idle: the records since its last commit have changed nothing but its offset and its
-// barrier. readAt is the time of the last of those records.
+// barrier. readAt is the time of the last of those records. A merged table is not idle while it needs a write to be altered.
 func (w *tableWriter) noteIdleness(ctx context.Context, wasIdle bool, readAt time.Time) {
 	hasCostlyCommits := w.target.RangeCommitter != nil
 	mayBeIdle := hasCostlyCommits || w.table.storedAt.IsZero()

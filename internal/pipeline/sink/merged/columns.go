@@ -379,7 +379,7 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 	return nil
 }
 
-// withoutUnusedColumns returns the columns that some part has, or nil unless there are others that can be dropped now.
+// withoutUnusedColumns returns the columns that some part has. It returns nil if no column can be dropped now.
 func (t *sharedTable) withoutUnusedColumns(s *state) *tablestream.Definition {
 	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == contract.KeepColumns || s.Live == t.unprunable.Load() {
 		return nil

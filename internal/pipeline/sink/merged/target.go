@@ -247,14 +247,18 @@ func (g *Target) IsTaken(name contract.Name, topic string) bool {
 }
 
 // AwaitsAlteration reports whether the next write of an inspected part would also alter its table. That is so if a task has
-// ended during an alteration, or before it has dropped the columns that no server has any more. g may be nil.
+// ended during an alteration, or before it has dropped the columns that no server has any more. A refusal to drop them
+// is not stored, so each task tries once. g may be nil.
 func (g *Target) AwaitsAlteration(name contract.Name) bool {
 	if g == nil {
 		return false
 	}
 	t, _ := g.tableOf(name)
 	s := t.stored.Load()
-	return s.exists && !t.isForeign(s) && (s.Altering != nil || t.withoutUnusedColumns(s) != nil)
+	if !s.exists || t.isForeign(s) || t.isDefining.Load() {
+		return false
+	}
+	return s.Altering != nil || t.withoutUnusedColumns(s) != nil
 }
 
 // Plan returns a [contract.BlockedError] if a part does not fit those for which Plan was called before.
