@@ -24,6 +24,7 @@ type searchIndices struct {
 // savedIndex is an index in an archive. Unlike Elasticsearch's own files, it does not depend on the server's version.
 type savedIndex struct {
 	Settings  indexSettings   `json:"settings"`
+	Aliases   map[string]any  `json:"aliases,omitempty"`
 	Mappings  json.RawMessage `json:"mappings"`
 	Documents []savedDocument `json:"documents"`
 }
@@ -42,19 +43,24 @@ type savedDocument struct {
 }
 
 // newSearchIndices deletes what an earlier run of the scenario has left.
-func newSearchIndices(t *testing.T, scenario string) searchIndices {
-	s := searchIndices{url: testenv.SharedElasticsearch(t).URL, pattern: scenario + "_*"}
-	for name := range gjson.ParseBytes(get(t, s.url+"/"+s.pattern)).Map() {
+func newSearchIndices(t *testing.T, pattern string) searchIndices {
+	s := searchIndices{url: testenv.SharedElasticsearch(t).URL, pattern: pattern}
+	for name := range gjson.ParseBytes(get(t, s.urlOf(""))).Map() {
 		call(t, http.MethodDelete, s.url+"/"+name, "")
 	}
 	return s
 }
 
-func (s searchIndices) read(t *testing.T) (indices map[string]*savedIndex) {
-	check(t, json.Unmarshal(get(t, s.url+"/"+s.pattern+"?flat_settings=true"), &indices))
+// urlOf returns the URL of a request to all the indices, including the hidden ones.
+func (s searchIndices) urlOf(request string) string {
+	return s.url + "/" + s.pattern + request + "?expand_wildcards=all"
+}
 
-	call(t, http.MethodPost, s.url+"/"+s.pattern+"/_refresh", "")
-	hits := gjson.GetBytes(get(t, s.url+"/"+s.pattern+"/_search?version=true&size=10000"), "hits.hits")
+func (s searchIndices) read(t *testing.T) (indices map[string]*savedIndex) {
+	check(t, json.Unmarshal(get(t, s.urlOf("")+"&flat_settings=true"), &indices))
+
+	call(t, http.MethodPost, s.urlOf("/_refresh"), "")
+	hits := gjson.GetBytes(get(t, s.urlOf("/_search")+"&version=true&size=10000"), "hits.hits")
 	var documents []savedDocument
 	check(t, json.Unmarshal([]byte(hits.Raw), &documents))
 	for _, document := range documents {
@@ -98,6 +104,9 @@ func (s searchIndices) restore(t *testing.T, w workspace) {
 // time of an index in its mapping, and a client can't choose those. So the mapping gets the new ones.
 func (s searchIndices) create(t *testing.T, name string, saved savedIndex) {
 	call(t, http.MethodPut, s.url+"/"+name, "")
+	for alias := range saved.Aliases {
+		call(t, http.MethodPut, s.url+"/"+name+"/_alias/"+alias, "")
+	}
 	var created map[string]savedIndex
 	check(t, json.Unmarshal(get(t, s.url+"/"+name+"?flat_settings=true"), &created))
 

@@ -103,9 +103,12 @@ func (m *mariaDB) dump(t *testing.T) string {
 		name := strings.Join(table, ".")
 		fmt.Fprintf(&sql, "USE %s;\n%s;\n", table[0], m.query(t, "SHOW CREATE TABLE "+name)[0][1])
 
+		columns := m.query(t, "SHOW COLUMNS FROM "+name)
 		for _, row := range m.query(t, "SELECT * FROM "+name) {
 			for i, value := range row {
-				switch {
+				switch extra := columns[i][len(columns[i])-1]; {
+				case strings.HasSuffix(extra, " GENERATED"):
+					row[i] = "DEFAULT"
 				case value == null:
 				case utf8.ValidString(value):
 					row[i] = fmt.Sprintf("CONVERT(x'%x' USING utf8mb4)", value)

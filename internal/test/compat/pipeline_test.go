@@ -82,7 +82,7 @@ type pipeline struct {
 // newPipeline returns a pipeline whose server is not started yet. Stored configurations get the ports of this run from
 // the server's environment, so they are used as the release wrote them.
 func newPipeline(t *testing.T, w workspace, db database, port int) *pipeline {
-	search := newSearchIndices(t, db.name())
+	search := newSearchIndices(t, db.name()+"_*")
 	server := newServer(t, w, []string{db.name(), "jdbc", "elasticsearch", "iceberg", "lake"},
 		"broker.num.partitions=5", "config.providers=env", "config.providers.env.class=EnvVarConfigProvider")
 	server.Env = append(server.Env, fmt.Sprint("DATABASE_PORT=", port), "SEARCH_URL="+search.url)

@@ -77,16 +77,21 @@ var retainForever = []string{
 // newServer returns a server that keeps its data in a workspace. It is not started yet. Each setting is name=value.
 func newServer(t *testing.T, w workspace, plugins []string, settings ...string) *testenv.Penstock {
 	t.Helper()
+	settings = append(settings, "session.timeout.ms=50000") // if a busy machine ended the lease, sources would repeat records
+	server := testenv.NewPenstock(t, plugins, "--config", writeSettings(t, settings...), "--data-dir", w.path("data"))
+	server.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
+	return server
+}
+
+// writeSettings returns the path of a file with some settings, and with those that all scenarios have.
+func writeSettings(t *testing.T, settings ...string) string {
+	t.Helper()
 	settings = slices.Concat(settings, retainForever, []string{
 		"broker.log.segment.bytes=8388608",
 		"broker.message.max.bytes=1048576",
 		"offset.flush.interval.ms=200",
-		"session.timeout.ms=50000", // if a busy machine ended the lease, sources would repeat records
 	})
 	file := filepath.Join(t.TempDir(), "server.properties")
 	check(t, os.WriteFile(file, []byte(strings.Join(settings, "\n")), 0o644))
-
-	server := testenv.NewPenstock(t, plugins, "--config", file, "--data-dir", w.path("data"))
-	server.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
-	return server
+	return file
 }

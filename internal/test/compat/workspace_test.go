@@ -68,7 +68,7 @@ func forEachArchive(
 // pack returns a tar archive of the workspace, without owners and times.
 func (w workspace) pack(t *testing.T) []byte {
 	// With the file place, a broker would take the unpacked directory for a restored backup. reserve only takes up space.
-	check(t, os.Remove(w.path("data/place")))
+	check(t, os.RemoveAll(w.path("data/place")))
 	check(t, os.RemoveAll(w.path("data/reserve")))
 
 	var packed bytes.Buffer

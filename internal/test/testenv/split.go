@@ -25,6 +25,14 @@ func NewWorker(t testing.TB, broker string, plugins []string, args ...string) *P
 	return s
 }
 
+// NewSync returns a `penstock sync` with a data directory. It is not started yet, and is stopped when the test ends.
+func NewSync(t testing.TB, dataDir string, plugins []string, args ...string) *Penstock {
+	t.Helper()
+	s := NewPenstock(t, plugins, args...)
+	s.command = []string{"sync", "--data-dir", dataDir, "--broker-listen", s.Broker}
+	return s
+}
+
 // StartBroker starts the broker and waits until it listens.
 func (s *Split) StartBroker(t testing.TB) {
 	t.Helper()
