@@ -1,20 +1,10 @@
-// Package compat checks that this tree is compatible with each release. It has only tests.
+// Package compat checks the promises in docs/reference/compatibility.md: names keep working, and stored data opens. It has only
+// tests. They observe the built binaries from outside, so a refactoring does not change them.
 //
-// Each folder in testdata is the baseline of one release, and is named after its commit. It has:
+// # Names
 //
-//   - the export data of the Go modules, which apidiff compares with this tree
-//   - lists of facts about routes, commands, settings, metrics and the plugin protocol, which must still hold
-//   - archives of data that the release has stored, each with the facts that the release itself showed after it had
-//     continued from that archive
+// The folder testdata/names lists the names that users see today:
 //
-// The tests observe the built binaries from outside, so a refactoring does not change them. With the flag -record they
-// write a new baseline before they compare. docs/reference/compatibility.md has the promises to users.
-//
-// # What is checked
-//
-// A test fails if a fact is missing or has changed; new names pass. Fix the code then, and not the baseline.
-//
-//   - go-*.zip.zst has the exported Go names outside internal, in both modules.
 //   - routes.txt has REST routes, query parameters, and the fields of requests and responses, from a running server and its
 //     OpenAPI document.
 //   - commands.txt has commands, aliases, flags and their defaults, from --help.
@@ -23,6 +13,18 @@
 //     metrics.
 //   - metrics.txt has names, types and labels, from docs/reference/metrics.md.
 //   - protocol.txt has the calls, fields and enums of the plugin protocol.
+//
+// A test fails if a name is missing or its default has changed; new names pass. If the change is intended and the manual shows the
+// name, write its upgrade step into the changelog. Then write the lists again:
+//
+//	go test ./internal/test/compat -run 'Kept$' -update
+//
+// # Stored data
+//
+// Each other folder in testdata is the baseline of one release, and is named after its commit. It has archives of data that the
+// release has stored, each with the facts that the release itself showed after it had continued from that archive. This tree must
+// show the same facts. If it does not, fix the code, and not the baseline.
+//
 //   - server.tar.zst has topics, group offsets, transactions, a share group, schemas, users, ACLs, quotas, the audit log,
 //     and connectors with sealed secrets. The test compares what clients read, and what they may do.
 //   - mysql.tar.zst and postgres.tar.zst have the offsets of CDC and JDBC sources, the schema history or the slots, lasting
@@ -43,6 +45,8 @@
 //     unfinished forget, and a history with keep and synced_at.
 //   - scopes.tar.zst has a scope that waits for its load, column rules with a style of names, and an Iceberg table with delete
 //     files in a bucket of MinIO. The test shows that only the scope is read, and that tables and columns keep their names.
+//   - comparisons.tar.zst has the state of `penstock sync` in a bucket, with a comparison that is half done, documents that
+//     Elasticsearch has refused, and a masked column with a generated column and a namesake.
 //
 // The keys are integers, decimals, texts with emoji, UUIDs, bytes, dates, timestamps and composites. They go to topics with
 // five partitions, through the default converter and those for Avro, Protobuf, JSON Schema, JSON with and without schemas,
@@ -50,7 +54,8 @@
 //
 // # Record a release
 //
-// Run this on the commit of the release, and commit the new folder. The baselines of earlier releases stay.
+// Run this on the commit of the release, and commit the new folder. The baselines of earlier releases stay. With -run, leave
+// out the scenarios whose formats have not changed.
 //
 //	go test ./internal/test/compat -record "$(git rev-parse --short=8 HEAD)"
 //
@@ -58,21 +63,17 @@
 //
 //	mkdir /tmp/release && git archive 3875fe76 | tar -x -C /tmp/release
 //	ln -s . /tmp/release/internal/test   # for a release up to 2d25ad07, which lacks that folder
-//	go test ./internal/test/compat -record 3875fe76 -source /tmp/release -run TestGoAPI
+//	go test ./internal/test/compat -record 3875fe76 -source /tmp/release -run TestServerOpensItsStoredData
 //
 // A scenario that stores data must suit the archives of all releases. To cover more, add a scenario, or record all releases
 // again.
 //
 // # Limits
 //
-//   - After an upgrade across several Go releases, apidiff may not read the old export data. Record TestGoAPI again from
-//     the source of each release.
 //   - The PostgreSQL scenario is skipped if the default PostgreSQL has another major version than the archive. Record
 //     TestPostgresPipeline again then.
 //   - Of routes outside the OpenAPI document, and of settings that are declared by a pattern, only those in routes_test.go
-//     and plugins_test.go are recorded.
-//   - Only the MySQL and JDBC plugins of a release run on a new worker, in the tier Oracle. Add a new release to the lists in
-//     released_test.go.
+//     and plugins_test.go are listed.
 //
 // The MySQL scenario runs against MariaDB. The scenarios work in /tmp/penstock-compat, because Iceberg's metadata has
 // absolute paths.

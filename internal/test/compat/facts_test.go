@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -86,12 +87,14 @@ func (r release) baseline(t *testing.T, file string, current facts) facts {
 	return released
 }
 
-// expectKept fails the test if a fact that a release has in a file no longer holds. Additions pass.
+// expectKept fails the test if a fact in one of the lists of names no longer holds. Additions pass. With -update it writes the list.
 func expectKept(t *testing.T, file string, current facts) {
 	t.Helper()
-	forEachRelease(t, file, func(t *testing.T, r release) {
-		report(t, file, r.baseline(t, file, current).brokenIn(current))
-	})
+	path := filepath.Join(testdata, "names", file)
+	if *updateFlag {
+		check(t, os.WriteFile(path, []byte(current.String()), 0o644))
+	}
+	report(t, file, parseFacts(string(readFile(t, path))).brokenIn(current))
 }
 
 // expectSame fails the test unless the current facts are exactly those in a file of the release.

@@ -14,11 +14,14 @@ import (
 
 var (
 	recordFlag = flag.String("record", "", "write the baseline of the release with this `name` into testdata")
+	updateFlag = flag.Bool("update", false, "write the present names into testdata/names")
 	sourceFlag = flag.String("source", "", "build the binaries from the source tree in this `folder`, and not from this one")
 )
 
 // projectRoot is the tree that has these tests. [testenv.Root] is the tree that they examine, which differs with -source.
 var projectRoot = testenv.Root()
+
+var testdata = filepath.Join(projectRoot, "internal", "test", "compat", "testdata")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -40,8 +43,6 @@ func (r release) path(file string) string { return filepath.Join(string(r), file
 // forEachRelease runs a subtest for each release whose baseline has a file. With -record it runs one, for that release.
 func forEachRelease(t *testing.T, file string, test func(*testing.T, release)) {
 	t.Helper()
-	testdata := filepath.Join(projectRoot, "internal", "test", "compat", "testdata")
-
 	if isRecording() {
 		dir := filepath.Join(testdata, *recordFlag)
 		check(t, os.MkdirAll(dir, 0o755))

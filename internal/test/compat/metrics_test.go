@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -19,11 +18,7 @@ var (
 // internal/test/e2e generates from the collectors and compares with a running server.
 func TestMetricsAreKept(t *testing.T) {
 	t.Parallel()
-	page := filepath.Join(testenv.Root(), "docs", "reference", "metrics.md")
-	if _, err := os.Stat(page); err != nil {
-		page = filepath.Join(testenv.Root(), "docs", "metrics.md") // its place in the source of releases up to 2d25ad07
-	}
-	document := readFile(t, page)
+	document := readFile(t, filepath.Join(testenv.Root(), "docs", "reference", "metrics.md"))
 
 	current := facts{}
 	for _, row := range metricInDocument.FindAllStringSubmatch(string(document), -1) {

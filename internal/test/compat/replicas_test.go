@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	_ "modernc.org/sqlite"
+
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"

@@ -33,8 +33,7 @@ func TestSettingsOfNodesAreKept(t *testing.T) {
 	expectKept(t, "settings.txt", current)
 }
 
-// addUnprintedSettings adds the settings that --print-config shows only if they are set. No binary lists them, so they
-// come from this tree even with -source.
+// addUnprintedSettings adds the settings that --print-config shows only if they are set.
 func addUnprintedSettings(current facts) {
 	for subject, names := range map[string][]string{
 		"broker security": broker.SecurityKeys,

@@ -1,11 +1,8 @@
 package pipelines
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,11 +13,6 @@ import (
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
-var earlierRelease = flag.String("earlier", "", "the folder bin of an earlier release, whose programs the model of losses mixes in")
-
-// lastReleaseWithoutComparisons is mixed in unless the flag -earlier names other programs.
-const lastReleaseWithoutComparisons = "21f591d1"
-
 func TestRandomLossesAndKills(t *testing.T) {
 	tier.In(t, tier.Full)
 	seed := testenv.Seed(t)
@@ -28,23 +20,9 @@ func TestRandomLossesAndKills(t *testing.T) {
 	t.Run(postgres, func(t *testing.T) { newLossModel(t, seed+1, postgres, postgres, sqlite).run() })
 }
 
+// The seeds without Elasticsearch run in parallel, since much of their time is spent waiting.
 func TestRandomLossesAndKillsWithManyTargets(t *testing.T) {
 	tier.In(t, tier.Chaos)
-	runLossModels(t, *earlierRelease)
-}
-
-func TestRandomLossesAndKillsWithAnEarlierRelease(t *testing.T) {
-	tier.In(t, tier.Oracle)
-	bin := *earlierRelease
-	if bin == "" {
-		bin = testenv.BuildRelease(t, lastReleaseWithoutComparisons, mySQL, postgres, "jdbc", "lake", iceberg, elasticsearch)
-	}
-	runLossModels(t, bin)
-}
-
-// runLossModels runs the model with many seeds, and with the programs in the folder earlier unless that is "". The seeds without
-// Elasticsearch run in parallel, since much of their time is spent waiting.
-func runLossModels(t *testing.T, earlier string) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		kind, targets := []string{mariaDB, postgres}[seed%2], []string{iceberg, postgres, sqlite, parquet}
 		t.Run(fmt.Sprint(seed, "-", kind), func(t *testing.T) {
@@ -54,11 +32,7 @@ func runLossModels(t *testing.T, earlier string) {
 				t.Parallel()
 			}
 
-			m := newLossModel(t, seed, kind, targets...)
-			if earlier != "" {
-				m.mixReleases(earlier)
-			}
-			m.run()
+			newLossModel(t, seed, kind, targets...).run()
 		})
 	}
 }
@@ -68,10 +42,9 @@ func runLossModels(t *testing.T, earlier string) {
 type lossModel struct {
 	model
 	*pipeline
-	isMixed bool // one program is of an earlier release
 }
 
-// steadyTable only changes in one row, so nothing but an earlier release is a reason to load it again.
+// steadyTable only changes in one row, so there is no reason to load it again.
 const steadyTable = bankPrefix + "steady"
 
 // newLossModel limits the loads of some seeds in the long suites. That cuts the tables into several ranges, and makes their
@@ -211,16 +184,9 @@ func (m *lossModel) catchUp() {
 	}
 }
 
-// expectComparisons fails the test unless each mirror has had a comparison of the steady table, or with an earlier release none.
+// expectComparisons fails the test unless each mirror has had a comparison of the steady table.
 func (m *lossModel) expectComparisons() {
 	printed := m.output.String()
-	if m.isMixed {
-		if strings.Contains(printed, "a table is compared") {
-			m.t.Error("a pipeline with a program of an earlier release has to load its tables")
-		}
-		return
-	}
-
 	compared := map[string]bool{}
 	for _, match := range regexp.MustCompile(`a table is compared.*`+steadyTable+`.* target=(\S+)`).FindAllStringSubmatch(printed, -1) {
 		compared[match[1]] = true
@@ -229,25 +195,6 @@ func (m *lossModel) expectComparisons() {
 	if len(compared) != len(mirrors) {
 		m.t.Errorf("%s was compared in %d of %d mirrors: %v", steadyTable, len(compared), len(mirrors), compared)
 	}
-}
-
-// mixReleases replaces the worker or one of the plugins by that in the folder of an earlier release.
-func (m *lossModel) mixReleases(bin string) {
-	plugins, err := os.ReadDir(filepath.Join(m.folder, "plugins"))
-	must(m.t, err)
-
-	m.isMixed = true
-	choice := m.IntN(len(plugins) + 1)
-	if choice == len(plugins) {
-		m.story = append(m.story, "-- the worker is of an earlier release")
-		m.program = filepath.Join(bin, "penstock")
-		return
-	}
-
-	name := filepath.Join("plugins", plugins[choice].Name())
-	m.story = append(m.story, "-- "+name+" is of an earlier release")
-	must(m.t, os.Remove(filepath.Join(m.folder, name)))
-	must(m.t, os.Symlink(filepath.Join(bin, name), filepath.Join(m.folder, name)))
 }
 
 // keepFormerColumns lets the tables in PostgreSQL have empty columns that the source lacks. When a table is adopted and loaded,

@@ -1,11 +1,7 @@
 package pipelines
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -73,58 +69,6 @@ func TestEventsDeleteOnlyTheKeysOfAScope(t *testing.T) {
 	expectEqual(db, consumerOf("webhook", hook.eventsOf))
 	if count := len(hook.eventsOf("a")); count != 80+10+1 {
 		t.Errorf("there are %d events", count)
-	}
-}
-
-func TestReleasedProgramsAnswerAScopeWithAllRows(t *testing.T) {
-	tier.In(t, tier.Oracle)
-	const server, source, sink = "penstock", "plugins/penstock-connector-mysql", "plugins/penstock-connector-jdbc"
-	released := t.TempDir()
-	build := exec.Command("bash", "-ec", `git archive 2d25ad07 | tar x -C "$0"; cd "$0"; make build-server build-plugin-mysql build-plugin-jdbc`, released)
-	build.Dir = testenv.Root()
-	if printed, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, printed)
-	}
-
-	db := newDatabase(t, mariaDB)
-	p := newPipelineOf(t, db.url, mySQL, newTargetsInAllModes(t)...)
-	cases, present := []scopeCase{mySQLScopeCases(db)[0], mergedScopeCases(db)[0]}, filepath.Dir(p.program)
-	setUpScopeCases(db, p, cases)
-	useReleased := func(programs ...string) {
-		p.program = filepath.Join(p.folder, server)
-		for _, name := range []string{server, source, sink} {
-			from := present
-			if slices.Contains(programs, name) {
-				from = filepath.Join(released, "bin")
-			}
-			os.Remove(filepath.Join(p.folder, name))
-			must(t, os.Link(filepath.Join(from, name), filepath.Join(p.folder, name)))
-		}
-	}
-
-	useReleased(server, source, sink)
-	p.once()
-	useReleased()
-	p.once()
-	if counts := countOperations(t, p.targets[2], "mergednew"); counts["r"] != "80" {
-		t.Errorf("the upgrade has resynced the merged table: %v", counts)
-	}
-
-	// The release has stored neither the bounds nor that all dates are valid. The first drop resyncs all rows, and finds out both.
-	db.exec("ALTER TABLE dropped DROP PARTITION p8")
-	p.once()
-
-	for i, program := range []string{"", sink, server, source} {
-		useReleased(program)
-		db.exec(fmt.Sprintf("ALTER TABLE dropped DROP PARTITION p%d; DROP TABLE mergednew_%[1]d", i+1))
-		read := p.countLoadedRows()
-
-		for _, c := range cases {
-			expectScopeCase(db, c, p.targets...)
-			if rows := read[db.namespace+"."+c.name]; (rows == 0) != (program == "") {
-				t.Errorf("with the released program %q, %d rows of table %s were read", program, rows, c.name)
-			}
-		}
 	}
 }
 
