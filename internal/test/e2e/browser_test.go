@@ -31,6 +31,20 @@ func inBrowser(t *testing.T, s *testenv.Penstock, file string, env ...string) {
 	}
 }
 
+func TestEndedSessionsAndStaleDialogsInABrowser(t *testing.T) {
+	tier.In(t, tier.Browser)
+	testenv.Need(t, "browser")
+	s := newServer(t, "file")
+	password := filepath.Join(s.Dir, "password")
+	write(t, password, "admin-password")
+	s.Env = []string{"PENSTOCK_BOOTSTRAP_USER=admin", "PENSTOCK_BOOTSTRAP_PASSWORD_FILE=" + password}
+	s.Start(t)
+	records := filepath.Join(t.TempDir(), "salaries")
+	write(t, records, "confidential\n")
+
+	inBrowser(t, s, "access.test.js", "RECORDS="+records)
+}
+
 func TestConsoleInABrowser(t *testing.T) {
 	tier.In(t, tier.Browser)
 	testenv.Need(t, "browser")

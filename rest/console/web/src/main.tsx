@@ -1,6 +1,6 @@
 import { type ComponentChildren, render } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { call, mayOnCluster, session } from './lib/api';
+import { call, forgetSession, mayOnCluster, session, setSession } from './lib/api';
 import { moment } from './lib/format';
 import { language, loadTexts, t, type Text } from './lib/language';
 import { outages, usePoll } from './lib/poll';
@@ -81,10 +81,11 @@ const sections: Record<string, Section> = {
 };
 
 function App() {
-  const first = usePoll<Session>(session.value ? undefined : '/api/v1/session');
-  useEffect(() => void (session.value ??= first.data), [first.data]);
+  // A session can end while no page makes a request, and another tab can log in as another user.
+  const polled = usePoll<Session>(!session.value || session.value.user ? '/api/v1/session' : undefined, 10000);
+  useEffect(() => polled.data && setSession(polled.data), [polled.data]);
 
-  if (!session.value) return <Loaded from={first}>{() => null}</Loaded>;
+  if (!session.value) return <Loaded from={polled}>{() => null}</Loaded>;
   if (session.value.logged_in && route.value.path !== 'login') return <Console />;
   return (
     <LoginPage>
@@ -138,7 +139,7 @@ function Menu({ current }: { current: string }) {
 
   async function logOut() {
     await call('DELETE', '/api/v1/session');
-    location.reload(); // nothing of this user stays in the page
+    forgetSession();
   }
 
   return (

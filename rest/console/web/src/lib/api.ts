@@ -5,6 +5,19 @@ import type { Session } from './types';
 /** session is undefined until the server has said who the user is. */
 export const session = signal<Session>();
 
+/** forgetSession starts the console anew. No dialog, draft or search in the address outlasts that. */
+export function forgetSession() {
+  history.replaceState(null, '', '#/');
+  location.reload();
+}
+
+/** setSession takes over what the server says about the user. If a user's session has ended, the console forgets it. */
+export function setSession(now: Session) {
+  const before = session.peek();
+  if (before?.user && before.user !== now.user) forgetSession();
+  else if (JSON.stringify(before) !== JSON.stringify(now)) session.value = now;
+}
+
 /** mayOnCluster reports whether the user may do an operation on the cluster. */
 export const mayOnCluster = (operation: string) => session.value?.rights.includes(operation) ?? false;
 
@@ -40,7 +53,7 @@ export async function callForText(method: string, path: string, body?: unknown, 
   }
 
   if (response.status === 401 && session.value?.logged_in) {
-    call<Session>('GET', '/api/v1/session').then((now) => (session.value = now), console.warn);
+    call<Session>('GET', '/api/v1/session').then(setSession, console.warn);
   }
   if (!response.ok) {
     throw new CallError(response.status, messageIn(text) ?? `HTTP ${response.status}`);

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { call, messageOf, session } from '../lib/api';
+import { call, messageOf, session, setSession } from '../lib/api';
 import { t } from '../lib/language';
 import { go, route } from '../lib/route';
 import type { Session } from '../lib/types';
@@ -19,7 +19,7 @@ export function LoginPage({ children }: { children: ComponentChildren }) {
     const basic = btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${secret}`)));
     const headers = { Authorization: method === 'basic' ? `Basic ${basic}` : `Bearer ${secret.trim()}` };
     try {
-      session.value = await call<Session>('POST', '/api/v1/session', undefined, { headers });
+      setSession(await call<Session>('POST', '/api/v1/session', undefined, { headers }));
       if (route.value.path === 'login') go('#/');
     } catch (error) {
       setError(messageOf(error));

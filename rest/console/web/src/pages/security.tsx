@@ -211,10 +211,17 @@ function EditUser({ user }: { user?: User }) {
 
   function save() {
     const roles = splitList(roleList);
-    const common = { password: password || undefined, super: isSuper };
-    if (!user) return call('POST', usersPath, { ...common, name, roles });
-    const removed = user.roles?.filter((role) => !roles.includes(role));
-    return call('PATCH', userPath(user), { ...common, disabled: isDisabled, add_roles: roles, remove_roles: removed });
+    if (!user) return call('POST', usersPath, { name, password: password || undefined, super: isSuper, roles });
+
+    // Somebody may have changed the user since the dialog was opened, so only what was edited here is sent.
+    const ifEdited = (now: boolean, before = false) => (now === before ? undefined : now);
+    return call('PATCH', userPath(user), {
+      password: password || undefined,
+      super: ifEdited(isSuper, user.super),
+      disabled: ifEdited(isDisabled, user.disabled),
+      add_roles: roles.filter((role) => !user.roles?.includes(role)),
+      remove_roles: user.roles?.filter((role) => !roles.includes(role)),
+    });
   }
 
   return (
