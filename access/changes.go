@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/access/audit"
 )
@@ -188,6 +189,13 @@ func (c *Changes) PutUser(user User) error {
 	}
 
 	before, exists := c.User(user.Name)
+	if err := checkNewName(user.Name); err != nil && !exists {
+		return err
+	}
+	if getsPassword := len(user.Credentials) > 0 && len(before.Credentials) == 0; getsPassword && strings.Contains(user.Name, ":") {
+		return invalidf("user %q can't have a password, since HTTP's basic authentication ends a name at its first colon: "+
+			"choose a name without a colon", user.Name)
+	}
 	if err := c.checkSuperUsers(before, user); err != nil || exists && reflect.DeepEqual(before, user) {
 		return err
 	}

@@ -303,3 +303,32 @@ func FuzzApply(f *testing.F) {
 		store.Apply(access.Record{Key: key})
 	})
 }
+
+func TestNamesThatMisleadOrCannotLogInAreRefused(t *testing.T) {
+	store, _ := accesstest.NewStore(access.Config{})
+	accesstest.PutUser(t, store, access.User{Name: "admin", IsSuper: true})
+	withPassword := func(name string) error {
+		user := access.User{Name: name}
+		if err := user.SetPassword("a long password"); err != nil {
+			t.Fatal(err)
+		}
+		return store.Change(t.Context(), store.LocalSession("test"), putUser(user))
+	}
+
+	for _, name := range []string{"a:b", "bob ", " bob", "bob  smith", "bob\u3164", "bob\ufe0f", ".", ".."} {
+		if err := withPassword(name); !errors.Is(err, access.ErrInvalid) {
+			t.Errorf("the name %q got %v", name, err)
+		}
+	}
+	for _, name := range []string{"bob", "CN=Bob Smith,O=Shop", "bob@example.com", "张伟"} {
+		if err := withPassword(name); err != nil {
+			t.Errorf("the name %q got %v", name, err)
+		}
+	}
+
+	const ofToken = "system:serviceaccount:shop:till"
+	accesstest.Change(t, store, putUser(access.User{Name: ofToken}))
+	if err := withPassword(ofToken); !errors.Is(err, access.ErrInvalid) {
+		t.Errorf("a password for %s got %v", ofToken, err)
+	}
+}

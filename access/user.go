@@ -9,6 +9,7 @@ import (
 	"hash"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // Anonymous is the user of clients that have not logged in.
@@ -63,6 +64,24 @@ func (u *User) check() error {
 		if err := c.check(); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkNewName refuses the name of a new user if it looks like another name, or can't be a part of a URL's path. It does
+// not apply to stored users, who must stay readable.
+func checkNewName(name string) error {
+	isInvisible := func(r rune) bool {
+		return unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
+	}
+
+	switch {
+	case name == "." || name == "..":
+		return invalidf("no user can have the name %q, since clients remove it from the path of a URL", name)
+	case strings.Join(strings.Fields(name), " ") != name:
+		return invalidf("the name %q looks like another one: remove the spaces at its ends, and repeated spaces", name)
+	case strings.ContainsFunc(name, isInvisible):
+		return invalidf("the name %+q looks like another one: remove its invisible characters", name)
 	}
 	return nil
 }
