@@ -134,8 +134,8 @@ func (s *Server) deleteUser(c *gin.Context) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	if err := s.rejectRequestsOf(c, pathParam(c, "user")); err != nil {
-		return response{}, fmt.Errorf("the user is deleted, but may have pending requests that you should reject: %w", err)
+	if err := s.deleteRequestsOf(c, pathParam(c, "user")); err != nil {
+		return response{}, fmt.Errorf("the user is deleted, but may still have requests. Reject the pending ones: %w", err)
 	}
 	return response{status: http.StatusNoContent}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -102,18 +103,52 @@ func (g *guardedCall) checkOffsetsAreComplete() error {
 	return nil
 }
 
-// requestToDecide returns the request in the path, and notes it for the audit log.
-func (g *guardedCall) requestToDecide() (api.Request, error) {
-	r, err := g.server.loadRequest(g.c)
-	g.resource, g.before = "request:"+r.ID, r
-	return r, err
+// failedStepKey is the key under which a handler names the step that has failed after its call was accepted. The audit log
+// then has that name in the place of the call's.
+const failedStepKey = "penstock.failed.step"
+
+// auditedResourceOf names a request, and the topics and the group that it is about.
+func auditedResourceOf(r api.Request) string {
+	resourceType, name := r.Resource()
+	names := []string{"request:" + r.ID, resourceType.String() + ":" + name}
+	for _, o := range r.Offsets {
+		if topic := "topic:" + o.Topic; !slices.Contains(names, topic) {
+			names = append(names, topic)
+		}
+	}
+	return strings.Join(names, " ")
 }
 
-func mayDecideRequest(g *guardedCall) error {
-	r, err := g.requestToDecide()
-	if err != nil {
+// mayDecideRequest returns the check of a call that gives a request a state.
+//
+// The audit log gets a change before it is made. So whatever can refuse the decision is checked here and not in the
+// handler, or the log would show a decision as allowed that was never made.
+func mayDecideRequest(state api.RequestState) check {
+	return func(g *guardedCall) error {
+		r, err := g.server.loadRequest(g.c)
+		if err != nil {
+			return err
+		}
+		if err := g.requireRightToDecide(r, state); err != nil {
+			return err
+		}
+
+		g.resource, g.before = auditedResourceOf(r), r
+		if err = g.checkDecision(r, state); err != nil {
+			g.session.RecordFailure(g.right.change, g.resource, toAPIError(err).Message)
+		}
 		return err
 	}
+}
+
+func (g *guardedCall) requireRightToDecide(r api.Request, state api.RequestState) error {
+	if state == api.RequestWithdrawn {
+		if !isAuthor(g.session, r) {
+			return api.Errorf(http.StatusForbidden, "Only its author can withdraw a request")
+		}
+		return nil
+	}
+
 	for _, p := range permissionsFor(r.NewRequest) {
 		if err := g.require(p.op, p.resourceType, p.name); err != nil && isAuthor(g.session, r) {
 			return err
@@ -124,12 +159,27 @@ func mayDecideRequest(g *guardedCall) error {
 	return nil
 }
 
-func mayWithdrawRequest(g *guardedCall) error {
-	r, err := g.requestToDecide()
-	if err == nil && !isAuthor(g.session, r) {
-		return api.Errorf(http.StatusForbidden, "Only its author can withdraw a request")
+// checkDecision returns an error if a request can't get a state now.
+func (g *guardedCall) checkDecision(r api.Request, state api.RequestState) error {
+	defer g.rewind()
+	var body api.RequestComment
+	if err := decodeOnlyBody(g.c, &body); err != nil {
+		return err
 	}
-	return err
+	if err := approvals.CheckDecision(r, body.Comment); err != nil || state != api.RequestApproving {
+		return err
+	}
+	if err := g.server.refuseInternal(r.NewRequest); err != nil { // an earlier release may have accepted it
+		return err
+	}
+	if r.Kind != api.RequestOffsets {
+		return nil
+	}
+
+	// A group often still has members. The request then stays pending, and can be approved once they have stopped.
+	ctx, cancel := requestContext(g.c)
+	defer cancel()
+	return g.server.worker.Browser().CheckOffsets(ctx, r.Group, r.Offsets)
 }
 
 // requestStore returns the store of requests, or an error if the server has none now.
@@ -206,9 +256,9 @@ func (s *Server) refuseInternal(r api.NewRequest) error {
 	return cmp.Or(browser.RefuseInternal(r.Topic), browser.RefuseWorkerGroup(r.Group))
 }
 
-// rejectRequestsOf rejects the pending requests of a user who was deleted. An approval would give access to whoever gets
-// that name next. The approval itself can't tell, since the users of certificates and tokens need not be stored.
-func (s *Server) rejectRequestsOf(c *gin.Context, user string) error {
+// deleteRequestsOf deletes the requests of a user who was deleted. Whoever gets that name next would see them, and get
+// access by their approval. The approval itself can't tell, since the users of certificates and tokens need not be stored.
+func (s *Server) deleteRequestsOf(c *gin.Context, user string) error {
 	if s.cfg.Requests == nil || !s.needsLogin() {
 		return nil
 	}
@@ -218,16 +268,7 @@ func (s *Server) rejectRequestsOf(c *gin.Context, user string) error {
 	}
 	ctx, cancel := requestContext(c)
 	defer cancel()
-
-	all, err := stored.List(ctx)
-	decision := api.RequestDecision{State: api.RequestRejected, DecidedBy: sessionOf(c).User, Comment: "its author was deleted"}
-	for _, r := range all {
-		if r.User == user && r.State == api.RequestPending {
-			_, failure := stored.Decide(ctx, r.ID, decision)
-			err = cmp.Or(err, failure)
-		}
-	}
-	return err
+	return stored.DeleteAllOf(ctx, user)
 }
 
 // decideRequest returns a handler that gives a pending request a state.
@@ -243,34 +284,16 @@ func (s *Server) decideRequest(state api.RequestState) handler {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), requestTimeout)
 		defer cancel()
 		decision := api.RequestDecision{State: state, DecidedBy: sessionOf(c).User, Comment: body.Comment}
-		if state == api.RequestApproving {
-			r, err = s.approve(ctx, r, decision)
-		} else {
-			r, err = s.cfg.Requests().Decide(ctx, r.ID, decision)
+		r, err = s.cfg.Requests().Decide(ctx, r.ID, decision)
+		if err != nil || state != api.RequestApproving {
+			return success(r), err
 		}
-		return success(r), err
-	}
-}
 
-func (s *Server) approve(ctx context.Context, r api.Request, decision api.RequestDecision) (api.Request, error) {
-	if err := s.refuseInternal(r.NewRequest); err != nil { // an earlier release may have accepted it
-		return r, err
+		c.Set(failedStepKey, "carry-out-request")
+		failure := s.carryOut(ctx, r)
+		r, err = s.cfg.Requests().Finish(ctx, r, failure)
+		return success(r), cmp.Or(failure, err)
 	}
-
-	// A group often still has members. The request then stays pending, and can be approved once they have stopped.
-	if r.Kind == api.RequestOffsets && r.State == api.RequestPending {
-		if err := s.worker.Browser().CheckOffsets(ctx, r.Group, r.Offsets); err != nil {
-			return r, err
-		}
-	}
-
-	r, err := s.cfg.Requests().Decide(ctx, r.ID, decision)
-	if err != nil {
-		return r, err
-	}
-	failure := s.carryOut(ctx, r)
-	r, err = s.cfg.Requests().Finish(ctx, r, failure)
-	return r, cmp.Or(failure, err)
 }
 
 // carryOut makes the change of a request in the name of the session in ctx.

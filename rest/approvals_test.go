@@ -6,17 +6,22 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
+	"path"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -245,11 +250,48 @@ func TestARequestForTheGroupOfTheWorkersIsRefused(t *testing.T) {
 	s.expect("admin", "POST /api/v1/requests/"+stored.ID+"/approve", "{}", 403, "the group of the workers")
 }
 
-func TestTheRequestsOfADeletedUserCannotBeApproved(t *testing.T) {
+func TestANewUserWithAnOldNameHasNoRequests(t *testing.T) {
 	s := newApprovalServer(t)
-	path := s.submit(`"kind":"access","topic":"sale","operations":["read"]`)
+	const forAccess = `"kind":"access","topic":"sale","operations":["read"]`
+	pending, rejected := s.submit(forAccess), s.submit(forAccess)
+	s.expect("admin", "POST "+rejected+"/reject", "{}", 200, "rejected")
 
 	s.expect("admin", "DELETE /api/v1/access/users/shop", "", 204, "")
+	accesstest.PutUser(t, s.access, access.User{Name: "shop"})
 
-	s.expect("admin", "POST "+path+"/approve", "{}", 409, "rejected")
+	s.expect("shop", "GET /api/v1/requests", "", 200, `"items":[]`)
+	s.expect("shop", "GET "+rejected, "", 404, "no request")
+	s.expect("admin", "POST "+pending+"/approve", "{}", 404, "no request")
+}
+
+func TestAnApprovalHasOneTrueLineInTheAuditLog(t *testing.T) {
+	s := newApprovalServer(t)
+	const forTopic = `"kind":"topic","topic":"sale","partitions":1`
+	withdrawn, approved, failed := s.submit(forTopic), s.submit(forTopic), s.submit(forTopic)
+	s.expect("shop", "POST "+withdrawn+"/withdraw", `{}`, 200, "withdrawn")
+
+	s.expect("admin", "POST "+withdrawn+"/approve", `{}`, 409, "no longer pending")
+	s.expect("admin", "POST "+approved+"/approve", `{}`, 200, "approved")
+	s.expect("admin", "POST "+failed+"/approve", `{}`, 409, "exists already")
+
+	testenv.Eventually(t, time.Minute, "both failures are in the log", func() bool {
+		return strings.Count(readAuditLog(t, s.cfg), `"ok":false`) == 2
+	})
+	var lines []audit.Event
+	s.must(json.Unmarshal(s.expect("admin", "GET /api/v1/access/audit/events?q=topic:sale", "", 200, ""), &lines))
+	for request, want := range map[string][]string{
+		withdrawn: {"approve-request false"},
+		approved:  {"approve-request true"},
+		failed:    {"carry-out-request false", "approve-request true"},
+	} {
+		var got []string
+		for _, line := range lines {
+			if line.Who == "User:admin" && line.Resource == "request:"+path.Base(request)+" topic:sale" {
+				got = append(got, fmt.Sprint(line.Operation, " ", line.OK))
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the log has %q, want %q", got, want)
+		}
+	}
 }

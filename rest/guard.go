@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"mime"
@@ -211,7 +212,8 @@ func (g *guardedCall) serve() {
 	}
 	c.Next()
 	if status := c.Writer.Status(); status >= http.StatusBadRequest { // the message might repeat a secret
-		g.session.RecordFailure(g.right.change, g.resource, "the request got the status "+strconv.Itoa(status))
+		step := cmp.Or(c.GetString(failedStepKey), g.right.change)
+		g.session.RecordFailure(step, g.resource, "the request got the status "+strconv.Itoa(status))
 	}
 }
 

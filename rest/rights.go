@@ -83,9 +83,9 @@ var rights = map[string]right{
 	"GET /api/v1/requests":                    {check: filtered},
 	"GET /api/v1/requests/:request":           {check: filtered},
 	"POST /api/v1/requests":                   {check: maySubmitRequest, change: "submit-request"},
-	"POST /api/v1/requests/:request/approve":  {check: mayDecideRequest, change: "approve-request"},
-	"POST /api/v1/requests/:request/reject":   {check: mayDecideRequest, change: "reject-request"},
-	"POST /api/v1/requests/:request/withdraw": {check: mayWithdrawRequest, change: "withdraw-request"},
+	"POST /api/v1/requests/:request/approve":  {check: mayDecideRequest(api.RequestApproving), change: "approve-request"},
+	"POST /api/v1/requests/:request/reject":   {check: mayDecideRequest(api.RequestRejected), change: "reject-request"},
+	"POST /api/v1/requests/:request/withdraw": {check: mayDecideRequest(api.RequestWithdrawn), change: "withdraw-request"},
 
 	"GET /api/v1/mqtt/sessions":            {check: onCluster(access.Describe)},
 	"GET /api/v1/mqtt/session":             {check: onCluster(access.Describe)},

@@ -210,7 +210,7 @@ func (s *Store) Submit(ctx context.Context, user string, asked api.NewRequest) (
 	r = api.Request{ID: newID(), NewRequest: asked, User: user}
 	r.Created = s.now().UTC().Truncate(time.Millisecond)
 	r.State, r.Expires = api.RequestPending, r.Created.Add(lifetime)
-	return r, s.records.WriteApplied(ctx, append(s.tombstones(), record{Request: &r}.withKey(r.ID))...)
+	return r, s.records.WriteApplied(ctx, append(s.tombstones(s.isOutdated), record{Request: &r}.withKey(r.ID))...)
 }
 
 func newID() string { return strings.ToLower(rand.Text()[:12]) }
@@ -229,11 +229,17 @@ func (s *Store) checkLimits(ctx context.Context, user string) error {
 	return err
 }
 
-func (s *Store) tombstones() (tombstones []table.Record) {
+func (s *Store) isOutdated(e *entry) bool {
+	_, isKept := e.at(s.now())
+	return !isKept
+}
+
+// tombstones returns the records that delete the selected requests.
+func (s *Store) tombstones(isSelected func(*entry) bool) (tombstones []table.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
-		if _, isKept := e.at(s.now()); !isKept {
+		if isSelected(e) {
 			for _, key := range e.keys {
 				tombstones = append(tombstones, table.Record{Key: []byte(key)})
 			}
@@ -242,18 +248,43 @@ func (s *Store) tombstones() (tombstones []table.Record) {
 	return tombstones
 }
 
+// DeleteAllOf deletes all requests of a user.
+func (s *Store) DeleteAllOf(ctx context.Context, user string) error {
+	if err := s.submitting.Lock(ctx); err != nil {
+		return err
+	}
+	defer s.submitting.Unlock()
+	if err := s.catchUp(ctx); err != nil {
+		return err
+	}
+
+	tombstones := s.tombstones(func(e *entry) bool { return e.User == user })
+	if len(tombstones) == 0 {
+		return nil
+	}
+	return s.records.WriteApplied(ctx, tombstones...)
+}
+
 func notPending(r api.Request) error {
 	return errs.Errorf(errs.AlreadyExists, "request %s is no longer pending, but %s", r.ID, r.State)
+}
+
+// CheckDecision returns the error that [Store.Decide] would return for a request in its present state.
+func CheckDecision(r api.Request, comment string) error {
+	if err := checkText("the comment", comment, maxTextBytes); err != nil {
+		return err
+	}
+	if r.State != api.RequestPending {
+		return notPending(r)
+	}
+	return nil
 }
 
 // Decide stores a decision. It succeeds at most once for each request, on all workers together.
 func (s *Store) Decide(ctx context.Context, id string, d api.RequestDecision) (api.Request, error) {
 	r, err := s.Get(ctx, id)
-	if err := cmp.Or(err, checkText("the comment", d.Comment, maxTextBytes)); err != nil {
+	if err := cmp.Or(err, CheckDecision(r, d.Comment)); err != nil {
 		return r, err
-	}
-	if r.State != api.RequestPending {
-		return r, notPending(r)
 	}
 
 	key := id + "/" + newID()
