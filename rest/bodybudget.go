@@ -20,8 +20,7 @@ var (
 	// only half a body, or does not read its answer, holds its part until the server's time limits end the call.
 	bodies = newBodyBudget(128 << 20)
 
-	// unverifiedBodies is for the calls of Kafka Connect's workers. They come without a login, and their signature can only be
-	// checked when the body is there.
+	// unverifiedBodies is for the calls that come without a login, whose signature can only be checked when the body is there.
 	unverifiedBodies = newBodyBudget(2 * maxBodySize)
 
 	// encoders bounds how many answers are encoded at the same time, since their size is only known afterwards.

@@ -396,14 +396,25 @@ func TestForgedOldAndReplayedCallsOfWorkersAreRefused(t *testing.T) {
 	expect("v1 nonsense", line, body, 403, "malformed")
 }
 
-func TestKafkaConnectsSignedCallsNeedNoLogin(t *testing.T) {
+func TestTheSignedCallsOfWorkersCannotBeReplayed(t *testing.T) {
 	key := peer.Default.NewKey(time.Now())
-	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, sessionKey: key})
+	cfg := newSecuredConfig(t)
+	s := New(cfg, &fakeWorker{isReady: true, sessionKey: key})
 
-	for key, status := range map[*peer.Key]int{&key: 204, new(peer.Default.NewKey(time.Now())): 403} {
-		request := requestAs("", "POST /connectors/c/tasks", "[]")
-		peer.Default.Sign(*key, request.Header, []byte("[]"))
-		expectAnswer(t, s, request, status, "")
+	for _, line := range []string{"POST /connectors/c/tasks", "PUT /connectors/c/fence"} {
+		original := requestAs("", line, "[]")
+		original.URL.Host = cfg.WorkerID
+		peer.Default.Sign(key, original.Header, []byte("[]"))
+		key.SignForwarded(original, []byte("[]"), peer.Self, time.Now())
+		again, stripped, ofUser := requestAs("", line, "[]"), requestAs("", line, "[]"), requestAs("shop", line, "[]")
+		again.Header = original.Header.Clone()
+		peer.Default.Sign(key, stripped.Header, []byte("[]"))
+		peer.Default.Sign(key, ofUser.Header, []byte("[]"))
+
+		expectAnswer(t, s, original, http.StatusNoContent, "")
+		expectAnswer(t, s, again, http.StatusForbidden, "used before")
+		expectAnswer(t, s, stripped, http.StatusForbidden, peer.ForwardedHeader)
+		expectAnswer(t, s, ofUser, http.StatusForbidden, peer.ForwardedHeader)
 	}
 }
 

@@ -544,7 +544,8 @@ func mayValidate(g *guardedCall) error {
 	return g.require(access.Create, access.Connector, name)
 }
 
-// isSignedByWorker needs Kafka Connect's signature. The call is then the worker's own, whoever else has logged in.
+// isSignedByWorker needs Kafka Connect's signature, and a worker as the caller. That signature alone covers only the body, so
+// an eavesdropper could send it again, also for another connector. [peer.ForwardedHeader] holds for one call only.
 func isSignedByWorker(g *guardedCall) error {
 	if err := g.server.checkReady(g.c); err != nil {
 		return err
@@ -553,9 +554,11 @@ func isSignedByWorker(g *guardedCall) error {
 	if err := signer.Verify(signer.Key, peer.NewSignedBody(g.c.Request.Header, g.body)); err != nil {
 		return g.refuseWorker(err)
 	}
+	if !g.session.IsLocal() {
+		return g.refuseWorker(api.Errorf(http.StatusForbidden, "This request is for workers alone, and needs the header %s",
+			peer.ForwardedHeader))
+	}
 
-	g.session = g.server.access.LocalSession(peer.Self.User)
-	g.c.Request = g.c.Request.WithContext(access.NewContext(g.c.Request.Context(), g.session))
 	g.noteConfigs(pathParam(g.c, "name"), nil, nil) // the tasks follow from a configuration that is in the log
 	return nil
 }

@@ -6,5 +6,5 @@
 // them, and asking the source of a pipeline for ranges to load. The caller has to know the other worker, and the session key.
 //
 // Kafka Connect's signature covers only the body. So our workers also add [ForwardedHeader] to each of their calls, which says for
-// whom it is made, and can't be used for another call or a second time. Kafka Connect's workers ignore it.
+// whom it is made, and can't be used for another call or a second time. A worker with users requires it.
 package peer
