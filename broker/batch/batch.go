@@ -139,6 +139,12 @@ func (b Batch) SetLeaderEpoch(epoch int32) {
 	binary.BigEndian.PutUint32(b[offsetLeaderEpoch:], uint32(epoch))
 }
 
+// SetProducerID replaces the producer id, and computes the checksum again.
+func (b Batch) SetProducerID(id int64) {
+	binary.BigEndian.PutUint64(b[offsetProducerID:], uint64(id))
+	binary.BigEndian.PutUint32(b[offsetCRC:], b.SumCRC())
+}
+
 // SetAppendTime replaces the timestamps of all records by one that the broker has chosen.
 func (b Batch) SetAppendTime(ms int64) {
 	binary.BigEndian.PutUint16(b[offsetAttributes:], uint16(b.Attributes()|AppendTimeBit))

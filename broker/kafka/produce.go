@@ -2,6 +2,8 @@ package kafka
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -172,6 +174,9 @@ func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg
 		p.logRefusedBatch(t.Name, partition, err)
 		return
 	}
+	if b.ProducerID() >= 0 && !b.Transactional() && !p.session.IsUnrestricted() {
+		b.SetProducerID(producerIDOfUser(p.session.User, b.ProducerID()))
+	}
 
 	if p.next.bytes > 0 && p.next.bytes+len(b) > maxAppendBytes {
 		p.append()
@@ -181,6 +186,16 @@ func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg
 	p.next.sizes = append(p.next.sizes, batchSize{p.server.metrics.traffic.of(t.Name), b.Count(), int32(len(b))})
 	p.next.topics = append(p.next.topics, t)
 	p.next.bytes += len(b)
+}
+
+// producerIDOfUser returns the id under which the batches of a user's idempotent producer are stored.
+//
+// A client can write any producer id into a batch. With that of another producer and its next sequence number, it would make
+// the store drop that producer's next batch as a duplicate. So each user who is no super user has ids of its own. They are
+// hashes, which need no state and stay the same after a restart. A transactional id has an ACL instead.
+func producerIDOfUser(user string, id int64) int64 {
+	hash := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, uint64(id)), user...))
+	return int64(binary.BigEndian.Uint64(hash[:]) >> 1)
 }
 
 // batchRules returns what a topic demands of the request's record batches.
