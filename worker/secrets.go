@@ -34,6 +34,7 @@ func newResolver(cfg Config, opts Options) (r providers.Resolver, err error) {
 		r.PrivatePaths = append(r.PrivatePaths, keyFile)
 		r.Keyring, err = providers.ReadKeyring(keyFile)
 	}
+	r.Keyring = r.Keyring.With(r.Providers)
 	return r, err
 }
 

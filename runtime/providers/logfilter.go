@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// minLoggedLength is the length from which a secret is removed from logs. Shorter ones are part of too many words.
+	// minLoggedLength is the length from which a secret is removed wherever it appears. For shorter ones, see shortSecrets.
 	minLoggedLength = 6
 
 	// maxEarlierSecrets limits how many secrets of earlier configurations a filter knows. Tasks may still use them.
@@ -45,6 +45,7 @@ func EmbeddedSecrets(value string) (secrets []string) {
 // LogFilter removes the secrets of one connector from its log. The zero value is ready, and safe for concurrent use.
 type LogFilter struct {
 	replacer atomic.Pointer[strings.Replacer] // nil: there are no secrets
+	short    atomic.Pointer[shortSecrets]     // is set before the replacer
 
 	mu      sync.Mutex
 	secrets []resolvedText // the oldest first
@@ -64,14 +65,20 @@ func (f *LogFilter) Add(config *Resolved, keys *connectapi.ConfigDef) {
 	f.secrets = slices.Concat(newest(earlier), added)
 
 	var pairs []string
+	short := shortSecrets{}
 	longestFirst := func(a, b resolvedText) int { return len(b.text) - len(a.text) }
 	for _, t := range slices.SortedStableFunc(slices.Values(f.secrets), longestFirst) {
+		if len(t.text) < minLoggedLength {
+			short.add(t.text)
+			continue
+		}
 		if len(t.reference) > maxLoggedReference {
 			t.reference = connectapi.Hidden
 		}
 		quoted := strconv.Quote(t.text)
 		pairs = append(pairs, t.text, t.reference, quoted[1:len(quoted)-1], t.reference)
 	}
+	f.short.Store(&short)
 	f.replacer.Store(strings.NewReplacer(pairs...))
 }
 
@@ -90,7 +97,11 @@ func newest(secrets []resolvedText) []resolvedText {
 
 func (r *Resolved) secrets(keys *connectapi.ConfigDef) []resolvedText {
 	secrets := slices.Concat(r.resolvedTexts, r.secretValues(keys))
-	return slices.DeleteFunc(secrets, func(t resolvedText) bool { return len(t.text) < minLoggedLength })
+	secrets = slices.DeleteFunc(secrets, func(t resolvedText) bool { return len(t.text) < minLoggedLength })
+	for _, text := range r.shortSecretValues(keys) {
+		secrets = append(secrets, resolvedText{text: text, reference: connectapi.Hidden})
+	}
+	return secrets
 }
 
 // secretValues returns the values of secret keys, the passwords inside other values, and the salts in names of keys.
@@ -107,7 +118,7 @@ func (r *Resolved) secretValues(keys *connectapi.ConfigDef) (secrets []resolvedT
 		}
 
 		for _, text := range texts {
-			if text = strings.TrimSpace(text); len(text) >= minLoggedLength && !shownReference.MatchString(text) {
+			if text = strings.TrimSpace(text); len(text) >= minLoggedLength && !hasOnlyReferences(text) {
 				secrets = append(secrets, resolvedText{text: text, reference: connectapi.Hidden})
 			}
 		}
@@ -118,7 +129,7 @@ func (r *Resolved) secretValues(keys *connectapi.ConfigDef) (secrets []resolvedT
 // Hide returns a text without the secrets.
 func (f *LogFilter) Hide(text string) string {
 	if replacer := f.replacer.Load(); replacer != nil {
-		return replacer.Replace(text)
+		return f.short.Load().hide(replacer.Replace(text), "")
 	}
 	return text
 }

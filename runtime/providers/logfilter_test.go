@@ -3,6 +3,7 @@ package providers
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 
@@ -25,5 +26,52 @@ func TestLogFilterRemovesPresentAndEarlierSecrets(t *testing.T) {
 
 	if text := out.String(); strings.Contains(text, "hunter") || !strings.Contains(text, `${env:PIN}]","count":3`) {
 		t.Errorf("got %s", text)
+	}
+}
+
+func TestShortSecretsAreReplacedAsWords(t *testing.T) {
+	config := LiteralSecrets(map[string]string{
+		"password":    "cat",
+		"b.password":  `a"1`,
+		"url":         "https://me:7@host",
+		"other.url":   "https://root@host",
+		"private.key": "{\nlong enough\n}",
+		"use.token":   "true",
+	}, nil)
+	var filter LogFilter
+	filter.Add(config, nil)
+
+	const text = `cat: "a\"1" at me:7@host, password=cat`
+	const want = `[hidden]: "[hidden]" at me:[hidden]@host, password=[hidden]`
+	const harmless = ` catalog 77 root { true`
+	for _, got := range []string{filter.Hide(text + harmless), config.Hide(text + harmless)} {
+		if got != want+harmless {
+			t.Errorf("got %s", got)
+		}
+	}
+}
+
+func TestAPartOfASecretThatLooksLikeAReferenceIsHiddenAndSealed(t *testing.T) {
+	configured, err := New(map[string]string{KeyPrefix: "own", KeyPrefix + ".own.class": "EnvVarConfigProvider"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	keyring := newKeyring(t).With(configured)
+	cfg := map[string]string{"password": "x${canary:b}y", "url": "https://u:x${canary:c}@host", "b.password": "x${own:PIN}"}
+	var filter LogFilter
+	filter.Add(LiteralSecrets(cfg, nil), nil)
+
+	sealed := keyring.Seal("c", cfg, nil)
+	opened, err := keyring.Unseal("c", sealed)
+
+	logged := filter.Hide("x${canary:b}y and x${canary:c}")
+	if all := fmt.Sprint(sealed, Mask(cfg, nil), Mask(sealed, nil), logged); strings.Contains(all, "canary") {
+		t.Errorf("got %s", all)
+	}
+	if !strings.HasSuffix(sealed["b.password"], "${own:PIN}") {
+		t.Errorf("the reference to a configured provider became %s", sealed["b.password"])
+	}
+	if err != nil || !maps.Equal(opened, cfg) {
+		t.Errorf("the secrets were opened as %v, %v", opened, err)
 	}
 }

@@ -88,11 +88,24 @@ func isSecret(key, value string, keys *connectapi.ConfigDef) bool {
 	return !hasOnlyReferencedParts && !isSwitch && hasSecretName(key, keys)
 }
 
-// replaceLiterals replaces each stretch of a value that is not a reference.
-func replaceLiterals(value string, replace func(literal string) string) string {
+// replaceLiterals replaces each stretch of a value that is not a reference. p has the configured providers, and may be nil.
+//
+// A random password can contain something like ${a:b}, which the connector gets as text. So amid other text, that form only
+// counts as a reference if its provider is configured, or has one of the usual names.
+func (p *Providers) replaceLiterals(value string, replace func(literal string) string) string {
+	if hasOnlyReferences(value) {
+		return value
+	}
+
+	spans := slices.DeleteFunc(shownReference.FindAllStringIndex(value, -1), func(span []int) bool {
+		name, _, _ := strings.Cut(value[span[0]+len("${"):], ":")
+		_, isUsual := usualProviders[name]
+		return !isUsual && name != sealedProvider && !p.has(name)
+	})
+
 	var result strings.Builder
 	start := 0
-	for _, span := range append(shownReference.FindAllStringIndex(value, -1), []int{len(value), len(value)}) {
+	for _, span := range append(spans, []int{len(value), len(value)}) {
 		if literal := value[start:span[0]]; literal != "" {
 			result.WriteString(replace(literal))
 		}
@@ -101,6 +114,8 @@ func replaceLiterals(value string, replace func(literal string) string) string {
 	}
 	return result.String()
 }
+
+func hasOnlyReferences(value string) bool { return shownReference.ReplaceAllString(value, "") == "" }
 
 func hide(string) string { return connectapi.Hidden }
 
@@ -115,10 +130,12 @@ func Mask(cfg map[string]string, keys *connectapi.ConfigDef) map[string]string {
 }
 
 func maskValue(key, value string, keys *connectapi.ConfigDef) string {
-	if isSecret(key, value, keys) {
-		value = replaceLiterals(value, hide)
+	if !isSecret(key, value, keys) && !sealedReference.MatchString(value) {
+		return value
 	}
-	return sealedReference.ReplaceAllLiteralString(value, connectapi.Hidden)
+
+	// The command line masks too, and knows no providers. Both sides must show the same.
+	return new(Providers).replaceLiterals(sealedReference.ReplaceAllLiteralString(value, connectapi.Hidden), hide)
 }
 
 // MaskTask is Mask for the configuration of a task, in which a plugin may have put secrets of its connector anywhere.

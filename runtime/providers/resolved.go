@@ -24,6 +24,7 @@ type Resolved struct {
 	hasReference   map[string]bool // by key
 	resolvedTexts  []resolvedText  // the longest first, since one may contain another
 	literalTexts   []resolvedText  // secrets that are in the configuration itself, sealed or not; the longest first
+	shortSecrets   shortSecrets
 }
 
 // resolvedText is a value that must not be seen, and the reference to show in its place.
@@ -54,6 +55,11 @@ func (r *Resolved) noteValue(key, reference, value string) {
 
 // noteLiterals notes the secrets that are not from a provider. keys are those of the plugin, and may be nil.
 func (r *Resolved) noteLiterals(keys *connectapi.ConfigDef) {
+	r.shortSecrets = shortSecrets{}
+	for _, text := range r.shortSecretValues(keys) {
+		r.shortSecrets.add(text)
+	}
+
 	r.literalTexts = r.secretValues(keys)
 	slices.SortStableFunc(r.literalTexts, func(a, b resolvedText) int { return len(b.text) - len(a.text) })
 }
@@ -107,7 +113,7 @@ func (r *Resolved) HideBeside(shown, text string) string {
 			found[i].reference = connectapi.Hidden
 		}
 	}
-	return replaceTexts(text, found, minHiddenLength)
+	return r.shortSecrets.hide(replaceTexts(text, found, minHiddenLength), shown)
 }
 
 // replaceTexts replaces in one pass, the longest first. A reference may contain another secret, so several passes could

@@ -145,7 +145,8 @@ func (r Resolver) Restore(
 			tasks[i] = r.Keyring.Seal(connector, task, keys)
 			for key, value := range tasks[i] {
 				if value != from.raw[key] && from.hasLiteralIn(value) {
-					tasks[i][key] = replaceLiterals(value, func(text string) string { return r.Keyring.seal(connector, key, text) })
+					seal := func(text string) string { return r.Keyring.seal(connector, key, text) }
+					tasks[i][key] = r.Providers.replaceLiterals(value, seal)
 				}
 			}
 		}

@@ -35,6 +35,16 @@ var sealedReference = regexp.MustCompile(`\$\{` + sealedProvider + `:(\w+):([\w-
 type Keyring struct {
 	file string
 	keys []sealingKey // the first one seals
+
+	providers *Providers // whose references are left unsealed; may be nil
+}
+
+// With returns a keyring that leaves the references to some providers unsealed, besides those to the usual ones.
+func (k *Keyring) With(p *Providers) *Keyring {
+	if k == nil {
+		return nil
+	}
+	return &Keyring{file: k.file, keys: k.keys, providers: p}
 }
 
 type sealingKey struct {
@@ -181,7 +191,7 @@ func (k *Keyring) Seal(connector string, cfg map[string]string, keys *connectapi
 	for key, value := range cfg {
 		prefix, salt, hasSalt := strings.Cut(key, saltMarker)
 		if isSecret(key, value, keys) {
-			value = replaceLiterals(value, func(secret string) string { return k.seal(connector, prefix, secret) })
+			value = k.providers.replaceLiterals(value, func(secret string) string { return k.seal(connector, prefix, secret) })
 		}
 		if hasSalt && !sealedReference.MatchString(salt) {
 			key = prefix + saltMarker + k.seal(connector, prefix, salt)
@@ -262,7 +272,7 @@ func (k *Keyring) HasKey(id string) bool {
 func HasLiteralSecrets(cfg map[string]string, keys *connectapi.ConfigDef) bool {
 	for key, value := range cfg {
 		hasLiteralSalt := strings.Contains(key, saltMarker) && !sealedReference.MatchString(key)
-		if hasLiteralSalt || isSecret(key, value, keys) && shownReference.ReplaceAllString(value, "") != "" {
+		if hasLiteralSalt || isSecret(key, value, keys) && !hasOnlyReferences(value) {
 			return true
 		}
 	}
