@@ -103,6 +103,17 @@ func (b *Broker) serveOthers() {
 	}
 }
 
+// Addrs returns the addresses that the listeners of all protocols are bound to.
+func (b *Broker) Addrs() (addresses []net.Addr) {
+	for _, l := range b.listeners {
+		addresses = append(addresses, l.socket.Addr())
+	}
+	for _, l := range b.others {
+		addresses = append(addresses, l.socket.Addr())
+	}
+	return addresses
+}
+
 // addressOf returns the address that the listener of a protocol is bound to, or "" if there is none.
 func (b *Broker) addressOf(p otherProtocol) string {
 	for _, l := range b.others {

@@ -35,7 +35,7 @@ func (o *sourceOperator) CleanUp(ctx context.Context, connector string, cfg map[
 		return fmt.Errorf("reading its offsets: %w", err)
 	}
 
-	process, err := o.startPlugin(ctx, class, OwnerOf(cfg).User, o.pluginLog(connector, class, resolved))
+	process, err := o.startPlugin(ctx, class, cfg, o.pluginLog(connector, class, resolved))
 	if err != nil {
 		return err
 	}

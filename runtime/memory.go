@@ -54,17 +54,18 @@ func (e *environment) checkTransformMemory(cfg map[string]string) error {
 		"a quarter of %s: use fewer, or shorten their regular expressions", bytes>>20, limit>>20, budget.Key)
 }
 
-// startPlugin starts a plugin process, which is charged to an owner until it ends. The caller stops it.
+// startPlugin starts a plugin process, which is restricted and charged as the owner of a connector is. The caller stops it.
 func (e *environment) startPlugin(
-	ctx context.Context, class *plugins.ConnectorClass, owner string, log *slog.Logger,
+	ctx context.Context, class *plugins.ConnectorClass, cfg map[string]string, log *slog.Logger,
 ) (*host.Process, error) {
+	owner := OwnerOf(cfg).User
 	if owner == "" { // a spare process has none of the limits of a tenant
 		if process := e.plugins.TakeSpare(class, log); process != nil {
 			return process, nil
 		}
 	}
 
-	process, err := e.plugins.StartRestricted(ctx, class, e.allowlistOf(owner), log)
+	process, err := e.plugins.StartRestricted(ctx, class, e.restrictionsOf(class, cfg), log)
 	if err != nil {
 		return nil, err
 	}

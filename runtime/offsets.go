@@ -145,7 +145,7 @@ func (e *offsetEditor) editSourceOffsets(
 	if err != nil {
 		return result, err
 	}
-	process, err := e.startPlugin(ctx, class, OwnerOf(edit.Config).User, e.pluginLog(edit.Connector, class, config))
+	process, err := e.startPlugin(ctx, class, edit.Config, e.pluginLog(edit.Connector, class, config))
 	if err != nil {
 		return result, err
 	}

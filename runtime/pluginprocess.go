@@ -58,17 +58,17 @@ func (r *Runner) ensureProcess(desired DesiredState) bool {
 	}
 	if !p.isStarting && !p.retry.mustWait() {
 		p.isStarting, p.owner = true, OwnerOf(desired.Config).User
-		go r.startProcess(desired.connectorClass(), p.owner)
+		go r.startProcess(desired.connectorClass(), desired.Config)
 	}
 	return false
 }
 
 // startProcess runs beside the loop, since a plugin may take long to start.
-func (r *Runner) startProcess(selector plugins.Selector, owner string) {
+func (r *Runner) startProcess(selector plugins.Selector, cfg map[string]string) {
 	class, err := r.rt.plugins.Find(r.ctx, selector)
 	var process *host.Process
 	if err == nil {
-		process, err = r.rt.startPlugin(r.ctx, class, owner, r.log.With("plugin", class.Name))
+		process, err = r.rt.startPlugin(r.ctx, class, cfg, r.log.With("plugin", class.Name))
 	}
 
 	r.schedule(func() {

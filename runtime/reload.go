@@ -163,7 +163,7 @@ func (b *rebuilder) SwapReloaded(ctx context.Context, loader string, cfg map[str
 		resolved.Values[connectapi.RebuildRestoredKey] = "true"
 	}
 
-	process, err := b.startPlugin(ctx, class, OwnerOf(cfg).User, b.pluginLog(loader, class, resolved))
+	process, err := b.startPlugin(ctx, class, cfg, b.pluginLog(loader, class, resolved))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/sink"
 )
 
@@ -49,7 +50,22 @@ func (e *environment) allowlistOf(owner string) *httpclient.Allowlist {
 	if owner == "" {
 		return nil
 	}
-	return e.cfg.TenantHosts
+	return e.cfg.TenantHosts.Excluding(e.cfg.Sandbox.CheckAddress)
+}
+
+// restrictionsOf returns the limits for the plugin of a connector.
+func (e *environment) restrictionsOf(class *plugins.ConnectorClass, cfg map[string]string) plugins.Restrictions {
+	if OwnerOf(cfg).User == "" {
+		return plugins.Restrictions{}
+	}
+
+	// A tenant can choose any prefix. The hashes have the keys of rows, so they go with the topics of those rows.
+	limits := plugins.Restrictions{Hosts: e.cfg.TenantHosts, Sandbox: e.cfg.Sandbox}
+	prefix := plugins.CapabilitiesOf(class, cfg).TopicPrefix(cfg)
+	if e.rightsOf(cfg["name"], cfg).has(right{access.Write, access.Topic, prefix + "."}) {
+		limits.HashPrefix = prefix
+	}
+	return limits
 }
 
 // right is an operation on a resource.

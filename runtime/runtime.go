@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/sandbox"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -53,6 +54,9 @@ type Config struct {
 
 	// TenantHosts has the hosts that connectors with an owner may call over HTTP. nil: any.
 	TenantHosts *httpclient.Allowlist
+
+	// Sandbox keeps connectors with an owner from the worker's own resources. nil: they may use all.
+	Sandbox *sandbox.Policy
 
 	// NewPreparer returns what completes the records for a task of a sink that reads table streams. It may be nil.
 	NewPreparer func(connector string) sink.Preparer

@@ -86,7 +86,7 @@ func (e *environment) StartSinkReader(ctx context.Context, connector string, cfg
 		return nil, resolved.HideInError(err)
 	}
 
-	process, err := e.startPlugin(ctx, class, OwnerOf(cfg).User, e.pluginLog(connector, class, resolved))
+	process, err := e.startPlugin(ctx, class, cfg, e.pluginLog(connector, class, resolved))
 	if err != nil {
 		return nil, resolved.HideInError(err)
 	}

@@ -14,7 +14,9 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/grants"
 	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -315,7 +317,7 @@ func frameworkKeysFor(class *plugins.ConnectorClass) []connectapi.ConfigKey {
 // validateWithPlugin starts the plugin and lets it check the configuration.
 func (val *validator) validateWithPlugin(ctx context.Context, v *Validation, resolved *providers.Resolved) error {
 	cfg := resolved.Values
-	process, err := val.startPlugin(ctx, v.Class, OwnerOf(cfg).User, val.pluginLog(cfg["name"], v.Class, resolved))
+	process, err := val.startPlugin(ctx, v.Class, cfg, val.pluginLog(cfg["name"], v.Class, resolved))
 	if err != nil {
 		return err
 	}
@@ -326,6 +328,12 @@ func (val *validator) validateWithPlugin(ctx context.Context, v *Validation, res
 		val.plugins.Release(ctx, process, v.Class)
 	} else {
 		_ = process.Stop(ctx) // only its answer matters, not how it ends
+	}
+	if exit, hasEnded := errors.AsType[*host.ExitError](err); hasEnded {
+		if refusal, isRefused := errors.AsType[*grants.Refusal](exit.KilledFor); isRefused {
+			v.addError(connectorClassKey, refusal.Error())
+			return nil
+		}
 	}
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/grants"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -51,6 +52,7 @@ type Config struct {
 
 	WebhookHosts []string // bus.webhook.allowed
 	TenantHosts  []string // tenant.http.allowed
+	TenantGrants []grants.Resource
 
 	AddsTraceContexts bool // tracing.records=sampled
 
@@ -180,6 +182,10 @@ func ParseConfig(properties map[string]string) (Config, error) {
 
 	if c.MaxUserMemory < budget.MinBytes {
 		return c, fmt.Errorf("%s=%d is too small: it is in bytes, and must be at least %d", budget.Key, c.MaxUserMemory, budget.MinBytes)
+	}
+
+	if c.TenantGrants, err = grants.Parse(values.TenantGrants); err != nil {
+		return Config{}, err
 	}
 
 	c.ClientOverrides, err = runtime.NewOverridePolicy(values.OverridePolicy, values.OverrideAllowlist)

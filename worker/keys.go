@@ -282,6 +282,10 @@ type configValues struct {
 	// written as in bus.webhook.allowed. Empty: any host.
 	TenantHosts []string `connect:"tenant.http.allowed,default="`
 
+	// What of the worker the connectors and pipelines of users who are no super users may use: data-directory, listeners,
+	// link-local, cloud-identity and ssh-keys.
+	TenantGrants []string `connect:"tenant.grants,default="`
+
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"math"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,6 +46,7 @@ type securedWorker struct {
 	admin, shop context.Context
 	stop        func()
 	dialer      kafka.Dialer // for the next start
+	listeners   []netip.AddrPort
 }
 
 func startSecuredWorker(t *testing.T) *securedWorker {
@@ -105,6 +107,8 @@ func (w *securedWorker) start(dataDir string, more map[string]string) {
 		Access:   w.store,
 		DataDir:  dataDir,
 		Dialer:   w.dialer,
+
+		Listeners: func() []netip.AddrPort { return w.listeners },
 	})
 	w.check(err)
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/eventbus"
+	"github.com/penstockio/penstock/internal/sandbox"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -79,6 +81,9 @@ type Options struct {
 
 	// BackupDirs hold copies of the data directory, so no reference may read them either.
 	BackupDirs []string
+
+	// Listeners returns the addresses that this process listens on, to which tenants can't connect. It may be nil.
+	Listeners func() []netip.AddrPort
 
 	// BundledBroker is the address of the broker of this process, if the worker uses it. CheckTopicSetting returns an
 	// error if that broker would refuse the value.
@@ -149,9 +154,10 @@ type Worker struct {
 	buses        *eventbus.Service
 
 	tenantHosts  *httpclient.Allowlist // nil: any
-	browser      *browse.Browser       // nil until it is ready
-	requests     *approvals.Store      // nil until it is ready
-	tracer       *tracing.Tracer       // set by Run; nil: tracing is off
+	sandbox      *sandbox.Policy
+	browser      *browse.Browser  // nil until it is ready
+	requests     *approvals.Store // nil until it is ready
+	tracer       *tracing.Tracer  // set by Run; nil: tracing is off
 	groupMetrics *group.Metrics
 
 	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
@@ -179,12 +185,18 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	if w.secrets, err = newResolver(cfg, opts); err != nil {
 		return nil, err
 	}
+	w.sandbox = &sandbox.Policy{
+		Granted:   cfg.TenantGrants,
+		DataPaths: append(slices.Clip(w.secrets.PrivatePaths), hashFolder(cfg, opts)),
+		Listeners: opts.Listeners,
+	}
 	clientConfig := kafka.Config{
 		Bootstrap: cfg.Bootstrap,
 		ClientID:  cfg.Properties["client.id"],
 		Props:     cfg.Properties,
 		Dialer:    opts.Dialer,
 		Watcher:   opts.TopicWatcher,
+		Sandbox:   w.sandbox,
 	}
 	if w.clients, err = kafka.New(clientConfig, w.logger("kafka")); err != nil {
 		return nil, err
@@ -443,6 +455,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		UserMemory:               budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
 
 		TenantHosts:           w.tenantHosts,
+		Sandbox:               w.sandbox,
 		NewPreparer:           w.NewPreparer,
 		Secrets:               w.secrets,
 		SecretRefreshInterval: w.cfg.SecretRefreshInterval,

@@ -70,6 +70,8 @@ type ExitError struct {
 	Path   string
 	Status string // such as "exit status 2" or "signal: killed"
 	Stderr string // the last lines that the process wrote to stderr
+
+	KilledFor error // the reason given to [Process.KillFor]; may be nil
 }
 
 func (e *ExitError) Error() string {

@@ -13,7 +13,7 @@ func (p *Process) ResidentBytes() int {
 
 // KillFor kills the process, and does not wait for its end. Its [*ExitError] will have the reason. Stop must still be called.
 func (p *Process) KillFor(reason error) {
-	p.killedFor.Store(new(reason.Error()))
+	p.killedFor.Store(&reason)
 	p.killProcess()
 }
 

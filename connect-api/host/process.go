@@ -49,6 +49,10 @@ type Options struct {
 	MaxSilence time.Duration
 	CheckLease func() error // nil: the lease is always valid
 
+	// Launch starts the command of a process in the place of cmd.Start, for example in a sandbox. It may change the
+	// environment. The thread that starts the command must last until the process is done. It may be nil.
+	Launch func(cmd *exec.Cmd, p *Process) error
+
 	MaxMessageBytes int // size of the largest gRPC message, and so of the largest record; 0: 64 MiB
 }
 
@@ -83,11 +87,11 @@ type Process struct {
 	api    connectpb.ConnectorClient
 	tables connectpb.TablesClient
 
-	exited         chan struct{}          // closed when the process has ended
-	exitStatus     string                 // how it ended; valid when exited is closed
-	isUnresponsive atomic.Bool            // it was killed because its server did not answer
-	killedFor      atomic.Pointer[string] // see KillFor
-	done           chan struct{}          // closed when the process has ended and its output was read
+	exited         chan struct{}         // closed when the process has ended
+	exitStatus     string                // how it ended; valid when exited is closed
+	isUnresponsive atomic.Bool           // it was killed because its server did not answer
+	killedFor      atomic.Pointer[error] // see KillFor
+	done           chan struct{}         // closed when the process has ended and its output was read
 
 	stopOnce sync.Once
 	stopping chan struct{} // closed when Stop is called
@@ -176,7 +180,11 @@ func (p *Process) launch() (firstLine <-chan string, err error) {
 	}
 
 	p.cmd.Stdout, p.cmd.Stderr = stdoutWriter, stderrWriter
-	err = startCommand(p.cmd)
+	if p.opts.Launch != nil {
+		err = p.opts.Launch(p.cmd, p)
+	} else {
+		err = startCommand(p.cmd)
+	}
 	_, _ = stdoutWriter.Close(), stderrWriter.Close()
 	if err != nil {
 		_, _ = stdout.Close(), stderr.Close()
@@ -276,7 +284,7 @@ func (p *Process) Err() error {
 		exit.Status = fmt.Sprintf("it had not responded for %v and was killed", p.opts.AnswerTimeout)
 	}
 	if reason := p.killedFor.Load(); reason != nil {
-		exit.Status = *reason
+		exit.Status, exit.KilledFor = (*reason).Error(), *reason
 	}
 	return exit
 }

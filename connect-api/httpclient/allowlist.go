@@ -39,6 +39,9 @@ type Allowlist struct {
 	setting string
 	texts   []string
 	entries []allowed
+
+	isOpen  bool                       // it allows all that exclude does not refuse
+	exclude func(netip.AddrPort) error // may be nil
 }
 
 // allowed is an entry of the list.
@@ -77,10 +80,21 @@ func TenantAllowlist() (*Allowlist, error) {
 
 // Environment returns the variables from which [TenantAllowlist] gets the list in another process.
 func (l *Allowlist) Environment() []string {
-	if l == nil {
+	if l == nil || l.isOpen {
 		return nil
 	}
 	return []string{TenantAllowlistVariable + "=" + strings.Join(l.texts, ",")}
+}
+
+// Excluding returns a list that also refuses the addresses for which check returns an error, even if they have an entry.
+// l may be nil.
+func (l *Allowlist) Excluding(check func(netip.AddrPort) error) *Allowlist {
+	list := Allowlist{isOpen: true}
+	if l != nil {
+		list = *l
+	}
+	list.exclude = check
+	return &list
 }
 
 func parseEntry(text string) (entry allowed, isValid bool) {
@@ -151,6 +165,9 @@ func (l *Allowlist) checkHost(host string, port uint16) error {
 	if address, err := netip.ParseAddr(host); err == nil {
 		return l.checkAddress(host, netip.AddrPortFrom(address, port))
 	}
+	if l.isOpen {
+		return nil
+	}
 
 	name := strings.TrimSuffix(strings.ToLower(host), ".")
 	for _, e := range l.entries {
@@ -165,6 +182,15 @@ func (l *Allowlist) checkHost(host string, port uint16) error {
 
 // checkAddress returns an error unless a request for a host may connect to an address. It opens no connection.
 func (l *Allowlist) checkAddress(host string, to netip.AddrPort) error {
+	if l.exclude != nil {
+		if err := l.exclude(to); err != nil {
+			return fmt.Errorf("%w: %w", ErrNotAllowed, err)
+		}
+	}
+	if l.isOpen {
+		return nil
+	}
+
 	address := to.Addr()
 	if !address.IsValid() || address.Zone() != "" || isIn(forbidden, address) {
 		return fmt.Errorf("%w: %s is link-local, reserved, or a cloud's metadata service", ErrNotAllowed, address)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -86,7 +87,8 @@ func securityOptions(prefix string, config map[string]string) ([]kgo.Opt, error)
 	if err := errors.Join(tlsErr, saslErr); err != nil {
 		return nil, connectapi.ConfigErrorf(prefix+"security.protocol", "in the settings %s*: %w", prefix, err)
 	}
-	return append(options, kgo.Dialer(kafkaclient.NetworkDialer(settings, tlsConfig, dialTimeout, slog.Default()))), nil
+	dial := kafkaclient.NetworkDialer(settings, tlsConfig, &net.Dialer{Timeout: dialTimeout}, slog.Default())
+	return append(options, kgo.Dialer(dial)), nil
 }
 
 // check returns a configuration error if the cluster can't be used.

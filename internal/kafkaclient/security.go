@@ -12,7 +12,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -58,11 +57,10 @@ func TLSSettings(settings map[string]string) (*tls.Config, error) {
 	}
 }
 
-// NetworkDialer returns a dialer for TCP, with TLS if it gets a configuration for that.
+// NetworkDialer returns a function that connects with a dialer, and with TLS if it gets a configuration for that.
 func NetworkDialer(
-	settings map[string]string, tlsConfig *tls.Config, timeout time.Duration, log *slog.Logger,
+	settings map[string]string, tlsConfig *tls.Config, dialer *net.Dialer, log *slog.Logger,
 ) func(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: timeout}
 	if tlsConfig == nil {
 		return dialer.DialContext
 	}

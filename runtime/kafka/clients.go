@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/kafkaclient"
+	"github.com/penstockio/penstock/internal/sandbox"
 	"github.com/penstockio/penstock/runtime/budget"
 )
 
@@ -50,6 +51,7 @@ type Config struct {
 	Dialer    Dialer            // nil: the network
 
 	Watcher topicwatch.Watcher // of the broker that Dialer reaches; may be nil
+	Sandbox *sandbox.Policy    // for the connections of clients with an owner; may be nil
 }
 
 // Clients makes Kafka clients. It is safe for concurrent use. Whoever gets a client closes it.
@@ -411,7 +413,11 @@ func (c *Clients) dialerFor(settings map[string]string, hasOwnCluster bool) (*sp
 	}
 
 	if c.cfg.Dialer == nil || hasOwnCluster {
-		return newSpacedDialer(kafkaclient.NetworkDialer(settings, tlsConfig, dialTimeout, c.log)), nil
+		dialer := &net.Dialer{Timeout: dialTimeout}
+		if c.owner != "" {
+			dialer.Control = c.cfg.Sandbox.Control
+		}
+		return newSpacedDialer(kafkaclient.NetworkDialer(settings, tlsConfig, dialer, c.log)), nil
 	}
 	if tlsConfig != nil {
 		return nil, fmt.Errorf("security.protocol=%s: the bundled broker is reached inside the process, "+

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -18,6 +19,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/sandbox"
 )
 
 // socketPrefix begins the names of folders for sockets. The process id of the worker follows. It is short because the
@@ -74,15 +77,20 @@ func (r *Registry) commandOf(c *ConnectorClass) (command, error) {
 
 // Start starts a process of the plugin that has a connector class. The caller stops it.
 func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logger) (*host.Process, error) {
-	return r.StartRestricted(ctx, c, nil, log)
+	return r.StartRestricted(ctx, c, Restrictions{}, log)
 }
 
-// StartRestricted is like Start, and tells the plugin which hosts it may call. A nil list allows all.
-//
-// It is the only place that starts plugins (I1). Limits for their processes, or a sandbox, would belong here.
-func (r *Registry) StartRestricted(
-	ctx context.Context, c *ConnectorClass, hosts *httpclient.Allowlist, log *slog.Logger,
-) (*host.Process, error) {
+// Restrictions limit the plugin of a tenant. The zero value allows everything.
+type Restrictions struct {
+	Hosts   *httpclient.Allowlist // that the plugin is told to call only; nil: any
+	Sandbox *sandbox.Policy       // may be nil
+
+	// HashPrefix is the topic prefix of the source whose hashes of polled rows the plugin may use. It may be empty.
+	HashPrefix string
+}
+
+// StartRestricted is like Start, with restrictions. It is the only place that starts plugins (I1).
+func (r *Registry) StartRestricted(ctx context.Context, c *ConnectorClass, limits Restrictions, log *slog.Logger) (*host.Process, error) {
 	command, err := r.commandOf(c)
 	if err != nil {
 		return nil, err
@@ -102,15 +110,30 @@ func (r *Registry) StartRestricted(
 		env = append(env, name+"="+value)
 	}
 
-	return host.Start(ctx, host.Options{
+	options := host.Options{
 		Path:       command.path,
 		Args:       append(command.args, settings.Args...),
-		Env:        append(env, hosts.Environment()...),
+		Env:        append(env, limits.Hosts.Environment()...),
 		Dir:        r.sockets,
 		Log:        log,
 		MaxSilence: timeout,
 		CheckLease: checkLease,
-	})
+	}
+	if limits.Sandbox.DeniesAny() {
+		exceptions := r.ownFilesOf(c, command, limits.HashPrefix)
+		options.Launch = func(cmd *exec.Cmd, p *host.Process) error { return limits.Sandbox.Launch(cmd, p, exceptions) }
+	}
+	return host.Start(ctx, options)
+}
+
+// ownFilesOf returns what a plugin needs even if the operator keeps it in the data directory.
+func (r *Registry) ownFilesOf(c *ConnectorClass, command command, hashPrefix string) sandbox.Exceptions {
+	own := sandbox.Exceptions{Readable: []string{c.Path, command.path, filepath.Join(filepath.Dir(command.path), javaLibrariesName)}}
+	if hashPrefix != "" && r.hashFolder != "" {
+		spools := filepath.Join(r.hashFolder, "rows-*")
+		own.Writable = append(own.Writable, filepath.Join(r.hashFolder, pollspec.FolderOf(hashPrefix)), spools)
+	}
+	return own
 }
 
 func readLaunchSettings(file string) (settings launchSettings, err error) {

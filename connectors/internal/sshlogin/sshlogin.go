@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/grants"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -31,6 +32,9 @@ func (k PrivateKey) Signer() (signer ssh.Signer, err error) {
 	setting, pem := k.TextSetting, []byte(k.Text)
 	if k.Text == "" {
 		setting = k.FileSetting
+		if err := grants.Require(grants.SSHKeys, k.File); err != nil { // any key on the worker's disk is one of the worker
+			return nil, connectapi.ConfigError(setting, err)
+		}
 		if pem, err = os.ReadFile(k.File); err != nil {
 			return nil, connectapi.ConfigError(setting, err)
 		}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/penstockio/penstock/internal/grants"
 )
 
 // credentialsTimeout bounds a request for credentials.
@@ -49,11 +52,12 @@ func (m *machine) RetrieveWithCredContext(cc *credentials.CredContext) (credenti
 	hasRole := slices.ContainsFunc(roleVariables, func(name string) bool { return os.Getenv(name) != "" })
 	files := &credentials.FileAWSCredentials{}
 	providers := []credentials.Provider{&credentials.EnvAWS{}, files}
-	if hasRole || !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
+	refusal := grants.Require(grants.CloudIdentity, "") // a tenant can still read a public bucket
+	if refusal == nil && (hasRole || !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true")) {
 		providers = append(providers, m.role)
 	}
 
-	roleErr := errors.New("there are none")
+	roleErr := cmp.Or(refusal, errors.New("there are none"))
 	for _, provider := range providers {
 		value, err := provider.RetrieveWithCredContext(cc)
 		if value.AccessKeyID != "" {

@@ -98,6 +98,7 @@ var importers = map[string][]string{
 	"internal/format/parquetfile":       {"connect-api", "connectors"},
 	"internal/format/textfile/yamlfile": {"cmd/penstock", "internal/pipeline/pipelinefile"},
 	"internal/format/varint":            {"connect-api", "connectors"},
+	"internal/grants":                   {"connectors", "runtime", "worker"},
 	"internal/installation":             {"cmd/penstock", "internal/pipeline/pipelinefile", "runtime", "worker"},
 	"internal/kafkaclient":              {"connectors", "runtime"},
 	"internal/legacy":                   {"cmd/penstock", "connect-api", "rest", "rest/api", "runtime", "worker"},
@@ -144,6 +145,7 @@ var importers = map[string][]string{
 	},
 	"internal/pipeline/spec/topicspec": {"connect-api", "connectors", "internal/pipeline/source", "runtime", "worker"},
 	"internal/pipeline/tablelimit":     {"connectors", "internal/pipeline/sink", "internal/pipeline/source"},
+	"internal/sandbox":                 {"runtime", "worker"},
 	"internal/sharedmemory":            {"connect-api", "internal/pipeline"},
 	"internal/stack":                   {"connectors", "internal/pipeline/sink"},
 }

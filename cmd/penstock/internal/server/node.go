@@ -365,6 +365,7 @@ func (n *node) workerOptions() worker.Options {
 func (n *node) newWorker() (*worker.Worker, error) {
 	properties, options := n.settings.values, n.workerOptions()
 	properties["plugin.path"] = n.settings.pluginPath()
+	options.Listeners = n.listenerAddresses
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()
 		useOneReplica(properties)

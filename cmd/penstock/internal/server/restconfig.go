@@ -3,6 +3,8 @@ package server
 import (
 	"fmt"
 	"net"
+	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/penstockio/penstock/access"
@@ -76,4 +78,22 @@ func (s *Settings) checkProtections(p parts) error {
 		return nil
 	}
 	return broker.CheckUnprefixed(s.values)
+}
+
+// listenerAddresses returns the TCP addresses that the node listens on.
+func (n *node) listenerAddresses() (bound []netip.AddrPort) {
+	var addresses []net.Addr
+	for _, listener := range slices.Concat(n.restConfig.Listeners, n.restConfig.AdminListeners) {
+		addresses = append(addresses, listener.Addr())
+	}
+	if n.broker != nil {
+		addresses = append(addresses, n.broker.Addrs()...)
+	}
+
+	for _, address := range addresses {
+		if tcp, isTCP := address.(*net.TCPAddr); isTCP {
+			bound = append(bound, tcp.AddrPort())
+		}
+	}
+	return bound
 }
