@@ -9,7 +9,8 @@
 //  4. If one allows it, it is allowed. For the workers' own group and topics that must be a rule with the exact name.
 //  5. Otherwise it is denied.
 //
-// A store without any record is open: everybody may do everything. Servers accept that only on loopback addresses.
+// A store without any record is open: whoever is served may do everything. Servers then listen only on loopback addresses, and
+// serve only some users of their machine. [Store.OriginOf] finds out who a client is, and the session of any other user has ended.
 //
 // The store keeps nothing on disk itself. It appends its changes as records to a [Log], which is a compacted topic, and
 // gets them back through [Store.Apply]. docs/internals/formats/access.md describes the records.

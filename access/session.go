@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/internal/localuser"
 )
 
 // Origin is where a client comes from. It is known from the connection alone, never from what the client says.
@@ -18,6 +19,8 @@ type Origin struct {
 	Interface string // kafka, rocketmq, mqtt, rest or local
 	Listener  string
 	Address   netip.Addr // not valid for clients that use no network
+
+	refusal *localuser.Refusal // it applies while the store is open
 }
 
 // Identity is who a client has proved to be.
@@ -113,6 +116,9 @@ func (s *Store) rightsOf(session *Session) *rights {
 	switch {
 	case session.isLocal:
 		r.isSuper = true
+		return r
+	case r.isOpen && session.refusal != nil:
+		r.isOpen, r.ended = false, session.refusal
 		return r
 	case session.connector != "": // a pipeline does not stop when its author leaves
 		r.subjects = []string{ConnectorPrefix + session.connector, ConnectorPrefix + Any}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -36,6 +37,9 @@ type Config struct {
 	// So only a rule with the exact name allows more than to describe them.
 	WorkerGroup  string
 	WorkerTopics []string
+
+	// LocalUsers decides who is served while the store is open; nil: everybody.
+	LocalUsers *localuser.Guard
 
 	Audit *audit.Log // nil: nothing is audited
 }
@@ -128,7 +132,7 @@ func (s *Store) needsExactRule(op Operation, t ResourceType, name string) bool {
 // Audit returns the audit log, which may be nil.
 func (s *Store) Audit() *audit.Log { return s.cfg.Audit }
 
-// IsOpen reports whether everybody may do everything, because there has never been a user.
+// IsOpen reports whether all who are served may do everything, because there has never been a user.
 func (s *Store) IsOpen() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -80,13 +80,16 @@ func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 func (g *guardedCall) admit() error {
 	s := g.server
 	if !s.knowsAccess() {
-		if strings.HasPrefix(g.c.FullPath(), "/health") || strings.HasPrefix(g.c.FullPath(), consolePath) {
+		if g.isForHealth() || strings.HasPrefix(g.c.FullPath(), consolePath) {
 			return nil
 		}
 		g.c.Header("Retry-After", "1")
 		return errAccessUnknown
 	}
 
+	if err := g.checkLocalUser(); err != nil {
+		return err
+	}
 	if err := g.logIn(); err != nil {
 		return err
 	}
@@ -110,9 +113,13 @@ func (g *guardedCall) admit() error {
 func (g *guardedCall) isPublic() bool { return g.right.isPublic || g.isForScraper() }
 
 // isForScraper reports whether the call is for the metrics on a listener that the operator has set aside for administration.
-func (g *guardedCall) isForScraper() bool {
-	return g.endpoint.isAdmin && (g.c.FullPath() == "/metrics" || g.c.FullPath() == "/metrics/kafka-connect")
+func (g *guardedCall) isForScraper() bool { return g.endpoint.isAdmin && g.isForMetrics() }
+
+func (g *guardedCall) isForMetrics() bool {
+	return g.c.FullPath() == "/metrics" || g.c.FullPath() == "/metrics/kafka-connect"
 }
+
+func (g *guardedCall) isForHealth() bool { return strings.HasPrefix(g.c.FullPath(), "/health") }
 
 // readBody reads and checks the body. Its memory is taken from a budget until release is called.
 func (g *guardedCall) readBody() (release func(), err error) {

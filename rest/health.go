@@ -26,7 +26,9 @@ func (s *Server) getHealth(c *gin.Context) (response, error) {
 	started, err := s.health(ctx)
 	status, health := judgeHealth(started, err)
 
-	switch {
+	switch refusal := s.access.RefusalOf(sessionOf(c).Origin); {
+	case refusal != nil && s.knowsAccess():
+		health.Message = "The details are hidden, since " + refusal.Error()
 	case !s.maySeeHealth(sessionOf(c)):
 		health.Message = "The details are for callers who have logged in, and may describe the cluster."
 	case err != nil:

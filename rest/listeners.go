@@ -113,6 +113,7 @@ const requestsBeforeLogin = 20
 // connection is a connection over TCP that was admitted.
 type connection struct {
 	net.Conn
+	origin         access.Origin
 	ticket         *admission.Ticket
 	anonymousCalls *rate.Limiter
 	isKept         bool // it counts for a user, see guardedCall.keepConnection
@@ -173,7 +174,8 @@ func (l admittingListener) Accept() (net.Conn, error) {
 			_ = conn.Close() // the gate has counted it
 			continue
 		}
-		if l.server.needsLogin() {
+		c.origin = l.server.access.OriginOf(conn, "rest", l.Addr().String())
+		if l.server.needsLogin() || l.server.access.RefusalOf(c.origin) != nil {
 			c.ticket.BeginLogin(nil)
 		}
 
@@ -222,11 +224,10 @@ func (s *Server) noteState(e *endpoint, conn net.Conn, state http.ConnState) {
 
 // originOf returns where a client of the endpoint comes from. conn is nil for a call that was made without a network.
 func (e *endpoint) originOf(conn net.Conn) access.Origin {
-	origin := access.Origin{Interface: "rest", Listener: e.listener.Addr().String()}
-	if conn != nil {
-		origin.Address = admission.AddressOf(conn)
+	if c := connectionOf(conn); c != nil {
+		return c.origin
 	}
-	return origin
+	return access.Origin{Interface: "rest", Listener: e.listener.Addr().String()}
 }
 
 type connKey struct{}

@@ -79,6 +79,34 @@ func (s *Server) accepts(method LoginMethod) bool {
 	return slices.Contains(s.cfg.Security.Methods, method)
 }
 
+// checkLocalUser returns an error if the server has no users, and does not serve the user of the machine who makes the call.
+// Such a caller gets only the health and the metrics.
+func (g *guardedCall) checkLocalUser() error {
+	s := g.server
+	refusal := s.access.RefusalOf(g.session.Origin)
+	_, password, hasPassword := g.c.Request.BasicAuth()
+	isMonitoring := g.isForHealth() || g.isForMetrics()
+	if refusal == nil || isMonitoring && !hasPassword {
+		return nil
+	}
+
+	session, err := s.logins.WithoutUsers(g.session.Origin, login.ByPassword(password))
+	if err == nil {
+		g.session = session
+	}
+	if err == nil || isMonitoring {
+		return nil
+	}
+
+	s.countRefusal(badLogin)
+	g.c.Header("Connection", "close") // so that its body is not waited for
+	if refusal.Token == "" {
+		return api.Errorf(http.StatusForbidden, "%v", err)
+	}
+	g.c.Header("WWW-Authenticate", basicChallenge) // also for the console, so that the browser sends the token again
+	return api.Errorf(http.StatusUnauthorized, "%v", err)
+}
+
 // logIn finds out who makes a call. For a caller without credentials it leaves the anonymous session in place.
 func (g *guardedCall) logIn() error {
 	s, r := g.server, g.c.Request
@@ -189,10 +217,12 @@ func (g *guardedCall) refuseWorker(err error) error {
 	return err
 }
 
+const basicChallenge = `Basic realm="penstock", charset="UTF-8"`
+
 // challenge tells a client how it can log in.
 func (s *Server) challenge(header http.Header) {
 	if s.accepts(BasicLogin) {
-		header.Add("WWW-Authenticate", `Basic realm="penstock", charset="UTF-8"`)
+		header.Set("WWW-Authenticate", basicChallenge)
 	}
 	if s.accepts(BearerLogin) {
 		header.Add("WWW-Authenticate", `Bearer realm="penstock"`)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -16,7 +17,7 @@ func newPeerClient(tlsConfig peer.TLSConfig) *http.Client {
 	transport := peer.NewTransport(tlsConfig)
 	transport.ResponseHeaderTimeout = requestTimeout
 	return &http.Client{
-		Transport:     transport,
+		Transport:     localuser.Transport{Transport: transport},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

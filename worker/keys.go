@@ -141,7 +141,12 @@ type configValues struct {
 	// File with the password of that user.
 	BootstrapPasswordFile string `connect:"bootstrap.password.file,default="`
 
-	// Whether other addresses than loopback may be listened on while there are no users, so that everybody may do everything.
+	// Users of this machine, by name or id and comma separated, who are served besides the server's own user and root while
+	// there are no users.
+	LocalUsers string `connect:"allow.local.users,default="`
+
+	// Whether everybody may do everything while there are no users: all users of this machine, and other machines if a
+	// listener has another address than loopback.
 	AllowsInsecureListeners bool `connect:"allow.insecure.listeners,default=false"`
 
 	// Folder of the audit log; default: audit in the data directory. Each process needs its own.

@@ -82,6 +82,10 @@ func (a *Authenticator) AcceptsTokens() bool { return a.cfg.Tokens != nil }
 func (a *Authenticator) Password(
 	ctx context.Context, from access.Origin, mechanism, name, password string,
 ) (*access.Session, error) {
+	if a.cfg.Store.RefusalOf(from) != nil {
+		return a.WithoutUsers(from, ByPassword(password))
+	}
+
 	user, _ := a.cfg.Store.User(name)
 	identity := access.Identity{User: name, Mechanism: mechanism, Epoch: user.Epoch}
 	if a.isBlocked(from, name) {

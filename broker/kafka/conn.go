@@ -35,6 +35,8 @@ type conn struct {
 	limits   Limits
 	log      *slog.Logger
 
+	mechanisms []string // of SASL; with any, the client has to log in
+
 	// These belong to the login, and then to the handler.
 	session       *session // replaced when the client changes its id or logs in again
 	sasl          saslState
@@ -84,6 +86,7 @@ func newConn(s *Server, socket net.Conn, l *Listener, session *session) *conn {
 		stopExpiry:    func() bool { return false },
 		session:       session,
 		limits:        limits,
+		mechanisms:    l.Mechanisms,
 		log:           s.log.With("listener", session.Listener, "peer", session.peer),
 		requests:      make(chan []byte),
 		responses:     make(chan pendingResponse, limits.InFlight),

@@ -10,6 +10,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/access"
@@ -26,7 +27,7 @@ const (
 // the three goroutines begin, and uses none of the budgets. So a client that has not logged in can't take memory from others.
 func (c *conn) logIn(ctx context.Context) error {
 	l := c.listener
-	if l.TLS == nil && len(l.Mechanisms) == 0 {
+	if l.TLS == nil && len(c.mechanisms) == 0 {
 		return nil
 	}
 
@@ -41,7 +42,7 @@ func (c *conn) logIn(ctx context.Context) error {
 	if l.TLS != nil {
 		err = c.shakeHands(ctx)
 	}
-	if err == nil && len(l.Mechanisms) > 0 {
+	if err == nil && len(c.mechanisms) > 0 {
 		err = c.authenticate(ctx)
 	}
 
@@ -72,7 +73,7 @@ func (c *conn) shakeHands(ctx context.Context) error {
 	if err := l.TLS.Verify(certificates); err != nil { // the files may have changed during the handshake
 		return err
 	}
-	if len(l.Mechanisms) > 0 {
+	if len(c.mechanisms) > 0 {
 		return nil
 	}
 
@@ -139,6 +140,11 @@ func (c *conn) answerLoginRequest(ctx context.Context, data []byte) error {
 	}
 	if key != kmsg.ApiVersions && key != kmsg.SASLHandshake && key != kmsg.SASLAuthenticate {
 		c.server.metrics.Refuse(serving.RefusedNoLogin)
+		if refusal := c.server.access.RefusalOf(c.session.Origin); refusal != nil {
+			c.listener.Logins.Refuse(c.session.Origin, "", refusal.Error())
+			c.tellRefusal(data, refusal)
+			return refusal
+		}
 		c.listener.Logins.Refuse(c.session.Origin, "", "the client has sent a request without logging in")
 		return fmt.Errorf("a %s came before the login: is the client's security.protocol that of the listener?", describeKey(key))
 	}
@@ -164,6 +170,25 @@ func (c *conn) answerLoginRequest(ctx context.Context, data []byte) error {
 		return err
 	}
 	return resp.endsConnection
+}
+
+// tellRefusal responds with the reason for a refusal if a request is a DescribeCluster. The other requests with which a client
+// can begin have no field for a message.
+func (c *conn) tellRefusal(data []byte, refusal error) {
+	if len(data) < minRequestBytes || kmsg.Key(binary.BigEndian.Uint16(data)) != kmsg.DescribeCluster {
+		return
+	}
+	decoded, err := decodeRequest(data, reserveBeforeLogin)
+	if err != nil || decoded.isTooNew {
+		return
+	}
+
+	resp := kmsg.NewPtrDescribeClusterResponse()
+	resp.Version = decoded.body.GetVersion()
+	resp.ErrorCode, resp.ErrorMessage = kerr.ClusterAuthorizationFailed.Code, new(refusal.Error())
+	if encoded, err := appendResponse(nil, decoded.correlationID, resp); err == nil {
+		_, _ = c.netConn.Write(encoded) // the connection ends in any case
+	}
 }
 
 // answerBareMessage serves a message of SASL that is not inside a request. Those follow a SaslHandshake of version 0. There
@@ -199,7 +224,7 @@ func (c *conn) setIdentity(identified *access.Session) error {
 
 	c.stopExpiry()
 	if lifetime := c.sessionLifetime(); lifetime != 0 {
-		if len(c.listener.Mechanisms) > 0 {
+		if len(c.mechanisms) > 0 {
 			lifetime += reauthenticationGrace
 		}
 		c.stopExpiry = time.AfterFunc(lifetime, func() { c.endSession("the session has expired") }).Stop
@@ -227,7 +252,7 @@ func (c *conn) sessionLifetime() (lifetime time.Duration) {
 	if certificates := c.certificates.Load(); certificates != nil {
 		shorten(time.Until((*certificates)[0].NotAfter))
 	}
-	if c.listener.MaxSessionTime > 0 && len(c.listener.Mechanisms) > 0 {
+	if c.listener.MaxSessionTime > 0 && len(c.mechanisms) > 0 {
 		shorten(c.listener.MaxSessionTime)
 	}
 	return lifetime

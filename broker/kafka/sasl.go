@@ -27,16 +27,16 @@ type saslState struct {
 // saslHandshake begins a login.
 func (s *Server) saslHandshake(r *request, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) response {
 	c := r.conn
-	resp.SupportedMechanisms = append([]string{}, c.listener.Mechanisms...)
+	resp.SupportedMechanisms = append([]string{}, c.mechanisms...)
 
 	var err error
 	switch earlier := r.session.Mechanism; {
-	case len(c.listener.Mechanisms) == 0:
+	case len(c.mechanisms) == 0:
 		resp.ErrorCode = kerr.IllegalSaslState.Code
 		return response{body: resp}
 	case c.sasl.exchange != nil, earlier != "" && (req.Version == 0 || req.Mechanism != earlier):
 		err = fmt.Errorf("a SaslHandshake came during a login, or to renew one in another way: %w", kerr.IllegalSaslState)
-	case !slices.Contains(c.listener.Mechanisms, req.Mechanism):
+	case !slices.Contains(c.mechanisms, req.Mechanism):
 		s.metrics.Refuse(serving.RefusedLogin)
 		c.listener.Logins.Refuse(r.session.Origin, "", "the client's mechanism is not enabled")
 		err = fmt.Errorf("the mechanism %.30q is not in sasl.enabled.mechanisms: %w", req.Mechanism, kerr.UnsupportedSaslMechanism)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/internal/serving"
@@ -158,10 +159,13 @@ func (s *Server) startRemote(socket net.Conn, ticket *admission.Ticket, l *Liste
 		_ = tcp.SetNoDelay(true)
 	}
 
-	origin := access.Origin{Interface: "kafka", Listener: l.Name, Address: admission.AddressOf(socket)}
+	origin := s.access.OriginOf(socket, "kafka", l.Name)
 	anonymous := s.access.NewSession(origin, access.Identity{User: access.Anonymous})
 	c := newConn(s, socket, l, &session{Session: anonymous, peer: socket.RemoteAddr().String()})
 	c.ticket = ticket
+	if s.access.RefusalOf(origin) != nil {
+		c.mechanisms = []string{login.Plain} // for the token, or else for an error with the reason
+	}
 	return s.start(c)
 }
 

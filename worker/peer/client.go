@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -29,7 +30,7 @@ type Client struct {
 
 // NewClient returns a client. Only connecting has a timeout; calls end with their contexts.
 func NewClient(tlsConfig TLSConfig) *Client {
-	return &Client{&http.Client{Transport: NewTransport(tlsConfig)}}
+	return &Client{&http.Client{Transport: localuser.Transport{Transport: NewTransport(tlsConfig)}}}
 }
 
 // TLSConfig returns the configuration for a new connection to a worker that is advertised with https. It is a function,

@@ -30,6 +30,7 @@ var errClosed = errors.New("the client has closed the connection")
 type conn struct {
 	server *Server
 	socket net.Conn
+	origin access.Origin
 	ctx    context.Context
 	end    context.CancelCauseFunc
 	out    *outbox
@@ -68,6 +69,7 @@ func (s *Server) serveConnection(socket net.Conn, ticket *admission.Ticket) {
 	c := &conn{
 		server:       s,
 		socket:       socket,
+		origin:       s.Access.OriginOf(socket, "amqp", ListenerName),
 		frameMax:     maxLoginFrameBytes,
 		channels:     map[uint16]*channel{},
 		arriving:     map[*channel]*publication{},

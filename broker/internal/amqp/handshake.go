@@ -10,8 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
 	"github.com/penstockio/penstock/internal/wait"
@@ -36,17 +35,13 @@ var serverProperties = wire.Table{
 	}.Value(),
 }
 
-func (c *conn) origin() access.Origin {
-	return access.Origin{Interface: "amqp", Listener: ListenerName, Address: admission.AddressOf(c.socket)}
-}
-
 // openStream begins TLS if the client does, and reads the protocol header.
 func (c *conn) openStream() (net.Conn, error) {
 	s, stream := c.server, c.socket
 	header := make([]byte, len(wire.ProtocolHeader))
 	_, err := io.ReadFull(stream, header)
 	if err == nil && header[0] == serving.FirstOfTLS {
-		stream, c.certificates, err = s.config.Handshake(serving.Unread(stream, header), c.origin(), s.metrics.Refusals)
+		stream, c.certificates, err = s.config.Handshake(serving.Unread(stream, header), c.origin, s.metrics.Refusals)
 		c.hasTLS = err == nil
 		if c.hasTLS {
 			_, err = io.ReadFull(stream, header)
@@ -140,7 +135,7 @@ func (c *conn) start(ctx context.Context) error {
 }
 
 func (c *conn) logIn(ctx context.Context, mechanism, response string) (err error) {
-	s, from := c.server, c.origin()
+	s, from := c.server, c.origin
 	name, password, hasPassword := parseCredentials(mechanism, response)
 	switch {
 	case mechanism == "EXTERNAL" && len(c.certificates) > 0:
@@ -149,7 +144,10 @@ func (c *conn) logIn(ctx context.Context, mechanism, response string) (err error
 		s.config.Logins.Refuse(from, "", "the client has connected without credentials")
 		return wire.AccessRefused.Errorf("use PLAIN or AMQPLAIN with a password, or EXTERNAL with a certificate")
 	case s.Access.IsOpen(): // clients always send a password, by default that of RabbitMQ's user guest
-		c.user, c.loginName = s.Access.NewSession(from, access.Identity{User: access.Anonymous}), name
+		if c.user, err = s.config.Logins.WithoutUsers(from, login.ByPassword(password)); err != nil {
+			return wire.AccessRefused.Errorf("%v", err)
+		}
+		c.loginName = name
 		return nil
 	case !c.hasTLS && !s.config.AllowsPlainPasswords:
 		s.config.Logins.Refuse(from, "PLAIN", "the client has sent its password without TLS")

@@ -25,6 +25,7 @@ type conn struct {
 	socket net.Conn
 	stream stream
 	ticket *admission.Ticket
+	origin access.Origin
 
 	ended    latch
 	endOnce  sync.Once
@@ -62,10 +63,6 @@ type conn struct {
 const readBufferBytes = 32 << 10
 
 var readBuffers = sync.Pool{New: func() any { return new([readBufferBytes]byte) }}
-
-func (c *conn) origin() access.Origin {
-	return access.Origin{Interface: "mqtt", Listener: ListenerName, Address: admission.AddressOf(c.socket)}
-}
 
 // end makes the connection end, unless it does already. It does not wait.
 func (c *conn) end(farewell *packet.Error) {

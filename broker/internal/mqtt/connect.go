@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -114,9 +115,13 @@ func (s *Server) limitExpiry(seconds uint32) int64 {
 
 // logIn finds out who the client is. A password counts before a certificate.
 func (c *conn) logIn(ctx context.Context, request *packet.Connect) *packet.Error {
-	s, from := c.server, c.origin()
+	s, from := c.server, c.origin
 	var err error
 	switch isOpen := s.Access.IsOpen(); {
+	case s.Access.RefusalOf(from) != nil:
+		if c.user, err = s.config.Logins.WithoutUsers(from, login.ByPassword(string(request.Password))); err != nil {
+			return packet.Errorf(packet.NotAuthorized, "%v", err)
+		}
 	case len(request.Password) > 0 && !isOpen:
 		if !c.hasTLS && !s.config.AllowsPlainPasswords {
 			s.config.Logins.Refuse(from, "PLAIN", "the client has sent its password without TLS")

@@ -209,6 +209,7 @@ func (s *Server) startConnection(socket net.Conn, ticket *admission.Ticket) erro
 	}
 
 	c := &conn{server: s, socket: socket, ticket: ticket, ended: make(latch)}
+	c.origin = s.Access.OriginOf(socket, "mqtt", ListenerName)
 	s.conns.Add(c)
 	s.clients.Go(c.serve)
 	return nil

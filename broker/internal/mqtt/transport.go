@@ -34,7 +34,7 @@ func (c *conn) openStream() error {
 	socket := c.socket
 	n, err := socket.Read(c.small[:])
 	if n > 0 && c.small[0] == serving.FirstOfTLS {
-		socket, c.certificates, err = s.config.Handshake(serving.Unread(socket, c.small[:n]), c.origin(), s.metrics.Refusals)
+		socket, c.certificates, err = s.config.Handshake(serving.Unread(socket, c.small[:n]), c.origin, s.metrics.Refusals)
 		if c.hasTLS = err == nil; c.hasTLS {
 			n, err = socket.Read(c.small[:])
 		}

@@ -80,7 +80,7 @@ func (s *Server) newConnection(socket net.Conn, ticket *admission.Ticket) *conne
 		socket:   socket,
 		stream:   socket,
 		ticket:   ticket,
-		origin:   access.Origin{Interface: "rocketmq", Listener: ListenerName, Address: admission.AddressOf(socket)},
+		origin:   s.Access.OriginOf(socket, "rocketmq", ListenerName),
 		remote:   socket.RemoteAddr().String(),
 		requests: budget{limit: connectionRequestBytes},
 	}

@@ -89,6 +89,12 @@ func (l *login) hasExpired() bool { return !l.Until.IsZero() && time.Now().After
 func (c *connection) authenticate(claim login, f *wire.Frame) (_ *login, err error) {
 	s, certificates := c.server, *c.certificates.Load()
 	switch {
+	case s.Access.RefusalOf(c.origin) != nil:
+		claim.Session, err = s.config.Logins.WithoutUsers(c.origin, func(token string) bool { return isSigned(f, []byte(token)) })
+		if err != nil {
+			s.metrics.Refuse(serving.RefusedNoLogin)
+			return nil, refuse(wire.NoPermission, "%v", err)
+		}
 	case claim.accessKey != "":
 		claim.Session, err = s.config.Logins.AccessKey(c.origin, signatureMechanism, claim.accessKey,
 			func(sealed string) (err error) {
@@ -155,7 +161,7 @@ func (c *connection) noteIfLoggedOut() {
 	s := c.server
 	switch last := c.lastLogin.Load(); {
 	case last != nil && s.config.CheckSession(s.Access, last.Session) == nil:
-	case s.Access.IsOpen():
+	case s.Access.IsOpen() && s.Access.RefusalOf(c.origin) == nil:
 		c.pools.Store(s.pools)
 	default:
 		c.pools.Store(s.strangers)

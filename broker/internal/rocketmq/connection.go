@@ -108,7 +108,7 @@ func (l admittingListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 
-	origin := access.Origin{Interface: "rocketmq", Listener: ListenerName, Address: admission.AddressOf(socket)}
+	origin := l.server.Access.OriginOf(socket, "rocketmq", ListenerName)
 	c := &connection{Conn: socket, server: l.server, ticket: ticket, origin: origin}
 	l.server.connections.Add(c)
 	return c, nil

@@ -60,6 +60,10 @@ func (c *caller) authenticate(result loginResult) (_ *loginResult, err error) {
 	s, from := c.server, c.conn.origin
 	user, signature := parseAuthorization(result.claim.authorization)
 	switch {
+	case s.Access.RefusalOf(from) != nil:
+		if result.session, err = s.config.Logins.WithoutUsers(from, c.hasSignedWith); err != nil {
+			err = refuse(v2.Code_UNAUTHORIZED, "%v", err)
+		}
 	case user != "":
 		result.session, result.until, err = s.checkSignature(from, user, signature, result.claim.dateTime)
 	case len(c.conn.certificates) > 0:
@@ -135,10 +139,7 @@ func (s *Server) checkSignature(
 			s.failureLog.Log(s.log, slog.LevelError, "an access key can't be read; create it again", "user", user, "error", err)
 			return errors.New("the access key can't be unsealed")
 		}
-
-		mac := hmac.New(sha1.New, []byte(secret))
-		mac.Write([]byte(dateTime))
-		if !hmac.Equal(mac.Sum(nil), signature) {
+		if !isSignature(signature, dateTime, secret) {
 			return errors.New("the signature is wrong")
 		}
 		return nil
@@ -147,4 +148,16 @@ func (s *Server) checkSignature(
 		return nil, time.Time{}, errBadCredentials
 	}
 	return session, signedAt.Add(s.config.MaxClockSkew), nil
+}
+
+// hasSignedWith reports whether the caller has signed its request with a secret.
+func (c *caller) hasSignedWith(secret string) bool {
+	_, signature := parseAuthorization(c.metadata(authorizationKey))
+	return isSignature(signature, c.metadata(dateTimeKey), secret)
+}
+
+func isSignature(signature []byte, dateTime, secret string) bool {
+	mac := hmac.New(sha1.New, []byte(secret))
+	mac.Write([]byte(dateTime))
+	return hmac.Equal(mac.Sum(nil), signature)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -44,6 +46,16 @@ func (l BrokerLogin) hasSASL() bool {
 
 func (l BrokerLogin) isAnonymous() bool {
 	return !l.hasSASL() && l.settings[keystore.KeystoreKey] == "" && l.settings[keystore.PrivateKeyKey] == ""
+}
+
+// withLocalToken returns an anonymous login with the token of a broker that has no users.
+func (l BrokerLogin) withLocalToken(token string) BrokerLogin {
+	l.settings = maps.Clone(l.settings)
+	l.settings["security.protocol"] = "SASL_" + l.settings["security.protocol"]
+	l.settings["sasl.mechanism"] = "PLAIN"
+	l.settings["sasl.jaas.config"] = fmt.Sprintf(
+		`org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="%s";`, localuser.TokenUser, token)
+	return l
 }
 
 // newBrokerLogin returns the login for a target. A --kafka-config says everything by itself.

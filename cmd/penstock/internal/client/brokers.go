@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/url"
@@ -14,9 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -69,6 +72,10 @@ func (s *Session) ConnectToBrokers(ctx context.Context) error {
 	login, err := newBrokerLogin(s.Target, first)
 	if err != nil {
 		return err
+	}
+
+	if token, address := localuser.FindToken(s.Target.Brokers); token != "" && login.isGuessed && login.isAnonymous() {
+		s.Target.Brokers, login = address, login.withLocalToken(token)
 	}
 
 	err = s.logInAtBrokers(ctx, login)
@@ -146,14 +153,28 @@ func (s *Session) logInAtBrokers(ctx context.Context, login BrokerLogin) error {
 	ctx, cancel := context.WithTimeout(ctx, min(s.Timeout, dialTimeout))
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
-		client.Close()
-		return s.explainPingError(err, login)
+		defer client.Close()
+		return cmp.Or(s.askForRefusal(ctx, client, err), s.explainPingError(err, login))
 	}
 
 	if login.isAnonymous() && s.Stderr != nil { // a completion has none
 		s.noteIfNothingIsAllowed(ctx, client)
 	}
 	s.Brokers = Brokers{Client: kadm.NewClient(client), Raw: client, Clients: clients, Login: login}
+	return nil
+}
+
+// askForRefusal returns the reason if a broker without users has closed the connection because it does not serve this user of
+// its machine. Otherwise it returns nil.
+func (s *Session) askForRefusal(ctx context.Context, client *kgo.Client, pingErr error) error {
+	if !errors.Is(pingErr, io.EOF) {
+		return nil
+	}
+
+	response, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, client.SeedBrokers()[0])
+	if err == nil && response.ErrorCode == kerr.ClusterAuthorizationFailed.Code && response.ErrorMessage != nil {
+		return exit.Errorf(exit.Refused, "%s refuses this command: %s", s.Target.Brokers, Printable(*response.ErrorMessage))
+	}
 	return nil
 }
 

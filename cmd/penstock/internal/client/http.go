@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -104,7 +105,7 @@ func (t *WorkerTransport) send(request *http.Request, c Credentials) (_ *http.Re
 			return nil, err
 		}
 	}
-	return t.Transport.RoundTrip(request)
+	return localuser.Transport{Transport: t.Transport}.RoundTrip(request)
 }
 
 const (

@@ -16,6 +16,7 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -172,6 +173,7 @@ func (s *Session) withLoginAdvice(command *cobra.Command, err error) error {
 	isDenied := slices.ContainsFunc(deniedByBroker, func(denial error) bool { return errors.Is(err, denial) })
 
 	switch {
+	case IsUnauthorized(err) && strings.Contains(err.Error(), localuser.Setting): // there are no users to log in as
 	case IsUnauthorized(err) && s.Transport.Credentials == Credentials{}:
 		advice := LoginAdvice
 		if command.Flags().Lookup("login") != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/rest/logging"
@@ -37,8 +38,9 @@ type node struct {
 	metrics *prometheus.Registry // parts register theirs through alerts.Registerer
 	alerts  *alerts.Monitor
 
-	audit    *audit.Log
-	security broker.Security // it is also that of a node without a broker
+	audit      *audit.Log
+	security   broker.Security  // it is also that of a node without a broker
+	localUsers *localuser.Guard // nil: everybody is served while there are no users
 
 	broker  *broker.Broker  // nil: the node runs none
 	plugins *worker.Plugins // nil unless they have started before the worker
@@ -148,6 +150,7 @@ func runNode(ctx context.Context, s *Settings, p parts) (err error) {
 		n.restConfig.Producers = n.broker.Producers()
 		n.openSocket()
 	}
+	defer n.offerToken(ctx)()
 	if !s.keepsStartLock {
 		releaseStartLock()
 	}

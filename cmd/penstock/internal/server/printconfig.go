@@ -113,6 +113,6 @@ func defaultValues(p parts) map[string]string {
 func isOfEveryNode(key string) bool {
 	return strings.HasPrefix(key, "rest.max.") || slices.Contains([]string{
 		"super.users", "bootstrap.user", "bootstrap.password.file", "allow.insecure.listeners", "audit.dir", "audit.allows",
-		"rest.authentication", "rest.allowed.hosts", "secrets.key.file",
+		"allow.local.users", "rest.authentication", "rest.allowed.hosts", "secrets.key.file",
 	}, key)
 }

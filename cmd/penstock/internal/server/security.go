@@ -2,18 +2,21 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -35,8 +38,12 @@ func (n *node) openAccess(p parts) error {
 	recordsAllows, allowsErr := s.getBool("audit.allows")
 	allowsInsecure, insecureErr := s.getBool("allow.insecure.listeners")
 	password, passwordErr := s.readBootstrapPassword()
-	if err := errors.Join(allowsErr, insecureErr, passwordErr, s.checkAuditDir(p)); err != nil {
+	localUsers, localErr := localuser.NewGuard(kafka.SplitList(s.values[localuser.Setting]), localuser.PeerOf)
+	if err := errors.Join(allowsErr, insecureErr, passwordErr, localErr, s.checkAuditDir(p)); err != nil {
 		return err
+	}
+	if !allowsInsecure {
+		n.localUsers = localUsers
 	}
 
 	n.audit = audit.New(audit.Config{Dir: s.auditDir(), RecordsAllows: recordsAllows}, n.log.With(logging.NameKey, "audit"))
@@ -48,7 +55,8 @@ func (n *node) openAccess(p parts) error {
 			s.WorkerValue("config.storage.topic"), s.WorkerValue("offset.storage.topic"),
 			s.WorkerValue("status.storage.topic"), s.WorkerValue("schema.storage.topic"),
 		},
-		Audit: n.audit,
+		LocalUsers: n.localUsers,
+		Audit:      n.audit,
 	})
 	n.security = broker.Security{
 		Access:                  store,
@@ -139,6 +147,45 @@ func (n *node) checkOpenListeners() error {
 		}
 	}
 	return nil
+}
+
+// offerToken writes the token that clients need where the system can't tell who they are. It removes the token when the server
+// gets users, or when stop is called.
+func (n *node) offerToken(ctx context.Context) (stop func()) {
+	if n.localUsers == nil {
+		return func() {}
+	}
+
+	var addresses []string
+	for _, listener := range slices.Concat(n.restConfig.Listeners, n.restConfig.AdminListeners) {
+		addresses = append(addresses, listener.Addr().String())
+	}
+	if n.broker != nil {
+		addresses = append(addresses, n.broker.Addresses()...)
+	}
+
+	store := n.security.Access
+	remove, err := n.localUsers.WriteTokens(addresses)
+	if err != nil && store.IsOpen() {
+		n.log.Warn("the listeners serve only health and metrics until there is a user", "error", err)
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	var watch sync.WaitGroup
+	watch.Go(func() {
+		defer remove()
+		for changed := store.Changed(); store.IsOpen(); changed = store.Changed() {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		watch.Wait()
+	}
 }
 
 // accessTopic returns how a worker without a broker gets its users and rules.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	schemaclient "github.com/penstockio/penstock/runtime/schemas/client"
@@ -108,6 +110,11 @@ func (s *session) registryConfig(ctx context.Context, url string) schemaclient.C
 		cfg.URLs = []string{s.Target.URL}
 		cfg.Token = s.Transport.Token
 		cfg.User, cfg.Password, cfg.TLS = s.Transport.User, s.Transport.Current().Password, s.Transport.TLSClientConfig
+
+		host, isPlain := strings.CutPrefix(s.Target.URL, "http://")
+		if token, address := localuser.FindToken(host); isPlain && token != "" && cfg.User+cfg.Token == "" {
+			cfg.URLs, cfg.User, cfg.Password = []string{"http://" + address}, localuser.TokenUser, token
+		}
 	}
 	return cfg
 }

@@ -1,0 +1,72 @@
+package rest
+
+import (
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/localuser"
+)
+
+// serveGuarded starts a server without users. It returns a function that sends it a request such as "GET /connectors".
+func serveGuarded(t *testing.T, guard *localuser.Guard) (_ *Server, send func(line, password string) (int, http.Header, string)) {
+	cfg := newConfig(t)
+	cfg.Security.Access = access.NewStore(access.Config{LocalUsers: guard})
+	s := New(cfg, &fakeWorker{isReady: true, isStarted: true})
+	serveUntilCleanup(t, s)
+
+	return s, func(line, password string) (int, http.Header, string) {
+		method, path, _ := strings.Cut(line, " ")
+		request, _ := http.NewRequestWithContext(t.Context(), method, "http://"+cfg.Listeners[0].Addr().String()+path, nil)
+		request.Close = true
+		if password != "" {
+			request.SetBasicAuth("any", password)
+		}
+		response, err := http.DefaultTransport.RoundTrip(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body)
+		return response.StatusCode, response.Header, string(body)
+	}
+}
+
+func TestAnotherLocalUserGetsOnlyHealthAndMetrics(t *testing.T) {
+	s, send := serveGuarded(t, accesstest.GuardAgainstAll())
+	parameter, isMonitoring := regexp.MustCompile(`[:*]\w+`), regexp.MustCompile(`^GET /(health|metrics)`)
+
+	for _, route := range allRoutes(s) {
+		line := route.Method + " " + parameter.ReplaceAllString(route.Path, "x")
+		switch status, _, body := send(line, ""); {
+		case isMonitoring.MatchString(line):
+			if status != http.StatusOK || strings.Contains(body, "completed startup") {
+				t.Errorf("%s: %d %s", line, status, body)
+			}
+		case status != http.StatusForbidden || !strings.Contains(body, localuser.Setting):
+			t.Errorf("%s: %d %s", line, status, body)
+		}
+	}
+}
+
+func TestTheTokenIsAskedForWhereTheLocalUserIsUnknown(t *testing.T) {
+	guard := accesstest.GuardWithToken(t)
+	s, send := serveGuarded(t, guard)
+	token := accesstest.WriteToken(t, guard, s.cfg.Listeners[0].Addr().String())
+
+	for _, line := range []string{"GET /connectors", "GET /ui/"} {
+		for _, password := range []string{"", "guess"} {
+			status, header, body := send(line, password)
+			if status != http.StatusUnauthorized || header.Get("WWW-Authenticate") == "" || strings.Contains(body, token) {
+				t.Errorf("%s with the password %q: %d %v %s", line, password, status, header, body)
+			}
+		}
+		if status, _, body := send(line, token); status != http.StatusOK {
+			t.Errorf("%s with the token: %d %s", line, status, body)
+		}
+	}
+}
