@@ -35,6 +35,10 @@ type Identity struct {
 
 	// AccessKey is the user's sealed access key, if that was the proof.
 	AccessKey string
+
+	// WasStored is set for the owner of a connector who was a stored user then. Users of certificates and tokens need not be
+	// stored, so only this tells that a missing owner was deleted.
+	WasStored bool
 }
 
 // Session is a client with its identity. It is safe for concurrent use.
@@ -90,6 +94,23 @@ func (s *Store) ConnectorSession(connector string, owner Identity) *Session {
 	return session
 }
 
+// AsOwner returns the identity with which the session's user owns a connector.
+func (s *Session) AsOwner() Identity {
+	return Identity{User: s.User, Roles: s.Roles, WasStored: s.wasStored}
+}
+
+// CheckOwner returns an error of the kind ErrDenied if the owner in a ConnectorSession is disabled or was deleted. Such an
+// owner keeps its rules, but nothing may leave the server for it.
+func (s *Session) CheckOwner() error {
+	switch user, isStored := s.store.User(s.User); {
+	case user.IsDisabled:
+		return errorf(ErrDenied, "its owner %s is disabled: enable that user, or hand it over to another", s.User)
+	case s.WasStored && !isStored:
+		return errorf(ErrDenied, "its owner %s was deleted: hand it over to another user", s.User)
+	}
+	return nil
+}
+
 // rights returns what the store says about the session now.
 func (s *Session) rights() *rights {
 	r := s.current.Load()
@@ -120,7 +141,7 @@ func (s *Store) rightsOf(session *Session) *rights {
 	case r.isOpen && session.refusal != nil:
 		r.isOpen, r.ended = false, session.refusal
 		return r
-	case session.connector != "": // a pipeline does not stop when its author leaves
+	case session.connector != "": // see CheckOwner
 		r.subjects = []string{ConnectorPrefix + session.connector, ConnectorPrefix + Any}
 	case user.IsDisabled:
 		r.ended = errDisabled

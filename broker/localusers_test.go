@@ -10,6 +10,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"github.com/rabbitmq/amqp091-go"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"google.golang.org/grpc/metadata"
 
@@ -124,5 +125,13 @@ func TestOtherLocalUsersLogInOnceThereAreUsers(t *testing.T) {
 
 	if err := usesOfListeners["AMQP"](t, b, "any-secret"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestABrokerWithoutUsersTellsWorkersThatTheAccessTopicIsMissing(t *testing.T) {
+	topics, err := newAdmin(t, startBroker(t, t.TempDir(), nil)).ListTopicsWithInternal(t.Context(), access.DefaultTopic)
+
+	if err != nil || !errors.Is(topics.Error(), kerr.UnknownTopicOrPartition) {
+		t.Errorf("got %v, %v", topics.Error(), err)
 	}
 }

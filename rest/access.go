@@ -130,7 +130,13 @@ func applyUserChange(user *access.User, change api.UserChange) error {
 }
 
 func (s *Server) deleteUser(c *gin.Context) (response, error) {
-	err := s.changeAccess(c, func(changes *access.Changes) error { return changes.DeleteUser(pathParam(c, "user")) })
+	name := pathParam(c, "user")
+	err := s.changeAccess(c, func(changes *access.Changes) error {
+		if err := changes.DeleteUser(name); err != nil {
+			return err
+		}
+		return s.checkOwnsNothingActive(c, name)
+	})
 	if err != nil {
 		return response{}, err
 	}

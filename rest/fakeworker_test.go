@@ -63,6 +63,8 @@ func (w *fakeWorker) CatchUp(context.Context) error {
 
 func (w *fakeWorker) Connectors() []string { return []string{existing, "no-status"} }
 
+func (w *fakeWorker) ActiveWorkOf(string) []string { return nil }
+
 func (w *fakeWorker) Summaries() []api.ConnectorSummary {
 	return []api.ConnectorSummary{{Name: existing, FailedTasks: 1}}
 }

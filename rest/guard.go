@@ -84,6 +84,11 @@ func (g *guardedCall) admit() error {
 			return nil
 		}
 		g.c.Header("Retry-After", "1")
+		if denial := s.cfg.Security.AccessDenial; denial != nil {
+			if err := denial(); err != nil {
+				return api.Errorf(http.StatusServiceUnavailable, "%v", err)
+			}
+		}
 		return errAccessUnknown
 	}
 

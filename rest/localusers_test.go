@@ -47,7 +47,7 @@ func TestAnotherLocalUserGetsOnlyHealthAndMetrics(t *testing.T) {
 			if status != http.StatusOK || strings.Contains(body, "completed startup") {
 				t.Errorf("%s: %d %s", line, status, body)
 			}
-		case status != http.StatusForbidden || !strings.Contains(body, localuser.Setting):
+		case status != http.StatusForbidden || route.Method != http.MethodHead && !strings.Contains(body, localuser.Setting):
 			t.Errorf("%s: %d %s", line, status, body)
 		}
 	}

@@ -47,6 +47,9 @@ type Security struct {
 	// KnowsAccess reports whether Access has been filled. Until then only /health is served. nil: it has.
 	KnowsAccess func() bool
 
+	// AccessDenial returns an error while Access can't be filled for lack of an ACL. It may be nil.
+	AccessDenial func() error
+
 	Methods []LoginMethod      // none: all but NoLogin, once there are users
 	Tokens  *login.Tokens      // nil: no token is accepted
 	Names   *login.NameMapping // of the users of certificates

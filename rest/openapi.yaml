@@ -1112,6 +1112,7 @@ paths:
     delete:
       operationId: deleteUser
       summary: Delete a user; its ACLs stay
+      description: The response is 409 while the user owns a connector that is not stopped, or a pipeline that is not paused.
       parameters:
         - {name: user, in: path, required: true, schema: {type: string}}
       responses:

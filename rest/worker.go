@@ -36,6 +36,7 @@ type Worker interface {
 	CatchUp(ctx context.Context) error
 
 	Connectors() []string
+	ActiveWorkOf(owner string) []string // such as "connector a" and "pipeline b"
 	Info(name string) (api.ConnectorInfo, error)
 	HasConfig(name string, config api.Config) bool // also compares the secrets, which Info masks
 	Status(name string) (api.StateInfo, error)

@@ -26,7 +26,11 @@ const OwnerKey = "penstock.owner"
 
 // FormatOwner returns the value of OwnerKey for a user. It escapes all that could be taken for a reference.
 func FormatOwner(user access.Identity) string {
-	return url.Values{"user": {user.User}, "role": slices.Sorted(slices.Values(user.Roles))}.Encode()
+	owner := url.Values{"user": {user.User}, "role": slices.Sorted(slices.Values(user.Roles))}.Encode()
+	if user.WasStored {
+		owner += "&stored=true"
+	}
+	return owner
 }
 
 // OwnerOf returns the owner of a connector. Its User is "" if there is none.
@@ -35,7 +39,12 @@ func OwnerOf(cfg map[string]string) access.Identity {
 	if cfg[OwnerKey] != "" && values.Get("user") == "" { // a damaged value must not give the rights of having no owner
 		return access.Identity{User: access.Anonymous}
 	}
-	return access.Identity{User: values.Get("user"), Roles: values["role"]}
+	return access.Identity{User: values.Get("user"), Roles: values["role"], WasStored: values.Has("stored")}
+}
+
+// HasLostOwner reports whether the owner of a connector is disabled or was deleted.
+func HasLostOwner(users *access.Store, cfg map[string]string) bool {
+	return cfg[OwnerKey] != "" && users.ConnectorSession(cfg["name"], OwnerOf(cfg)).CheckOwner() != nil
 }
 
 // clientsFor returns what makes the Kafka clients of a connector. Their groups, transactional ids and new topics
@@ -103,6 +112,14 @@ func (e *environment) rightsOf(connector string, cfg map[string]string) *connect
 		session:   e.cfg.Secrets.Access.ConnectorSession(subject, OwnerOf(cfg)),
 		granted:   map[right]bool{},
 	}
+}
+
+// checkOwner returns an error if the connector's owner has left. That user has chosen where its records and secrets go.
+func (c *connectorRights) checkOwner() error {
+	if err := c.session.CheckOwner(); err != nil {
+		return fmt.Errorf("connector %s does not run, since %w", c.connector, err)
+	}
+	return nil
 }
 
 // isReserved reports whether no rule can give a right.
@@ -226,7 +243,7 @@ func (e *environment) CheckKeepsTopics(cfg map[string]string, used []string) err
 
 // requireForTask checks all that is known before a task starts. The topics of a source are not.
 func (c *connectorRights) requireForTask(connector, task map[string]string, isSink bool) error {
-	problems := []error{c.requireOwnResources(connector)}
+	problems := []error{c.checkOwner(), c.requireOwnResources(connector)}
 	if topic := deadletter.TopicOf(connector); topic != "" {
 		problems = append(problems, c.require(access.Write, access.Topic, topic))
 	}
@@ -269,6 +286,10 @@ func (c *connectorRights) watch(ctx context.Context) (_ context.Context, stop fu
 
 // findLoss returns an error if the connector no longer has a right that it had.
 func (c *connectorRights) findLoss() (loss error) {
+	if err := c.checkOwner(); err != nil {
+		return err
+	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,7 @@ func (w *Worker) followAccess(ctx context.Context, admin *kadm.Client) (stop fun
 		return stop, nil
 	}
 
-	if w.opts.AccessTopic.IsRequired || w.isAccessTopicVisible(ctx, admin) {
+	if w.opts.AccessTopic.IsRequired || w.hasAccessTopic(ctx, admin) {
 		return stop, w.openAccessTopic(ctx)
 	}
 	if err := errors.Join(ctx.Err(), w.opts.AccessTopic.CheckOpen()); err != nil {
@@ -79,16 +80,17 @@ func (w *Worker) followAccess(ctx context.Context, admin *kadm.Client) (stop fun
 	if protocol := w.cfg.Properties["security.protocol"]; protocol != "" && !strings.EqualFold(protocol, "PLAINTEXT") {
 		level = slog.LevelWarn // the cluster is protected, so its operator may expect that of the worker too
 	}
-	w.log.Log(ctx, level, "the REST interface asks for no login: the topic of users is missing, or this worker may not see it",
+	w.log.Log(ctx, level, "the REST interface asks for no login, since the topic of users is missing",
 		"access.storage.topic", w.opts.Access.Topic())
 	w.hasReadAccess.Store(true)
 	search.Go(func() { w.awaitAccessTopic(ctx, admin) })
 	return stop, nil
 }
 
-// isAccessTopicVisible reports whether the topic of users and rules exists, and the worker may see it. It asks until the cluster
-// has answered, or ctx ends.
-func (w *Worker) isAccessTopicVisible(ctx context.Context, admin *kadm.Client) bool {
+// hasAccessTopic reports whether the topic of users and rules exists. It asks until the cluster has told, or ctx ends.
+//
+// A cluster that denies the question does not tell, and there may be users. So the worker is closed meanwhile.
+func (w *Worker) hasAccessTopic(ctx context.Context, admin *kadm.Client) bool {
 	for {
 		attemptCtx, cancel := context.WithTimeout(ctx, accessSearchTimeout)
 		topics, err := admin.ListTopicsWithInternal(attemptCtx, w.opts.Access.Topic())
@@ -97,23 +99,42 @@ func (w *Worker) isAccessTopicVisible(ctx context.Context, admin *kadm.Client) b
 			err = topics.Error()
 		}
 
-		isHidden := errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.TopicAuthorizationFailed)
-		if err == nil || isHidden {
-			return !isHidden
+		switch {
+		case err == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
+			w.isAccessDenied.Store(false)
+			return err == nil
+		case !errors.Is(err, kerr.TopicAuthorizationFailed):
+			w.log.Debug("looking for the topic of users and ACLs failed, trying again", "error", err)
+		case !w.isAccessDenied.Swap(true):
+			w.hasReadAccess.Store(false)
+			w.log.Error(w.AccessDenial().Error())
 		}
-		w.log.Debug("looking for the topic of users and ACLs failed, trying again", "error", err)
 		if !wait.Sleep(ctx, accessSearchInterval) {
 			return false
 		}
 	}
 }
 
+// AccessDenial returns an error that names the missing ACL while the worker is denied the topic of users and rules.
+func (w *Worker) AccessDenial() error {
+	if !w.isAccessDenied.Load() {
+		return nil
+	}
+	return fmt.Errorf("the worker serves no requests, since it may not see whether there are users: %s", w.accessACL())
+}
+
+func (w *Worker) accessACL() string {
+	return fmt.Sprintf("its principal needs the ACL Describe on the topic %s (access.storage.topic), and Read and Write if that "+
+		"exists. On a penstock broker it has to log in as a super user", w.opts.Access.Topic())
+}
+
 // awaitAccessTopic opens the topic when somebody has created it.
 func (w *Worker) awaitAccessTopic(ctx context.Context, admin *kadm.Client) {
-	for isVisible := false; !isVisible; isVisible = w.isAccessTopicVisible(ctx, admin) {
-		if !wait.Sleep(ctx, accessSearchInterval) {
-			return
-		}
+	for wait.Sleep(ctx, accessSearchInterval) && !w.hasAccessTopic(ctx, admin) && ctx.Err() == nil {
+		w.hasReadAccess.Store(true) // a denial may have ended
+	}
+	if ctx.Err() != nil {
+		return
 	}
 
 	w.hasReadAccess.Store(false)
@@ -139,8 +160,7 @@ func (w *Worker) openAccessTopic(ctx context.Context) error {
 	}
 	t, err := table.Open(ctx, w.clients, spec, w.logger("worker.topics"))
 	if err != nil {
-		return fmt.Errorf("reading the users and ACLs (access.storage.topic=%s; on a penstock broker the worker has to log in as "+
-			"a super user for that): %w", spec.Topic.Name, err)
+		return fmt.Errorf("the worker can't read the users and ACLs (%s): %w", w.accessACL(), err)
 	}
 	w.accessTable.Store(t)
 	store.SetLog(accessLog{t})
@@ -166,7 +186,7 @@ func (w *Worker) openAccessTopic(ctx context.Context) error {
 // accessProblem returns why the users and rules are not what their topic says, or why changes can't be audited.
 func (w *Worker) accessProblem() error {
 	if !w.KnowsAccess() {
-		return fmt.Errorf("the users and ACLs in topic %s have not been read yet", w.opts.Access.Topic())
+		return cmp.Or(w.AccessDenial(), fmt.Errorf("the users and ACLs in topic %s have not been read yet", w.opts.Access.Topic()))
 	}
 	if t := w.accessTable.Load(); t != nil {
 		return errors.Join(t.Problem(), w.opts.Access.Problem(), w.opts.Access.Audit().Problem())

@@ -160,8 +160,9 @@ type Worker struct {
 	tracer       *tracing.Tracer  // set by Run; nil: tracing is off
 	groupMetrics *group.Metrics
 
-	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
-	hasReadAccess atomic.Bool
+	accessTable    atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
+	hasReadAccess  atomic.Bool
+	isAccessDenied atomic.Bool // the cluster does not tell whether that topic exists
 
 	mu      sync.Mutex
 	startup string        // what it does at present until it is ready
@@ -495,7 +496,7 @@ func (w *Worker) Health(ctx context.Context) (started bool, err error) {
 	member, startup := w.member, w.startup
 	w.mu.Unlock()
 	if member == nil {
-		return false, fmt.Errorf("Worker is still starting up: %s", startup)
+		return false, cmp.Or(w.AccessDenial(), fmt.Errorf("Worker is still starting up: %s", startup))
 	}
 
 	started, err = w.Herder.Health(ctx)

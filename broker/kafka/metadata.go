@@ -119,6 +119,7 @@ func (s *Server) topicToDescribe(
 		name = t.Name
 	}
 	switch {
+	case t == nil && name == s.access.Topic() && s.access.IsOpen(): // so a worker learns that there are no users
 	case !r.isAllowed(access.Describe, access.Topic, name):
 		return nil, kerr.TopicAuthorizationFailed
 	case creationError != nil:

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -154,25 +153,18 @@ func require(ctx context.Context, t access.ResourceType, name string, operations
 	return nil
 }
 
-// storedOwner ends an owner who was a stored user. Users of certificates and tokens need not be stored, so only this tells
-// that a missing user was deleted.
-const storedOwner = "&stored=true"
-
 // ownerOf returns the owner of what a caller stores. What a super user stores has none.
 func (s *Service) ownerOf(ctx context.Context) string {
 	caller := limitedCaller(ctx)
 	if caller == nil {
 		return ""
 	}
-	if _, isStored := s.cfg.Secrets.Access.User(caller.User); isStored {
-		return runtime.FormatOwner(caller.Identity) + storedOwner
-	}
-	return runtime.FormatOwner(caller.Identity)
+	return runtime.FormatOwner(caller.AsOwner())
 }
 
 // checkWebhookOwner returns an error unless the owner of a webhook is still a user who may do an operation on its bus (I6).
 //
-// Connectors and other targets go on when their owner leaves. A webhook does not, because its other end is outside the
+// Targets within the server go on when their owner leaves. A webhook does not, because its other end is outside the
 // server, and may be in the hands of that user.
 func (s *Service) checkWebhookOwner(bus, owner string, op access.Operation) error {
 	if owner == "" {
@@ -180,12 +172,10 @@ func (s *Service) checkWebhookOwner(bus, owner string, op access.Operation) erro
 	}
 
 	session := s.sessionOf(bus, owner)
-	switch user, isStored := s.cfg.Secrets.Access.User(session.User); {
-	case user.IsDisabled:
-		return fmt.Errorf("its owner %s is disabled: enable that user, or store it again as another", session.User)
-	case !isStored && strings.HasSuffix(owner, storedOwner):
-		return fmt.Errorf("its owner %s was deleted: store it again as another user", session.User)
-	case !session.IsAllowed(op, access.Bus, bus):
+	if err := session.CheckOwner(); err != nil {
+		return err
+	}
+	if !session.IsAllowed(op, access.Bus, bus) {
 		return fmt.Errorf("its owner %s lacks the right %s on bus %s: allow that, or store it again as another user",
 			session.User, op, bus)
 	}

@@ -122,6 +122,9 @@ func (r Resolver) checkOwner(ref Reference, file string) error {
 	if r.owner == nil {
 		return nil
 	}
+	if err := r.owner.CheckOwner(); err != nil {
+		return err
+	}
 	if err := r.owner.Require(access.Read, access.Secret, ref.Secret()); err != nil || file == "" {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -79,6 +80,9 @@ func (h busHost) AcceptSink(ctx context.Context, given map[string]string) (map[s
 	}
 
 	stored, _ := h.configs.Get(given["name"])
+	if h.catalog.limitedCaller(ctx) == nil && runtime.HasLostOwner(h.catalog.secrets.Access, stored.Config) { // a super user takes the rule over
+		given[runtime.OwnerKey] = ""
+	}
 	config, _, err := h.accept(ctx, given, stored.Config)
 	return config, err
 }

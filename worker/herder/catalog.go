@@ -193,6 +193,26 @@ func (c *catalog) CatchUp(ctx context.Context) error { return c.configs.ReadToEn
 // Connectors returns the names of all connectors, sorted.
 func (c *catalog) Connectors() []string { return c.configs.Names() }
 
+// ActiveWorkOf names the connectors of an owner that are not stopped. For those of a pipeline it names the pipeline, unless
+// that is paused.
+func (c *catalog) ActiveWorkOf(owner string) (work []string) {
+	for _, name := range c.configs.Names() {
+		connector, _ := c.configs.Get(name)
+		if runtime.OwnerOf(connector.Config).User != owner || connector.Target == runtime.TargetStopped {
+			continue
+		}
+
+		pipeline := c.configs.PipelineOf(name)
+		if pipeline == "" {
+			work = append(work, "connector "+name)
+		} else if p, _ := c.configs.Pipeline(pipeline); !p.IsPaused {
+			work = append(work, "pipeline "+pipeline)
+		}
+	}
+	slices.Sort(work)
+	return slices.Compact(work)
+}
+
 // HasConfig reports whether a connector exists with exactly this configuration, whose secrets are not masked.
 func (c *catalog) HasConfig(name string, config api.Config) bool {
 	connector, exists := c.configs.Get(name)

@@ -68,11 +68,12 @@ func (c *configurator) configToStore(ctx context.Context, given, stored map[stri
 		return nil, err
 	}
 	wasOwner := runtime.OwnerOf(stored).User == caller.User
-	if len(changed) == 0 && !wasOwner { // the roles of the owner's token may be new
+	keepsOwner := !wasOwner && !runtime.HasLostOwner(c.secrets.Access, stored) // the roles of the owner's token may be new
+	if len(changed) == 0 && keepsOwner {
 		return config, nil
 	}
 
-	config[runtime.OwnerKey] = runtime.FormatOwner(caller.Identity)
+	config[runtime.OwnerKey] = runtime.FormatOwner(caller.AsOwner())
 	if stored != nil && !wasOwner {
 		if err := c.runtime.CheckKeepsTopics(config, c.catalog.ActiveTopics(name)); err != nil {
 			return nil, errs.Errorf(errs.Forbidden, "Whoever changes a connector becomes its owner, and then %v", err)

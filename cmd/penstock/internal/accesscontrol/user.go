@@ -203,8 +203,8 @@ func (s *session) deleteUserCommand() *cobra.Command {
 		if err := s.Worker.DeleteUser(ctx, args[0]); err != nil {
 			return err
 		}
-		s.Notef("the user's ACLs stay. So a certificate or a token with its name can still log in, and its connectors " +
-			"go on, and get the new values of their secrets. To end that, remove the ACLs")
+		s.Notef("the user's ACLs stay. So a certificate or a token with its name can still log in. " +
+			"To end that, remove the ACLs")
 		return s.PrintOutcomes(client.Outcome{Name: args[0], Result: "deleted"})
 	})
 }

@@ -276,7 +276,7 @@ func (n *node) runWorker(ctx context.Context) error {
 	}
 	n.restConfig.Schemas = w.Schemas()
 	n.restConfig.Requests = w.Requests
-	n.restConfig.Security.KnowsAccess = w.KnowsAccess
+	n.restConfig.Security.KnowsAccess, n.restConfig.Security.AccessDenial = w.KnowsAccess, w.AccessDenial
 	n.restConfig.Alerts = rest.Alerts{Monitor: n.alerts, Workers: w.BusyWorkers}
 	defer n.startAlerts(ctx, n.restConfig.WorkerID)()
 	n.server = rest.New(n.restConfig, w)

@@ -98,4 +98,27 @@ func TestEventsNeedTheRightsOfTheirOwner(t *testing.T) {
 	awaitStatus("on topic other.t")
 	allow(access.Topic, "other.", access.Write)
 	awaitStatus(`"counts":{"streaming":1}`)
+
+	// The owner leaves, and a super user takes the pipeline over.
+	const ada = "/api/v1/access/users/ada"
+	awaitAdminsStatus := func(want string) {
+		testenv.Eventually(t, patience, "the status has "+want, func() bool {
+			return strings.Contains(as("admin", "GET", "/pipelines/shop/status", nil), want)
+		})
+	}
+	if text := as("admin", "DELETE", ada, nil); !strings.Contains(text, "owns pipeline shop.") {
+		t.Fatalf("deleting the owner gives %q", text)
+	}
+	as("admin", "PATCH", ada, api.UserChange{IsDisabled: new(true)})
+	awaitAdminsStatus("its owner ada is disabled")
+
+	targets := map[string]api.PipelineTarget{"a": {URL: "kafka://", Topic: "other.{table}"}}
+	as("admin", "PUT", "/pipelines/shop", api.Pipeline{Name: "shop", Source: api.PipelineSource{URL: db.url}, Targets: targets})
+	if text := as("admin", "DELETE", ada, nil); text != "" {
+		t.Errorf("deleting the former owner gives %q", text)
+	}
+	testenv.Eventually(t, patience, "the pipeline streams again", func() bool {
+		status := as("admin", "GET", "/pipelines/shop/status", nil)
+		return strings.Contains(status, `"counts":{"streaming":1}`) && !strings.Contains(status, "its owner")
+	})
 }

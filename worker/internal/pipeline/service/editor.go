@@ -319,6 +319,9 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 			return before, errs.Errorf(errs.Invalid,
 				"%s.url: a pipeline can't move to another kind of database: create a new one", name)
 		}
+		if e.herder.LimitedCaller(ctx) == nil && runtime.HasLostOwner(e.secrets.Access, stored) { // a super user takes the pipeline over
+			configs[name][runtime.OwnerKey] = ""
+		}
 		if after.Connectors[connector], err = e.herder.ConfigToStore(ctx, configs[name], stored); err != nil {
 			return before, err
 		}
