@@ -247,6 +247,8 @@ func withoutBusSecrets(value any) any {
 			isNamed := func(secret string) bool { return strings.EqualFold(name, secret) }
 			if v[name] = withoutBusSecrets(member); slices.ContainsFunc([]string{"secrets", "secret", "headers", "sink"}, isNamed) {
 				v[name] = connectapi.Hidden
+			} else if url, isText := v[name].(string); isText && isNamed("url") {
+				v[name] = providers.Mask(map[string]string{"url": url}, providers.WebhookKeys)["url"]
 			}
 		}
 	case string:

@@ -76,11 +76,14 @@ func TestFirstUserHasEarlierSecretsSealed(t *testing.T) {
 		return err
 	}))
 	w.check(w.retry(func() error {
-		targets := map[string]api.BusTarget{"t": {Webhook: &api.WebhookTarget{URL: hook, Secrets: []string{"canary"}}}}
+		targets := map[string]api.BusTarget{"t": {Webhook: &api.WebhookTarget{URL: hook + "/canary", Secrets: []string{"canary"}}}}
 		return w.Buses().PutRules(ctx, "shop", []api.BusRule{{Name: "r", Pattern: []byte(`{"type": ["a"]}`), Targets: targets}})
 	}))
 	rule, err := w.Buses().Rule(ctx, "shop", "r")
 	w.check(err)
+	if url := rule.Targets["t"].Webhook.URL; url != hook+"/[hidden]" {
+		t.Errorf("the webhook is shown as %s", url)
+	}
 	w.stop()
 	w.storePausedPipeline("p", "canary")
 	w.start(w.path("data"), settings)
@@ -113,11 +116,12 @@ func (w *securedWorker) storePausedPipeline(name, password string) {
 		"file":            w.path(name),
 		"topic":           "shop.b",
 		"db.password":     password,
+		"http.url":        "https://example.com/" + password,
 	}
 	value, err := json.Marshal(topics.Pipeline{
 		Version:    1,
 		ID:         "id",
-		File:       api.Pipeline{Name: name},
+		File:       api.Pipeline{Name: name, Targets: map[string]api.PipelineTarget{"hook": {URL: "webhook+" + source["http.url"]}}},
 		Connectors: map[string]map[string]string{source["name"]: source},
 		IsPaused:   true,
 	})

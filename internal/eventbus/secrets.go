@@ -50,7 +50,7 @@ func withSettings(w api.WebhookTarget, settings map[string]string) api.WebhookTa
 }
 
 func masked(w api.WebhookTarget) api.WebhookTarget {
-	return withSettings(w, providers.Mask(settingsOf(w), nil))
+	return withSettings(w, providers.Mask(settingsOf(w), providers.WebhookKeys))
 }
 
 // secretHolder is a webhook in its stored form.
@@ -81,7 +81,7 @@ func (s *Service) open(h secretHolder) (*openWebhook, error) {
 	if h.owner != "" {
 		resolver = resolver.OwnedBy(s.sessionOf(h.bus, h.owner))
 	}
-	resolved, err := resolver.Resolve(h.name, settingsOf(h.stored), nil)
+	resolved, err := resolver.Resolve(h.name, settingsOf(h.stored), providers.WebhookKeys)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (s *Service) SealSecrets(ctx context.Context) error {
 // sealed returns a stored webhook with its literal secrets sealed, and reports whether it had any.
 func (s *Service) sealed(h secretHolder) (_ api.WebhookTarget, hasChanged bool) {
 	before := settingsOf(h.stored)
-	after := s.cfg.Secrets.Keyring.Seal(h.name, before, nil)
+	after := s.cfg.Secrets.Keyring.Seal(h.name, before, providers.WebhookKeys)
 	return withSettings(h.stored, after), !maps.Equal(before, after)
 }
 

@@ -113,6 +113,9 @@ func (r *Resolved) secretValues(keys *connectapi.ConfigDef) (secrets []resolvedT
 		for _, groups := range findSecretParts(value) {
 			texts = append(texts, strings.Join(groups[1:], ""))
 		}
+		if isWebhookURL(key, keys) {
+			texts = append(texts, pathSecrets(value)...)
+		}
 		if hasSecretName(key, keys) {
 			texts = append(texts, strings.Split(value, "\n")...) // a plugin's output arrives line by line
 		}

@@ -130,6 +130,9 @@ func Mask(cfg map[string]string, keys *connectapi.ConfigDef) map[string]string {
 }
 
 func maskValue(key, value string, keys *connectapi.ConfigDef) string {
+	if isWebhookURL(key, keys) {
+		value = ReplaceWebhookPath(value, hide)
+	}
 	if !isSecret(key, value, keys) && !sealedReference.MatchString(value) {
 		return value
 	}

@@ -190,15 +190,24 @@ func (k *Keyring) Seal(connector string, cfg map[string]string, keys *connectapi
 	sealed := make(map[string]string, len(cfg))
 	for key, value := range cfg {
 		prefix, salt, hasSalt := strings.Cut(key, saltMarker)
-		if isSecret(key, value, keys) {
-			value = k.providers.replaceLiterals(value, func(secret string) string { return k.seal(connector, prefix, secret) })
-		}
+		value = k.providers.replaceSecrets(key, value, keys, func(secret string) string { return k.seal(connector, prefix, secret) })
 		if hasSalt && !sealedReference.MatchString(salt) {
 			key = prefix + saltMarker + k.seal(connector, prefix, salt)
 		}
 		sealed[key] = value
 	}
 	return sealed
+}
+
+// replaceSecrets replaces each stretch of a value that has to be sealed. p may be nil.
+func (p *Providers) replaceSecrets(key, value string, keys *connectapi.ConfigDef, replace func(secret string) string) string {
+	switch {
+	case isSecret(key, value, keys):
+		return p.replaceLiterals(value, replace)
+	case isWebhookURL(key, keys):
+		return ReplaceWebhookPath(value, func(path string) string { return p.replaceLiterals(path, replace) })
+	}
+	return value
 }
 
 // Unseal returns a connector's configuration with its secrets as the user gave them. What can't be opened stays, and the
@@ -272,7 +281,7 @@ func (k *Keyring) HasKey(id string) bool {
 func HasLiteralSecrets(cfg map[string]string, keys *connectapi.ConfigDef) bool {
 	for key, value := range cfg {
 		hasLiteralSalt := strings.Contains(key, saltMarker) && !sealedReference.MatchString(key)
-		if hasLiteralSalt || isSecret(key, value, keys) && !hasOnlyReferences(value) {
+		if hasLiteralSalt || new(Providers).replaceSecrets(key, value, keys, func(string) string { return "" }) != value {
 			return true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 func TestSecretsInTheQueryOfAURLAreHidden(t *testing.T) {
 	const secret = "0123456789abcdef"
 	for _, name := range []string{"key", "a=1&KEY", "pass", "code", "token_id", "X-Amz-Credential", "subscription-key"} {
-		config := map[string]string{"http.url": "https://example.com/hook?" + name + "=" + secret + "&b=2"}
+		config := map[string]string{"http.url": "https://example.com/?" + name + "=" + secret + "&b=2"}
 
 		shown := Mask(config, nil)["http.url"] + LiteralSecrets(config, nil).Hide("the server refuses "+secret)
 
@@ -20,7 +20,7 @@ func TestSecretsInTheQueryOfAURLAreHidden(t *testing.T) {
 
 func TestOtherQueriesAreShown(t *testing.T) {
 	for _, query := range []string{"key=${key}", "key=${env:KEY}&a=1", "key=", "code=DE", "sortkey=id", "private=true"} {
-		url := "https://example.com/hook?" + query
+		url := "https://example.com/?" + query
 		if shown := Mask(map[string]string{"http.url": url}, nil)["http.url"]; shown != url {
 			t.Errorf("%s is shown as %s", url, shown)
 		}

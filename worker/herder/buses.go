@@ -58,20 +58,20 @@ func (h busHost) Store(ctx context.Context, records []table.Record, connectors m
 }
 
 func (h busHost) AcceptSecrets(ctx context.Context, name string, given, stored map[string]string) (map[string]string, error) {
-	settings, hasKeptSecrets, err := providers.Unmask(given, stored, nil)
+	settings, hasKeptSecrets, err := providers.Unmask(given, stored, providers.WebhookKeys)
 	if err != nil {
 		return nil, err
 	}
-	settings = h.keyring().Seal(name, settings, nil)
+	settings = h.keyring().Seal(name, settings, providers.WebhookKeys)
 
 	if caller := h.catalog.limitedCaller(ctx); caller != nil {
 		// Only the URL decides where secrets go.
-		movesSecrets := hasKeptSecrets && settings["url"] != h.keyring().Seal(name, stored, nil)["url"]
+		movesSecrets := hasKeptSecrets && settings["url"] != h.keyring().Seal(name, stored, providers.WebhookKeys)["url"]
 		if err := errors.Join(h.checkReferences(caller, settings), checkChanges([]string{"url"}, movesSecrets)); err != nil {
 			return nil, err
 		}
 	}
-	return settings, h.checkSealed(settings)
+	return settings, h.checkSealedWith(settings, providers.WebhookKeys)
 }
 
 func (h busHost) AcceptSink(ctx context.Context, given map[string]string) (map[string]string, error) {

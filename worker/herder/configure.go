@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -159,13 +160,18 @@ func checkChanges(changed []string, hasKeptSecrets bool) error {
 // checkSealed is called before a configuration is stored. A worker that can't seal its secrets refuses it if other workers
 // do seal theirs. Otherwise it warns, once.
 func (c *configurator) checkSealed(config map[string]string) error {
-	if c.keyring() != nil || !providers.HasLiteralSecrets(config, c.runtime.KeysOf(config)) {
+	return c.checkSealedWith(config, c.runtime.KeysOf(config))
+}
+
+// checkSealedWith is checkSealed for settings with some keys.
+func (c *configurator) checkSealedWith(config map[string]string, keys *connectapi.ConfigDef) error {
+	if c.keyring() != nil || !providers.HasLiteralSecrets(config, keys) {
 		return nil
 	}
 	if c.refusesClearSecrets {
-		return errs.Errorf(errs.Invalid, "connector %s has a password or the secret of a hash, which must not go into the object store in "+
-			"clear. Set PENSTOCK_SECRETS_KEY or secrets.key.file to a key from openssl rand -base64 32, and keep that key. "+
-			"A password that is a reference, such as ${env:DB_PASSWORD}, needs no key", config["name"])
+		return errs.Errorf(errs.Invalid, "connector %s has a password, the path of a webhook or the secret of a hash, which must not go "+
+			"into the object store in clear. Set PENSTOCK_SECRETS_KEY or secrets.key.file to a key from openssl rand -base64 32, "+
+			"and keep that key. A password or a path that is a reference, such as ${env:DB_PASSWORD}, needs no key", config["name"])
 	}
 	if c.secrets.Keyring != nil {
 		c.unsealedWarning.Do(func() {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka/table"
@@ -102,6 +103,13 @@ func decodePipeline(name string, value []byte) *Pipeline {
 	}
 	if err != nil {
 		return &Pipeline{File: api.Pipeline{Name: name}, Problem: fmt.Errorf("the record of pipeline %s can't be read: %w", name, err)}
+	}
+
+	for name, target := range p.File.Targets {
+		if pipelinefile.IsWebhook(target) { // an older record has its path in clear
+			target.URL = pipelinefile.MaskedURL(target.URL)
+			p.File.Targets[name] = target
+		}
 	}
 	return p
 }

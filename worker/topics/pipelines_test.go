@@ -176,3 +176,11 @@ func TestRecordWithColumnRulesKeepsItsFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOlderRecordDoesNotShowThePathOfAWebhook(t *testing.T) {
+	p := decodePipeline("shop", []byte(`{"version": 1, "file": {"targets": {"hook": {"url": "webhook+https://example.com/s3cr3t"}}}}`))
+
+	if url := p.File.Targets["hook"].URL; url != "webhook+https://example.com/[hidden]" {
+		t.Errorf("the URL is %s", url)
+	}
+}

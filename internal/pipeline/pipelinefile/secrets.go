@@ -86,7 +86,8 @@ func MaskedURL(text string) string {
 	return replaceInURL(text, func(string) string { return connectapi.Hidden })
 }
 
-// replaceInURL replaces the password of a URL and its secret parameters. Of a malformed one it leaves nothing.
+// replaceInURL replaces the password of a URL, its secret parameters, and the path of a webhook. Of a malformed URL it leaves
+// nothing.
 func replaceInURL(text string, replace func(key string) string) string {
 	u, err := ParseURL(text)
 	if err != nil {
@@ -105,6 +106,9 @@ func replaceInURL(text string, replace func(key string) string) string {
 		if reference.ReplaceAllString(text[s.start:s.end], "") != "" {
 			text = text[:s.start] + replace(secrets[s]) + text[s.end:]
 		}
+	}
+	if strings.HasPrefix(u.Scheme, WebhookPrefix) {
+		text = providers.ReplaceWebhookPath(text, func(string) string { return replace("path") })
 	}
 	return text
 }

@@ -36,7 +36,12 @@ func nameTargets(urls []string, stored map[string]api.PipelineTarget) (map[strin
 			return nil, exit.UsageErrorf("target %d is given twice", i+1)
 		}
 
+		if err := checkWebhooksAreKnown(text, urls, stored); err != nil {
+			return nil, err
+		}
+
 		names := pipelinefile.TargetNames(api.Pipeline{Targets: stored})
+		slices.SortStableFunc(names, func(a, b string) int { return len(a) - len(b) }) // the order in which they were numbered
 		isSame := func(name string) bool {
 			return pipelinefile.DifferOnlyInTLS(logins.WithoutReference(stored[name].URL), text) && targets[name].URL == ""
 		}
@@ -59,6 +64,32 @@ func nameTargets(urls []string, stored map[string]api.PipelineTarget) (map[strin
 		targets[name] = api.PipelineTarget{URL: text}
 	}
 	return targets, nil
+}
+
+// checkWebhooksAreKnown returns an error if a webhook is added or removed beside another that differs only in its hidden path. Only
+// their order tells which is which, and a new one that took the name of another would not get the existing rows.
+func checkWebhooksAreKnown(url string, given []string, stored map[string]api.PipelineTarget) error {
+	if !pipelinefile.IsWebhook(api.PipelineTarget{URL: url}) {
+		return nil
+	}
+
+	var before, now int
+	for _, target := range stored {
+		if pipelinefile.DifferOnlyInTLS(target.URL, url) {
+			before++
+		}
+	}
+	for _, other := range given {
+		if pipelinefile.DifferOnlyInTLS(other, url) {
+			now++
+		}
+	}
+
+	if before > 0 && before != now {
+		return exit.UsageErrorf("the pipeline has %d webhooks at %s, and the command has %d. Their paths are hidden, so it is not "+
+			"known which is which: name the targets in a pipeline file, and run that with -f", before, pipelinefile.MaskedURL(url), now)
+	}
+	return nil
 }
 
 // ReadPipelineWith adjusts a file before it checks that, since its keys may depend on flags.
