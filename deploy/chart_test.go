@@ -62,9 +62,10 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	testenv.Need(t, "packages")
 	for values, remedy := range map[string]string{
-		"pipeline.file.name=shop":                                   "pipeline.state must be the URL",
-		"pipeline.file.name=shop,pipeline.state=/var/lib/penstock":  "pipeline.state must be the URL",
-		"pipeline.state=s3://state/shop":                            "--set-file pipeline.file=FILE",
+		"pipeline.file.name=shop":                                  "pipeline.state must be the URL",
+		"pipeline.file.name=shop,pipeline.state=/var/lib/penstock": "pipeline.state must be the URL",
+		"tls=null":                       "set tls.enabled=false",
+		"pipeline.state=s3://state/shop": "--set-file pipeline.file=FILE",
 		"pipeline.file.name=shop,kafka.bootstrapServers=kafka:9092": "use penstock pipeline apply",
 	} {
 		output, err := exec.Command(helmProgram(), "template", "helm/penstock", "--set", values).CombinedOutput()

@@ -109,7 +109,9 @@ type podContainer struct {
 		Name          string
 		ContainerPort int
 	}
-	LivenessProbe, ReadinessProbe struct{ HTTPGet struct{ Path, Port string } }
+	LivenessProbe, ReadinessProbe struct {
+		HTTPGet struct{ Path, Port, Scheme string }
+	}
 }
 
 type podVolume struct {
@@ -228,10 +230,10 @@ type runningPod struct {
 func (p *runningPod) awaitProbes(t *testing.T) {
 	t.Helper()
 	spec := p.Spec.Containers[0]
-	for _, probe := range []struct{ Path, Port string }{spec.LivenessProbe.HTTPGet, spec.ReadinessProbe.HTTPGet} {
+	for _, probe := range []struct{ Path, Port, Scheme string }{spec.LivenessProbe.HTTPGet, spec.ReadinessProbe.HTTPGet} {
 		testenv.Eventually(t, 2*time.Minute, probe.Path+" succeeds", func() bool {
 			p.expectRunning(t)
-			status, _ := p.network.get(p.port(t, probe.Port), probe.Path)
+			status, _ := p.network.getWith(probe.Scheme, p.port(t, probe.Port), probe.Path)
 			return status == 200
 		})
 	}

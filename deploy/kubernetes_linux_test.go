@@ -142,6 +142,8 @@ func (n *namespace) createWithAccess() {
 	n.shell(strings.ReplaceAll(`
 		kubectl -n NAME create secret generic shop --from-literal=DB_PASSWORD=cdc-secret
 		kubectl -n NAME create secret generic penstock --from-literal=password=a-long-password --from-literal=secrets.key="$(openssl rand -base64 32)"
+		openssl req -x509 -newkey rsa:3072 -nodes -keyout tls.key -out ca.crt -subj /CN=penstock -addext subjectAltName=DNS:penstock.NAME.svc
+		kubectl -n NAME create secret generic penstock-tls --from-file=ca.crt --from-file=tls-combined.pem=<(cat tls.key ca.crt)
 		kubectl -n NAME create serviceaccount penstock
 		kubectl -n NAME annotate serviceaccount penstock eks.amazonaws.com/role-arn=any`, "NAME", n.name))
 }
@@ -224,7 +226,7 @@ config:
 	worker.awaitProbes(t)
 	writeFile(t, worker.volumes["/tmp"]+"/shop.yaml",
 		fmt.Sprintf("{name: shop, source: {url: %q}, targets: {lake: {url: 'iceberg+s3://acme-lake/kafka'}}}", source))
-	const url = " --url http://penstock.kafka.svc:8083"
+	const url = " --url https://penstock.kafka.svc:8443 --ca-file /etc/penstock/certificate/ca.crt"
 	worker.await(t, "pipeline list"+url, "needs a login")
 	worker.await(t, "pipeline apply -f /tmp/shop.yaml"+url+login, "shop")
 	worker.expectOutput(t, []string{"pipeline wait shop" + url + login}, "caught up")
@@ -266,17 +268,19 @@ func (c *cluster) upgradeAServer(t *testing.T) {
 	before := n.field(objects, contents)
 
 	for _, flags := range []string{" --reuse-values", values} {
-		n.shell("helm -n upgrade upgrade penstock deploy/helm/penstock" + flags)
+		n.shell("helm -n upgrade upgrade penstock deploy/helm/penstock --set tls.enabled=false" + flags)
 		if after := n.field(objects, contents); after != before {
 			t.Errorf("an upgrade with%s has changed\n%s\ninto\n%s", flags, before, after)
 		}
 	}
 
 	worker.expectCleanStop(t)
-	n.shell("helm -n upgrade upgrade penstock deploy/helm/penstock --reuse-values --set keyIndex.storage=1Gi")
+	n.shell("helm -n upgrade upgrade penstock deploy/helm/penstock --reuse-values " +
+		"--set keyIndex.storage=1Gi,tls.enabled=true,tls.secretName=penstock-tls")
 	n.shell("kubectl -n upgrade delete pod penstock-0 --ignore-not-found") // the controller waits for a pod that is ready
 	server = n.startPod("server", server)
-	server.await(t, "connector list"+login, "file-source")
+	server.awaitProbes(t)
+	server.await(t, "connector list --url https://penstock.upgrade.svc:8443 --ca-file /etc/penstock/certificate/ca.crt"+login, "file-source")
 	if n.claims["penstock-key-index"] == "" {
 		t.Error("the server has no volume for the index of keys")
 	}

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -89,9 +90,15 @@ func relay(client net.Conn, address string) {
 
 // get sends a request as from outside a pod. The status is 0 if nothing responds.
 func (n *network) get(port int, path string) (status int, body string) {
+	return n.getWith("http", port, path)
+}
+
+// getWith is get with a scheme. Like a kubelet, it does not verify a certificate.
+func (n *network) getWith(scheme string, port int, path string) (status int, body string) {
 	address := fmt.Sprint(podAddress, ":", port)
 	client := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true},
 		DialContext: func(context.Context, string, string) (conn net.Conn, err error) {
 			err = n.within(func() error {
 				conn, err = net.Dial("tcp4", address)
@@ -101,7 +108,7 @@ func (n *network) get(port int, path string) (status int, body string) {
 		},
 	}}
 
-	response, err := client.Get("http://" + address + path)
+	response, err := client.Get(scheme + "://" + address + path)
 	if err != nil {
 		return 0, err.Error()
 	}

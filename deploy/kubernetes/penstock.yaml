@@ -29,19 +29,27 @@ data:
   server.properties: |
     bootstrap.password.file=/etc/penstock/admin/password
     bootstrap.user=admin
-    broker.advertised.listeners=SASL_PLAINTEXT://penstock.penstock.svc:9092
-    broker.listeners=SASL_PLAINTEXT://0.0.0.0:9092
-    listeners=http://0.0.0.0:8083
+    broker.advertised.listeners=SASL_SSL://penstock.penstock.svc:9093,SASL_PLAINTEXT://127.0.0.1:9092
+    broker.listeners=SASL_SSL://0.0.0.0:9093,SASL_PLAINTEXT://127.0.0.1:9092
+    broker.ssl.keystore.location=/etc/penstock/certificate/tls-combined.pem
+    listeners=https://0.0.0.0:8443,http://127.0.0.1:8083
+    listeners.https.ssl.endpoint.identification.algorithm=
+    listeners.https.ssl.keystore.location=/etc/penstock/certificate/tls-combined.pem
+    listeners.https.ssl.truststore.location=/etc/penstock/certificate/ca.crt
     rest.allowed.hosts=penstock,penstock.penstock,penstock.penstock.svc,penstock.penstock.svc.cluster.local
     secrets.key.file=/etc/penstock/admin/secrets.key
   worker.properties: |
-    bootstrap.servers=penstock.penstock.svc:9092
-    listeners=http://0.0.0.0:8083
+    bootstrap.servers=penstock.penstock.svc:9093
+    listeners=https://0.0.0.0:8443,http://127.0.0.1:8083
+    listeners.https.ssl.endpoint.identification.algorithm=
+    listeners.https.ssl.keystore.location=/etc/penstock/certificate/tls-combined.pem
+    listeners.https.ssl.truststore.location=/etc/penstock/certificate/ca.crt
     rest.allowed.hosts=penstock,penstock.penstock,penstock.penstock.svc,penstock.penstock.svc.cluster.local
     rest.authentication=basic
     sasl.mechanism=SCRAM-SHA-512
     secrets.key.file=/etc/penstock/admin/secrets.key
-    security.protocol=SASL_PLAINTEXT
+    security.protocol=SASL_SSL
+    ssl.truststore.location=/etc/penstock/certificate/ca.crt
 
 ---
 # Source: penstock/templates/server.yaml
@@ -60,8 +68,8 @@ spec:
     app.kubernetes.io/instance: penstock
     app.kubernetes.io/component: server
   ports:
-    - {name: rest, port: 8083, targetPort: rest}
-    - {name: kafka, port: 9092, targetPort: kafka}
+    - {name: rest, port: 8443, targetPort: rest}
+    - {name: kafka, port: 9093, targetPort: kafka}
 ---
 # Source: penstock/templates/workers.yaml
 apiVersion: apps/v1
@@ -105,18 +113,18 @@ spec:
           image: "penstock:dev"
           args: [worker, --config, /etc/penstock/config/worker.properties]
           ports:
-            - {name: rest, containerPort: 8083}
+            - {name: rest, containerPort: 8443}
           # Nothing answers while the broker builds its index again, which reads the whole log.
           startupProbe:
-            httpGet: {path: /health/live, port: rest}
+            httpGet: {path: /health/live, port: rest, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 10800
           livenessProbe:
-            httpGet: {path: /health/live, port: rest}
+            httpGet: {path: /health/live, port: rest, scheme: HTTPS}
             timeoutSeconds: 10
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /health/ready, port: rest}
+            httpGet: {path: /health/ready, port: rest, scheme: HTTPS}
             timeoutSeconds: 10
           env:
             - name: PENSTOCK_REST_ADVERTISED_HOST_NAME
@@ -140,10 +148,12 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/penstock/config, readOnly: true}
             - {name: secret, mountPath: /etc/penstock/admin, readOnly: true}
+            - {name: certificate, mountPath: /etc/penstock/certificate, readOnly: true}
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: config, configMap: {name: penstock}}
         - {name: secret, secret: {secretName: "penstock", defaultMode: 288}} # 0440
+        - {name: certificate, secret: {secretName: "penstock-tls", defaultMode: 288}}
         - {name: data, emptyDir: {}}
 ---
 # Source: penstock/templates/server.yaml
@@ -188,19 +198,19 @@ spec:
           image: "penstock:dev"
           args: [server, --config, /etc/penstock/config/server.properties]
           ports:
-            - {name: rest, containerPort: 8083}
-            - {name: kafka, containerPort: 9092}
+            - {name: rest, containerPort: 8443}
+            - {name: kafka, containerPort: 9093}
           # Nothing answers while the broker builds its index again, which reads the whole log.
           startupProbe:
-            httpGet: {path: /health/live, port: rest}
+            httpGet: {path: /health/live, port: rest, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 10800
           livenessProbe:
-            httpGet: {path: /health/live, port: rest}
+            httpGet: {path: /health/live, port: rest, scheme: HTTPS}
             timeoutSeconds: 10
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /health/ready, port: rest}
+            httpGet: {path: /health/ready, port: rest, scheme: HTTPS}
             timeoutSeconds: 10
           env:
             - name: PENSTOCK_REST_ADVERTISED_HOST_NAME
@@ -220,10 +230,12 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/penstock/config, readOnly: true}
             - {name: secret, mountPath: /etc/penstock/admin, readOnly: true}
+            - {name: certificate, mountPath: /etc/penstock/certificate, readOnly: true}
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: config, configMap: {name: penstock}}
         - {name: secret, secret: {secretName: "penstock", defaultMode: 288}} # 0440
+        - {name: certificate, secret: {secretName: "penstock-tls", defaultMode: 288}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -11,6 +11,15 @@ imagePullSecrets: []
 secretName: penstock
 adminUser: admin
 
+# A server and workers take logins from other pods only over TLS, on the ports 8443 and 9093. A pipeline takes none.
+tls:
+  # With false they serve plain text on 8083 and 9092. That is for a service mesh that encrypts, or for TLS settings under config.
+  enabled: true
+  # A Secret that you create, or that cert-manager fills if its Certificate has the output format CombinedPEM.
+  #   tls-combined.pem   the key and the certificate, which has the name RELEASE.NAMESPACE.svc
+  #   ca.crt             its authority. Workers trust each other if that has signed their certificates
+  secretName: penstock-tls
+
 # A ServiceAccount that you create, as for IRSA or EKS Pod Identity. Both mount a token of their own.
 serviceAccountName: ""
 # Whether pods get the account's token for Kubernetes' API. Vault's Kubernetes authentication needs it.

@@ -42,3 +42,27 @@ storageClassName: {{ . | quote }}
 {{ $key }}={{ kindIs "float64" $value | ternary (toJson $value) (toString $value) | replace "\\" "\\\\" | replace "\n" "\\n" }}
 {{- end }}
 {{- end }}
+
+{{/* true if a server and workers serve TLS, and otherwise nothing. An upgrade does not replace pods by ones that can't start. */}}
+{{- define "penstock.hasTLS" -}}
+{{- $remedy := "Create a Secret with a certificate as docs/operation/kubernetes.md says, and set tls.enabled=true and tls.secretName. To keep plain text, set tls.enabled=false" -}}
+{{- if eq (include "penstock.form" .) "pipeline" -}}
+{{- else if not (hasKey (.Values.tls | default dict) "enabled") -}}
+{{- fail (print "Logins need TLS. " $remedy) -}}
+{{- else if .Values.tls.enabled -}}
+{{- $secret := required (print "tls.secretName is missing. " $remedy) .Values.tls.secretName -}}
+{{- if and .Release.IsUpgrade (lookup "v1" "Service" .Release.Namespace .Release.Name) (not (lookup "v1" "Secret" .Release.Namespace $secret)) -}}
+{{- fail (printf "Logins need TLS, and the Secret %s is missing. %s" $secret $remedy) -}}
+{{- end -}}
+true
+{{- end -}}
+{{- end }}
+
+{{/* The ports on which other pods reach the REST API and the broker. */}}
+{{- define "penstock.restPort" -}}
+{{ include "penstock.hasTLS" . | empty | ternary 8083 8443 }}
+{{- end }}
+
+{{- define "penstock.kafkaPort" -}}
+{{ include "penstock.hasTLS" . | empty | ternary 9092 9093 }}
+{{- end }}

@@ -52,6 +52,9 @@ containers:
       {{- if not $isPipeline }}
       - {name: secret, mountPath: /etc/penstock/admin, readOnly: true}
       {{- end }}
+      {{- if include "penstock.hasTLS" .root }}
+      - {name: certificate, mountPath: /etc/penstock/certificate, readOnly: true}
+      {{- end }}
       {{- if ($values.keyIndex).storage }}
       - {name: key-index, mountPath: /var/cache/penstock}
       {{- end }}
@@ -66,6 +69,9 @@ volumes:
   - {name: config, configMap: {name: {{ .root.Release.Name }}}}
   {{- if not $isPipeline }}
   - {name: secret, secret: {secretName: {{ $values.secretName | quote }}, defaultMode: 288}} # 0440
+  {{- end }}
+  {{- if include "penstock.hasTLS" .root }}
+  - {name: certificate, secret: {secretName: {{ $values.tls.secretName | quote }}, defaultMode: 288}}
   {{- end }}
   {{- if ne .role "server" }}
   - {name: data, emptyDir: {}}
@@ -88,18 +94,19 @@ volumes:
 
 {{/* The command, the ports and the probes of a server or a worker. */}}
 {{- define "penstock.node" -}}
+{{- $port := include "penstock.hasTLS" .root | empty | ternary "port: rest" "port: rest, scheme: HTTPS" -}}
 args: [{{ .role }}, --config, /etc/penstock/config/{{ .role }}.properties]
 ports:
-  - {name: rest, containerPort: 8083}
+  - {name: rest, containerPort: {{ include "penstock.restPort" .root }}}
   {{- if eq .role "server" }}
-  - {name: kafka, containerPort: 9092}
+  - {name: kafka, containerPort: {{ include "penstock.kafkaPort" .root }}}
   {{- end }}
 # Nothing answers while the broker builds its index again, which reads the whole log.
 startupProbe:
-  httpGet: {path: /health/live, port: rest}
+  httpGet: {path: /health/live, {{ $port }}}
   periodSeconds: 2
   failureThreshold: 10800
-{{ include "penstock.probes" "rest" }}
+{{ include "penstock.probes" $port }}
 {{- end }}
 
 {{/* The variables of a server or a worker. */}}
@@ -139,7 +146,7 @@ args:
 {{- if not .own.schedule }}
 ports:
   - {name: probes, containerPort: 8084}
-{{ include "penstock.probes" "probes" }}
+{{ include "penstock.probes" "port: probes" }}
 {{- end }}
 {{- end }}
 
@@ -148,13 +155,13 @@ ports:
 - {name: PENSTOCK_URL, value: "http://127.0.0.1:8083"}
 {{- end }}
 
-{{/* The probes on the port with a name. */}}
+{{/* The probes. Its argument has their port, and their scheme if that is not HTTP. */}}
 {{- define "penstock.probes" -}}
 livenessProbe:
-  httpGet: {path: /health/live, port: {{ . }}}
+  httpGet: {path: /health/live, {{ . }}}
   timeoutSeconds: 10
   failureThreshold: 6
 readinessProbe:
-  httpGet: {path: /health/ready, port: {{ . }}}
+  httpGet: {path: /health/ready, {{ . }}}
   timeoutSeconds: 10
 {{- end }}

@@ -16,7 +16,7 @@ spec:
     {{- if eq $form "pipeline" }}
     - {name: probes, port: 8084, targetPort: probes}
     {{- else }}
-    - {name: rest, port: 8083, targetPort: rest}
+    - {name: rest, port: {{ include "penstock.restPort" . }}, targetPort: rest}
     {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -37,6 +37,12 @@ spec:
     - port: probes
     {{- else }}
     - port: rest
+      {{- if include "penstock.hasTLS" . }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "penstock.host" . }}
+        ca: {secret: {name: {{ .Values.tls.secretName | quote }}, key: ca.crt}}
+      {{- end }}
       basicAuth:
         username: {name: {{ .Values.serviceMonitor.secretName | quote }}, key: username}
         password: {name: {{ .Values.serviceMonitor.secretName | quote }}, key: password}

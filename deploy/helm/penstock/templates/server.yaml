@@ -11,8 +11,8 @@ spec:
     {{- include "penstock.labels" . | nindent 4 }}
     app.kubernetes.io/component: server
   ports:
-    - {name: rest, port: 8083, targetPort: rest}
-    - {name: kafka, port: 9092, targetPort: kafka}
+    - {name: rest, port: {{ include "penstock.restPort" . }}, targetPort: rest}
+    - {name: kafka, port: {{ include "penstock.kafkaPort" . }}, targetPort: kafka}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -13,7 +13,7 @@ spec:
     {{- include "penstock.labels" . | nindent 4 }}
     app.kubernetes.io/component: worker
   ports:
-    - {name: rest, port: 8083, targetPort: rest}
+    - {name: rest, port: {{ include "penstock.restPort" . }}, targetPort: rest}
 ---
 {{ end -}}
 apiVersion: apps/v1
