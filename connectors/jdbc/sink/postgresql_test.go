@@ -52,6 +52,16 @@ func TestCopiedUpsertsReplaceARowThatIsInsertedMeanwhile(t *testing.T) {
 	db.Expect("SELECT count(*) FROM t WHERE v = 'ours'", "100")
 }
 
+func TestANewTableIsClosedToSupabasesAnonymousRole(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.MustExec("DO 'BEGIN CREATE ROLE anon; EXCEPTION WHEN duplicate_object THEN END'")
+	db.MustExec("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon")
+
+	db.start(keepsCopy).write(row(1, "a"))
+
+	db.Expect("SELECT has_table_privilege('anon', 't', 'SELECT, INSERT')::text", "false")
+}
+
 func TestManyUpsertsNeedAUniqueKey(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.MustExec("CREATE TABLE t (id BIGINT, v TEXT)")

@@ -30,7 +30,8 @@ func KeyCollation(ctx context.Context, db *sqldb.DB) (collation string, err erro
 	return collation, nil
 }
 
-// CreateTable returns the statement that creates a table for the fields. The collation is that of KeyCollation.
+// CreateTable returns the SQL that creates a table for the fields. The collation is that of KeyCollation. For PostgreSQL it has two
+// statements, which the server runs in one transaction.
 func CreateTable(db *sqldb.DB, name sqldb.TableName, fields []cells.Field, collation string) string {
 	d, keys := db.Dialect, cells.CountKeys(fields)
 
@@ -55,7 +56,7 @@ func CreateTable(db *sqldb.DB, name sqldb.TableName, fields []cells.Field, colla
 	if d.IsMySQL() {
 		statement += " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"
 	}
-	return statement
+	return strings.Join(append([]string{statement}, d.CloseToAnonymous(d.QuoteTable(name))...), "; ")
 }
 
 // AddColumn returns the statement that adds a column. It allows null unless a default gives the older rows a value.

@@ -102,7 +102,7 @@ func (a *appender) Create(ctx context.Context, s *replica.Step) error {
 				return err
 			}
 		}
-		return r.Dialect.HideOwnTable(ctx, tx, r.Quoted(step.Table))
+		return nil
 	})
 }
 

@@ -1,8 +1,6 @@
 package pipelines
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -12,28 +10,66 @@ import (
 // An ordinary server stands in for each hosted database. It has the settings by which that service differs.
 
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
-func TestCopiesInSupabaseKeepTheirRowSecurityAndGetAWarning(t *testing.T) {
+func TestCopiesInSupabaseKeepTheirRowSecurityAndAreClosedToAnon(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
 	db.exec("CREATE TABLE open (id INT PRIMARY KEY)", "CREATE TABLE later (id INT PRIMARY KEY)",
 		"CREATE TABLE secrets (id INT PRIMARY KEY) PARTITION BY RANGE (id)", "ALTER TABLE secrets ENABLE ROW LEVEL SECURITY",
 		"CREATE TABLE secrets_1 PARTITION OF secrets DEFAULT", "INSERT INTO secrets VALUES (1)")
-	copied.exec("DO 'BEGIN CREATE ROLE anon; EXCEPTION WHEN duplicate_object THEN END'",
-		"ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon")
+	grantLikeSupabase(copied)
 	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
 	p.args = append(p.args, "--schema", "full")
 
-	const remedy = "ALTER DEFAULT PRIVILEGES FOR ROLE postgres IN SCHEMA public REVOKE ALL ON TABLES FROM anon"
-	if plan := fmt.Sprintf("%+v", p.plan()); !strings.Contains(plan, remedy) {
-		t.Errorf("the plan does not warn of the role anon: %s", plan)
-	}
 	p.once()
 	db.exec("ALTER TABLE later ENABLE ROW LEVEL SECURITY", "INSERT INTO secrets VALUES (2)")
 	p.once()
 
 	expectRows(t, copied.DB, "SELECT relname FROM pg_class WHERE relrowsecurity ORDER BY 1", "later secrets secrets_1")
-	expectRows(t, copied.DB, "SELECT has_table_privilege('anon', '_penstock_tables', 'SELECT, UPDATE')", "false")
+	expectRows(t, copied.DB, countOpenTables, "0")
 	expectRows(t, copied.DB, "SELECT id FROM secrets ORDER BY id", "1 2")
+}
+
+func grantLikeSupabase(db *database) {
+	db.exec("DO 'BEGIN CREATE ROLE anon; EXCEPTION WHEN duplicate_object OR unique_violation THEN END'",
+		"DO 'BEGIN CREATE ROLE authenticated; EXCEPTION WHEN duplicate_object OR unique_violation THEN END'",
+		"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon, authenticated")
+}
+
+const countOpenTables = `SELECT count(DISTINCT oid) FROM pg_class, aclexplode(relacl)
+	WHERE grantee IN ('anon'::regrole, 'authenticated'::regrole)`
+
+func TestNewTablesInSupabaseAreClosedToAnon(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.exec(`CREATE TABLE "patient's" (id INT PRIMARY KEY)`, `INSERT INTO "patient's" VALUES (1)`,
+		"CREATE TABLE visits (id INT PRIMARY KEY)")
+	grantLikeSupabase(copied)
+	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
+
+	p.once()
+	copied.exec("GRANT SELECT ON visits TO authenticated")
+	p.expectExit(0, "", "pipeline", "resync", db.name)
+	p.once()
+
+	expectRows(t, copied.DB, `SELECT id FROM "patient's"`, "1")
+	expectRows(t, copied.DB, countOpenTables, "1") // the user's own grant stays
+}
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestAWholeDatabaseInSupabaseGetsOnlyTheGrantsOfItsSource(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	grantLikeSupabase(copied)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE VIEW v AS TABLE t", "CREATE MATERIALIZED VIEW m AS TABLE t",
+		"CREATE VIEW shown AS SELECT 1 AS n", "GRANT SELECT ON shown TO anon")
+	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
+	p.args = append(p.args, "--schema", "database")
+
+	p.once()
+	p.run("pipeline", "cutover", db.name)
+
+	expectRows(t, copied.DB, "SELECT count(*) FROM v, m, shown", "0")
+	expectRows(t, copied.DB, countOpenTables, "1")
 }
 
 func TestCutoverLeavesAnInvisibleKeyWhereMySQLRequiresOne(t *testing.T) {

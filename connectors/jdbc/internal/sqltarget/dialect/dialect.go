@@ -231,9 +231,6 @@ type Tables interface {
 	StateColumns() string
 	CutoverColumns() string
 
-	// HideOwnTable keeps anonymous users out of a table that the target has created for itself.
-	HideOwnTable(ctx context.Context, tx *batches.Transaction, quoted string) error
-
 	// PrepareNamespaceOnce is called before steps that may create the same namespace at the same time.
 	PrepareNamespaceOnce(ctx context.Context, name replica.Name) error
 

@@ -78,11 +78,11 @@ func (d *Dialect) ShareLock() string {
 
 func (*Dialect) ReplaceState() string { return "ON DUPLICATE KEY UPDATE state = VALUES(state)" }
 
-// No user gets a new table by default. Two sessions can create the same table at once, an error does not abort its
-// transaction, and DROP TABLE would end any lock. The name of an index belongs to its table.
+// Two sessions can create the same table at once, an error does not abort its transaction, and DROP TABLE would end
+// any lock. The name of an index belongs to its table.
 
-func (*Dialect) HideOwnTable(context.Context, *batches.Transaction, string) error   { return nil }
-func (*Dialect) PrepareNamespaceOnce(context.Context, replica.Name) error           { return nil }
+func (*Dialect) PrepareNamespaceOnce(context.Context, replica.Name) error { return nil }
+
 func (*Dialect) CanQueryStates(context.Context, replica.Name) (bool, error)         { return true, nil }
 func (*Dialect) LockStates(context.Context, *batches.Transaction, string) error     { return nil }
 func (*Dialect) FreeName(context.Context, *batches.Transaction, replica.Name) error { return nil }

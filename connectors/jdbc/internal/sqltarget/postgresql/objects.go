@@ -76,7 +76,9 @@ func (d *Dialect) ListObjects(
 // withRecord calls change in a transaction, and then stores the restorer's record.
 func (p objectSteps) withRecord(ctx context.Context, change func(*restorer) error) error {
 	return p.InTransaction(ctx, func(tx *batches.Transaction) error {
-		if err := tx.ExecAll(ctx, lockTypes, ddl.CreateSchema(ownSchema), createOwnTables); err != nil {
+		create := slices.Concat([]string{lockTypes, ddl.CreateSchema(ownSchema), createOwnTables},
+			sqldb.PostgreSQL.CloseToAnonymous(recordTable), sqldb.PostgreSQL.CloseToAnonymous(largeTable))
+		if err := tx.ExecAll(ctx, create...); err != nil {
 			return err
 		}
 

@@ -65,7 +65,8 @@ func (p partitioned) create(ctx context.Context, partitions []tablestream.Partit
 		if partition.Key != "" {
 			statement += " PARTITION BY " + partition.Key
 		}
-		if err := p.tx.ExecAll(ctx, ddl.CreateSchema(partition.Name.Namespace), statement); err != nil {
+		create := slices.Insert(closed(statement, p.quote(partition.Name)), 0, ddl.CreateSchema(partition.Name.Namespace))
+		if err := p.tx.ExecAll(ctx, create...); err != nil {
 			return err
 		}
 	}
@@ -180,7 +181,7 @@ func (d *Dialect) CreatePartitioned(ctx context.Context, tx *batches.Transaction
 	if t.ColumnWith(replica.RoleID) != nil {
 		create, indexes = d.CreateWith(t, t.Columns), append(d.IndexOnHashes(t), d.IndexOn(t, replica.RoleID)...)
 	}
-	if err := tx.ExecAll(ctx, slices.Insert(indexes, 0, create+" PARTITION BY "+design.PartitionKey)...); err != nil {
+	if err := tx.ExecAll(ctx, append(closed(create+" PARTITION BY "+design.PartitionKey, d.Quoted(t)), indexes...)...); err != nil {
 		return err
 	}
 

@@ -168,9 +168,12 @@ func (c *dumpCheck) rebuildSQL(s *store.Store, table *fullschema.Expectation) st
 			sequence := strings.TrimPrefix(d.Subject, dbobjects.Sequence+" ")
 			beforeDrop = append(beforeDrop, "INSERT INTO "+savedSequences+" SELECT "+literal(sequence)+", last_value, is_called FROM "+sequence)
 		}
-		if slices.Contains([]string{dbobjects.Table, "table attach", dbobjects.Sequence}, d.Kind) {
+		switch d.Kind {
+		case dbobjects.Table:
+			beforeRows = append(beforeRows, closed(d.SQL, strings.TrimPrefix(d.Subject, dbobjects.Table+" "))...)
+		case "table attach", dbobjects.Sequence:
 			beforeRows = append(beforeRows, d.SQL)
-		} else {
+		default:
 			afterRows = append(afterRows, d.SQL)
 		}
 	}

@@ -164,7 +164,11 @@ func (r *restorer) create(ctx context.Context, o dbobjects.Object) (cause, err e
 	case o.Kind == dbobjects.Contents: // the functions that the view calls may rely on the usual search path
 		return r.try(ctx, useDatabaseSearchPath, o.SQL, dumpSettings)
 	case !r.present.Has(o) || o.Kind == "default acl":
-		if cause, err = r.try(ctx, o.SQL); o.IsDetail && serverError(cause).Code == duplicateObject {
+		statements := []string{o.SQL}
+		if slices.Contains([]string{dbobjects.Table, dbobjects.View, dbobjects.MaterializedView}, o.Kind) {
+			statements = closed(o.SQL, o.Identity) // the source's own grants follow
+		}
+		if cause, err = r.try(ctx, statements...); o.IsDetail && serverError(cause).Code == duplicateObject {
 			return nil, err
 		}
 	case o.IsRoutine() || o.Kind == dbobjects.View:

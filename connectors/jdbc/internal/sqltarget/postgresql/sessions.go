@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -18,7 +17,6 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	"golang.org/x/sync/singleflight"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/dbidentity"
@@ -91,7 +89,7 @@ func (d *Dialect) IdentifyDatabase(ctx context.Context, _ string) (string, error
 }
 
 func (d *Dialect) CheckSettings(ctx context.Context, types []tablestream.TypeRule) error {
-	return errors.Join(d.warnOfDataAPI(ctx), d.CheckTypesExist(ctx, types, "SELECT NULL::", ""))
+	return d.CheckTypesExist(ctx, types, "SELECT NULL::", "")
 }
 
 func (d *Dialect) ReadFeatures(ctx context.Context) error {
@@ -222,57 +220,4 @@ func (d *Dialect) SelectRows(ctx context.Context, q dialect.Query, each func([][
 		}
 		return cmp.Or(err, results.Close())
 	})
-}
-
-// Supabase serves the tables of PostgreSQL through its Data API, to which anybody can connect as the role anon, or sign
-// up for the role authenticated. Default privileges give those roles each new table, and only row level security keeps
-// them from its rows.
-
-// anonymousDefaultsQuery selects each schema in which the role anon gets the user's new tables. An empty name stands for all.
-const anonymousDefaultsQuery = `
-SELECT DISTINCT quote_ident(current_user), COALESCE(quote_ident(nspname), '')
-FROM pg_default_acl LEFT JOIN pg_namespace n ON n.oid = defaclnamespace, aclexplode(defaclacl)
-WHERE defaclobjtype = 'r' AND defaclrole = to_regrole(quote_ident(current_user)) AND grantee = to_regrole('anon')
-	AND COALESCE(nspname, '') NOT IN ('graphql', 'graphql_public', 'storage', 'supabase_functions')
-ORDER BY 2`
-
-// warnOfDataAPI returns a warning if new replicas would be open to the role anon.
-func (d *Dialect) warnOfDataAPI(ctx context.Context) error {
-	rows, err := sqldb.Texts(ctx, d.DB, anonymousDefaultsQuery)
-	if err != nil {
-		return warning(fmt.Sprintf("the default privileges for new tables can't be read: %v", err))
-	}
-	if len(rows) == 0 {
-		return nil
-	}
-
-	var statements []string
-	for _, row := range rows {
-		scope := "FOR ROLE " + row[0]
-		if row[1] != "" {
-			scope += " IN SCHEMA " + row[1]
-		}
-		statements = append(statements, "ALTER DEFAULT PRIVILEGES "+scope+" REVOKE ALL ON TABLES FROM anon, authenticated")
-	}
-	return warning("the database gives each new table to the role anon. In Supabase, anybody with the project's " +
-		"public key can then read and change the copied rows, unless their table has row level security. " +
-		"Before the first load, run " +
-		strings.Join(statements, "; ") + ". Revoke the privileges on existing tables too")
-}
-
-func warning(text string) error { return &connectapi.ConfigWarning{Key: sqldb.URLKey, Text: text} }
-
-// dataAPIRolesQuery selects the roles of the Data API that have privileges on the table $1, if the user owns that table.
-const dataAPIRolesQuery = `
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexplode(relacl)
-WHERE oid = $1::regclass AND pg_has_role(relowner, 'USAGE') AND grantee <> relowner
-	AND grantee IN (to_regrole('anon'), to_regrole('authenticated'))`
-
-// HideOwnTable revokes the privileges of the Data API's roles.
-func (*Dialect) HideOwnTable(ctx context.Context, tx *batches.Transaction, quoted string) error {
-	roles, err := sqldb.List(ctx, tx, dataAPIRolesQuery, quoted)
-	if err != nil || len(roles) == 0 {
-		return err
-	}
-	return tx.ExecAll(ctx, "REVOKE ALL ON "+quoted+" FROM "+strings.Join(roles, ", "))
 }

@@ -87,7 +87,12 @@ func (d *Dialect) CreateTable(t *replica.Table) []string {
 	if d.OmitsRowNumbers(t) {
 		columns, key = columns[:len(columns)-1], nil
 	}
-	return append([]string{d.CreateWith(t, columns, key...)}, d.IndexOnHashes(t)...)
+	return append(closed(d.CreateWith(t, columns, key...), d.Quoted(t)), d.IndexOnHashes(t)...)
+}
+
+// closed returns a statement that creates a table, followed by those that keep anonymous users out of it.
+func closed(create, quoted string) []string {
+	return append([]string{create}, sqldb.PostgreSQL.CloseToAnonymous(quoted)...)
 }
 
 // CreateForLargeLoad also leaves out the primary key, unless that has to check each loaded row of a prepared table. The
@@ -98,7 +103,7 @@ func (d *Dialect) CreateForLargeLoad(t *replica.Table) []string {
 	if t.IsPrepared && (!t.IsStaged || slices.ContainsFunc(t.Columns, mayCollide)) {
 		return d.CreateTable(t)
 	}
-	return []string{d.CreateWith(t, t.Columns)}
+	return closed(d.CreateWith(t, t.Columns), d.Quoted(t))
 }
 
 // The server needs no key in a table, and compact types would not let a table have more columns.

@@ -17,7 +17,7 @@ import (
 )
 
 func (d *Dialect) CreateStaging(staged *replica.Table) []string {
-	return []string{d.CreateWith(staged, staged.Columns)}
+	return closed(d.CreateWith(staged, staged.Columns), d.Quoted(staged))
 }
 
 // JSON and timestamps have types of their own, and a staging table has the default collation.

@@ -45,13 +45,12 @@ func (*Dialect) ReplaceState() string {
 	return "ON CONFLICT (name) DO UPDATE SET state = excluded.state"
 }
 
-// Each transaction locks the whole file, and outlasts its errors. There are no users and no namespaces, and the index
+// Each transaction locks the whole file, and outlasts its errors. There are no namespaces, and the index
 // of a primary key has no name that a table could want.
 
 func (*Dialect) ShareLock() string                                                  { return "" }
 func (*Dialect) LockStates(context.Context, *batches.Transaction, string) error     { return nil }
 func (*Dialect) CanQueryStates(context.Context, replica.Name) (bool, error)         { return true, nil }
-func (*Dialect) HideOwnTable(context.Context, *batches.Transaction, string) error   { return nil }
 func (*Dialect) PrepareNamespaceOnce(context.Context, replica.Name) error           { return nil }
 func (*Dialect) FreeName(context.Context, *batches.Transaction, replica.Name) error { return nil }
 

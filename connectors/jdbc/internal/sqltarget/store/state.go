@@ -77,10 +77,8 @@ func (s *Store) PrepareNamespace(ctx context.Context, tx *batches.Transaction, n
 
 // CreateOwnTable creates one of the target's own tables, unless it exists.
 func (s *Store) CreateOwnTable(ctx context.Context, tx *batches.Transaction, quoted, columns string) error {
-	if err := tx.ExecAll(ctx, "CREATE TABLE IF NOT EXISTS "+quoted+" "+columns); err != nil {
-		return err
-	}
-	return s.Dialect.HideOwnTable(ctx, tx, quoted)
+	create := []string{"CREATE TABLE IF NOT EXISTS " + quoted + " " + columns}
+	return tx.ExecAll(ctx, append(create, s.DB.Dialect.CloseToAnonymous(quoted)...)...)
 }
 
 // StoreState stores the state of a table. It returns replica.ErrConflict unless the stored state has the previous

@@ -86,17 +86,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 30000; SET LOCAL tcp_keepalives_idle = 20; SET LOCAL tcp_keepalives_interval = 5; SET LOCAL tcp_keepalives_count = 4
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name TEXT PRIMARY KEY, revision BIGINT NOT NULL, state TEXT NOT NULL)
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexplode(relacl) WHERE oid = $1::regclass AND pg_has_role(relowner, 'USAGE') AND grantee <> relowner AND grantee IN (to_regrole('anon'), to_regrole('authenticated'))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_tables"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_tables"''::regclass, who); END LOOP; END'
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid WHERE indexrelid = to_regclass($1) AND indisprimary AND relname IN (SELECT name FROM "public"."_penstock_tables" WHERE state NOT LIKE '%"prepared":true%')
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."mirror" ("id" BIGINT NOT NULL, "name" TEXT, "at" TIMESTAMPTZ)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."mirror"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."mirror"''::regclass, who); END LOOP; END'
 commit
 -- ^ create for a load
 
@@ -243,6 +244,7 @@ SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_ee957a63"
 CREATE TABLE "public"."_penstock_new_ee957a63" ("id" BIGINT NOT NULL, "title" TEXT, "size" BIGINT)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_ee957a63"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_ee957a63"''::regclass, who); END LOOP; END'
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
 -- ^ stage mirror
@@ -305,6 +307,7 @@ SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_ee957a63"
 CREATE TABLE "public"."_penstock_new_ee957a63" ("id" BIGINT NOT NULL, "name" TEXT, "at" TIMESTAMPTZ)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 2c7378bb
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
 -- ^ stage mirror
@@ -367,7 +370,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DELETE FROM "public"."_penstock_tables" WHERE name BETWEEN $1 AND $2
@@ -400,17 +403,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."long_keys" ("id" TEXT NOT NULL, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."long_keys"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."long_keys"''::regclass, who); END LOOP; END'
 commit
 -- ^ create long_keys
 
@@ -441,11 +445,12 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."wide_keys" ("k1" BIGINT NOT NULL, "k2" BIGINT NOT NULL, "k3" BIGINT NOT NULL, "k4" BIGINT NOT NULL, "k5" BIGINT NOT NULL, "k6" BIGINT NOT NULL, "k7" BIGINT NOT NULL, "k8" BIGINT NOT NULL, "k9" BIGINT NOT NULL, "k10" BIGINT NOT NULL, "k11" BIGINT NOT NULL, "k12" BIGINT NOT NULL, "k13" BIGINT NOT NULL, "k14" BIGINT NOT NULL, "k15" BIGINT NOT NULL, "k16" BIGINT NOT NULL, "k17" BIGINT NOT NULL, PRIMARY KEY ("k1", "k2", "k3", "k4", "k5", "k6", "k7", "k8", "k9", "k10", "k11", "k12", "k13", "k14", "k15", "k16", "k17"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."wide_keys"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."wide_keys"''::regclass, who); END LOOP; END'
 commit
 -- ^ create wide_keys
 
@@ -471,17 +476,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."referred" ("id" BIGINT NOT NULL, "name" TEXT, "at" TIMESTAMPTZ, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."referred"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."referred"''::regclass, who); END LOOP; END'
 commit
 -- ^ create referred
 
@@ -518,6 +524,7 @@ SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_36f80105"
 CREATE TABLE "public"."_penstock_new_36f80105" ("id" BIGINT NOT NULL, "name" BIGINT, "size" BIGINT)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_36f80105"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_36f80105"''::regclass, who); END LOOP; END'
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
 -- ^ stage referred
@@ -597,17 +604,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."scoped" ("shard" TEXT NOT NULL, "id" BIGINT NOT NULL, "at" TIMESTAMPTZ, PRIMARY KEY ("shard", "id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."scoped"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."scoped"''::regclass, who); END LOOP; END'
 commit
 -- ^ create scoped
 
@@ -629,6 +637,7 @@ SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_a214a4c0"
 CREATE TABLE "public"."_penstock_new_a214a4c0" ("shard" TEXT NOT NULL, "id" BIGINT NOT NULL, "at" TIMESTAMPTZ)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_a214a4c0"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_a214a4c0"''::regclass, who); END LOOP; END'
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
 -- ^ stage scoped
@@ -694,17 +703,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."soft" ("id" BIGINT NOT NULL, "_is_deleted" BOOLEAN, "_generation" BIGINT, "_synced_at" TIMESTAMPTZ, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."soft"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."soft"''::regclass, who); END LOOP; END'
 commit
 -- ^ create soft
 
@@ -745,17 +755,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."history" ("id" BIGINT, "_op" TEXT, "_row_number" BIGINT NOT NULL, PRIMARY KEY ("_row_number"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."history"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."history"''::regclass, who); END LOOP; END'
 commit
 -- ^ create history
 
@@ -788,17 +799,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."keyless" ("id" BIGINT, "_row_hash" TEXT COLLATE "C", "_row_number" BIGINT NOT NULL, PRIMARY KEY ("_row_number"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."keyless"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."keyless"''::regclass, who); END LOOP; END'
 commit
 -- ^ create keyless
 
@@ -834,6 +846,7 @@ SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_40b31112"
 CREATE TABLE "public"."_penstock_new_40b31112" ("id" BIGINT, "_row_hash" TEXT COLLATE "C", "_row_number" BIGINT NOT NULL)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_40b31112"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_40b31112"''::regclass, who); END LOOP; END'
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
 -- ^ stage keyless
@@ -898,7 +911,7 @@ commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 CREATE TABLE IF NOT EXISTS "public"."_penstock_cutover" (name TEXT PRIMARY KEY, cut_over_at TEXT NOT NULL)
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_cutover"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_cutover"''::regclass, who); END LOOP; END'
 DELETE FROM "public"."_penstock_cutover" WHERE name = ANY ($1)
 INSERT INTO "public"."_penstock_cutover" (name, cut_over_at) VALUES ($1, $2)
 commit
@@ -937,16 +950,17 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_11c6e15b"
 CREATE TABLE "public"."_penstock_new_11c6e15b" ("id" BIGINT NOT NULL, "name" TEXT, "at" TIMESTAMPTZ)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_11c6e15b"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_11c6e15b"''::regclass, who); END LOOP; END'
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 commit
 -- ^ stage adopted
@@ -1009,12 +1023,13 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 SELECT indexrelid::text, attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]) WHERE indrelid = to_regclass($1) AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL
 DROP TABLE IF EXISTS "public"."_penstock_new_6001a235"
 CREATE TABLE "public"."_penstock_new_6001a235" ("id" integer NOT NULL, "name" character varying(20), "at" TIMESTAMPTZ)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_6001a235"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_6001a235"''::regclass, who); END LOOP; END'
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 commit
 -- ^ stage prepared
@@ -1059,6 +1074,7 @@ SELECT conname, conrelid::regclass::text, (conrelid = confre ... 6d479cf6
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 DROP TABLE IF EXISTS "public"."_penstock_old_6001a235"
 CREATE TABLE "public"."_penstock_old_6001a235" ("id" integer NOT NULL, "note" character varying(20), PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_old_6001a235"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_old_6001a235"''::regclass, who); END LOOP; END'
 LOCK TABLE "public"."prepared" IN EXCLUSIVE MODE
 INSERT INTO "public"."_penstock_old_6001a235" ("id", "note") SELECT "id", "note" FROM "public"."prepared" WHERE "id" IS NOT NULL
 ANALYZE "public"."_penstock_old_6001a235"
@@ -1074,12 +1090,13 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 SELECT indexrelid::text, attname FROM pg_index JOIN pg_attri ... 484b9ab4
 DROP TABLE IF EXISTS "public"."_penstock_new_69c574b8"
 CREATE TABLE "public"."_penstock_new_69c574b8" ("id" integer, "_row_hash" TEXT COLLATE "C", "_row_number" BIGINT NOT NULL)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_69c574b8"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_69c574b8"''::regclass, who); END LOOP; END'
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 commit
 -- ^ stage prepared_keyless
@@ -1169,7 +1186,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 BEGIN
 SELECT set_config('lock_timeout', '100ms', true), set_config('statement_timeout', '2s', true)
@@ -1185,6 +1202,8 @@ DELETE FROM "public"."_penstock_tables" WHERE name = $1
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."grouped_1" ("id" BIGINT NOT NULL, "name" TEXT, "at" TIMESTAMPTZ, PRIMARY KEY ("id"))
 CREATE TABLE "public"."grouped_2" ("id" BIGINT NOT NULL, "name" TEXT, "at" TIMESTAMPTZ, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."grouped_1"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."grouped_1"''::regclass, who); END LOOP; END'
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."grouped_2"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."grouped_2"''::regclass, who); END LOOP; END'
 commit
 -- ^ a group of the kind 3: [true,null,null]
 
@@ -1250,17 +1269,18 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."whole_1" ("id" BIGINT NOT NULL, "place" BIGINT, "size" BIGINT, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."whole_1"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."whole_1"''::regclass, who); END LOOP; END'
 commit
 -- ^ create whole_1
 
@@ -1281,11 +1301,12 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."whole_2" ("id" BIGINT NOT NULL, "place" BIGINT, "size" BIGINT, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."whole_2"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."whole_2"''::regclass, who); END LOOP; END'
 commit
 -- ^ create whole_2
 
@@ -1306,11 +1327,12 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."whole_3" ("id" BIGINT NOT NULL, "place" BIGINT, "size" BIGINT, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."whole_3"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."whole_3"''::regclass, who); END LOOP; END'
 commit
 -- ^ create whole_3
 
@@ -1331,11 +1353,12 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
 DELETE FROM "public"."_penstock_tables" WHERE name = $1
 CREATE TABLE "public"."whole_4" ("id" BIGINT NOT NULL, "place" BIGINT, "size" BIGINT, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."whole_4"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."whole_4"''::regclass, who); END LOOP; END'
 commit
 -- ^ create whole_4
 
@@ -1414,13 +1437,13 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = 0; SELECT pg_catalog.set_config('search_path', concat_ws(',', NULLIF(current_setting('search_path'), ''), string_agg(extnamespace::regnamespace::text, ',')), true) FROM pg_extension WHERE extnamespace <> 'pg_catalog'::regnamespace; SET LOCAL session_replication_role = replica; SET LOCAL idle_in_transaction_session_timeout = 30000; SET LOCAL tcp_keepalives_idle = 20; SET LOCAL tcp_keepalives_interval = 5; SET LOCAL tcp_keepalives_count = 4
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT nspname, root.relname FROM pg_class c JOIN pg_class root ON root.oid = pg_partition_root(c.oid) JOIN pg_namespace n ON n.oid = root.relnamespace WHERE c.oid = to_regclass($1) AND c.relispartition
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
@@ -1430,6 +1453,7 @@ INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, 0, $
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."children" ("id" BIGINT, "_row_hash" TEXT COLLATE "C", "_row_number" BIGINT NOT NULL, PRIMARY KEY ("_row_number"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."children"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."children"''::regclass, who); END LOOP; END'
 RELEASE SAVEPOINT _penstock_try
 commit
 -- ^ create children
@@ -1502,7 +1526,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT nspname, root.relname FROM pg_class c JOIN pg_class r ... 140aed20
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
@@ -1512,6 +1536,7 @@ INSERT INTO "public"."_penstock_tables" (name, revision, sta ... fd72c03c
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."parents" ("id" bigint NOT NULL, "size" bigint, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."parents"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."parents"''::regclass, who); END LOOP; END'
 RELEASE SAVEPOINT _penstock_try
 SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', oid::regclass) FROM pg_class WHERE NOT relrowsecurity AND oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree($1::regclass)) || $1::regclass::oid)
 ALTER TABLE parents ENABLE ROW LEVEL SECURITY
@@ -1680,6 +1705,7 @@ INSERT INTO "public"."_penstock_tables" (name, revision, sta ... fd72c03c
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."_penstock_new_399e5849" ("id" bigint NOT NULL, "size" bigint)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_399e5849"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_399e5849"''::regclass, who); END LOOP; END'
 RELEASE SAVEPOINT _penstock_try
 SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', oi ... 56354941
 ALTER TABLE _penstock_new_399e5849 ENABLE ROW LEVEL SECURITY
@@ -1988,7 +2014,7 @@ SELECT name, state FROM "public"."_penstock_tables" WHERE name = ANY ($1)
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 CREATE TABLE IF NOT EXISTS "public"."_penstock_cutover" (name TEXT PRIMARY KEY, cut_over_at TEXT NOT NULL)
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 5ce2619c
 DELETE FROM "public"."_penstock_cutover" WHERE name = ANY ($1)
 INSERT INTO "public"."_penstock_cutover" (name, cut_over_at) VALUES ($1, $2)
 commit
@@ -2025,13 +2051,13 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 SELECT nspname, root.relname FROM pg_class c JOIN pg_class r ... 140aed20
 SELECT relname FROM pg_index JOIN pg_class ON oid = indrelid ... 3b8ecd2d
@@ -2041,16 +2067,19 @@ INSERT INTO "public"."_penstock_tables" (name, revision, sta ... fd72c03c
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."parted" ("id" BIGINT NOT NULL, PRIMARY KEY ("id")) PARTITION BY LIST (id)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."parted"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."parted"''::regclass, who); END LOOP; END'
 SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."part" PARTITION OF "public"."parted" FOR VALUES IN (1, 2)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."part"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."part"''::regclass, who); END LOOP; END'
 SELECT COALESCE(pg_get_partkeydef($1::regclass), '')
 SELECT n.nspname, c.relname, CASE WHEN level > 1 THEN pn.nspname ELSE '' END, CASE WHEN level > 1 THEN p.relname ELSE '' END, pg_get_expr(c.relpartbound, c.oid), COALESCE(pg_get_partkeydef(c.oid), '') FROM pg_partition_tree($1::regclass) JOIN pg_class c ON c.oid = relid JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_class p ON p.oid = parentrelid JOIN pg_namespace pn ON pn.oid = p.relnamespace ORDER BY level, c.relname
 SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."RANDOM" PARTITION OF "public"."parted" DEFAULT
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."RANDOM"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."RANDOM"''::regclass, who); END LOOP; END'
 RELEASE SAVEPOINT _penstock_try
 commit
 -- ^ create parted
@@ -2103,6 +2132,7 @@ SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."part" PARTITION OF "public"."parted" FOR VALUES IN (1, 2)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 10cb7b18
 SAVEPOINT _penstock_try
 INSERT INTO "public"."parted" ("id") OVERRIDING SYSTEM VALUE SELECT * FROM _penstock_moved
 RELEASE SAVEPOINT _penstock_try
@@ -2142,6 +2172,7 @@ SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."RANDOM" PARTITION OF "public"."parted" DEFAULT
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 245615e0
 commit
 -- ^ relax: [null,null]
 
@@ -2154,6 +2185,7 @@ INSERT INTO "public"."_penstock_tables" (name, revision, sta ... fd72c03c
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."_penstock_new_25beea1c" ("id" BIGINT NOT NULL)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_25beea1c"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_25beea1c"''::regclass, who); END LOOP; END'
 RELEASE SAVEPOINT _penstock_try
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
@@ -2228,6 +2260,7 @@ SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."part" PARTITION OF "public"."parted" FOR VALUES IN (1, 2)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 10cb7b18
 SAVEPOINT _penstock_try
 INSERT INTO "public"."parted" ("id") OVERRIDING SYSTEM VALUE SELECT * FROM _penstock_moved
 RELEASE SAVEPOINT _penstock_try
@@ -2238,6 +2271,7 @@ SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."RANDOM" PARTITION OF "public"."parted" DEFAULT
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 245615e0
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 DELETE FROM "public"."parted"
 INSERT INTO "public"."parted" ("id") OVERRIDING SYSTEM VALUE SELECT n."id" FROM "public"."_penstock_new_25beea1c" n
@@ -2256,6 +2290,7 @@ INSERT INTO "public"."_penstock_tables" (name, revision, sta ... fd72c03c
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."_penstock_new_25beea1c" ("id" BIGINT NOT NULL)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... dd6a0b04
 RELEASE SAVEPOINT _penstock_try
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
@@ -2324,16 +2359,19 @@ DROP TABLE "public"."parted"
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 SAVEPOINT _penstock_try
 CREATE TABLE "public"."parted" ("id" BIGINT NOT NULL, PRIMARY KEY ("id")) PARTITION BY LIST (id)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 008bb767
 SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."part" PARTITION OF "public"."parted" FOR VALUES IN (1, 2)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 10cb7b18
 SELECT COALESCE(pg_get_partkeydef($1::regclass), '')
 SELECT n.nspname, c.relname, CASE WHEN level > 1 THEN pn.nsp ... 3ecf52c1
 SELECT 'yes' WHERE to_regclass($1) IS NOT NULL
 SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 DO 'BEGIN IF to_regnamespace(''"public"'') IS NULL THEN CREATE SCHEMA "public"; END IF; END'
 CREATE TABLE "public"."RANDOM" PARTITION OF "public"."parted" DEFAULT
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 245615e0
 RELEASE SAVEPOINT _penstock_try
 SELECT CASE WHEN c.oid = $2::regclass THEN format('REVOKE AL ... bcccaba9
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
@@ -2364,7 +2402,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 SELECT name, cut_over_at FROM "public"."_penstock_cutover" WHERE name = $1
@@ -2372,7 +2410,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 commit
@@ -2395,6 +2433,7 @@ SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 SELECT indexrelid::text, attname FROM pg_index JOIN pg_attri ... 484b9ab4
 DROP TABLE IF EXISTS "public"."_penstock_new_262036a5"
 CREATE TABLE "public"."_penstock_new_262036a5" ("id" bigint NOT NULL, "size" bigint)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_262036a5"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_262036a5"''::regclass, who); END LOOP; END'
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
 commit
 -- ^ stage old
@@ -2448,6 +2487,7 @@ SELECT conname, conrelid::regclass::text, (conrelid = confre ... 6d479cf6
 SELECT a.attname, CASE WHEN t.typtype <> 'd' AND t.typcatego ... c4d438ee
 DROP TABLE IF EXISTS "public"."_penstock_old_262036a5"
 CREATE TABLE "public"."_penstock_old_262036a5" ("id" bigint NOT NULL, "note" character varying(20), "at" timestamp without time zone, PRIMARY KEY ("id"))
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_old_262036a5"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_old_262036a5"''::regclass, who); END LOOP; END'
 LOCK TABLE "public"."old" IN EXCLUSIVE MODE
 INSERT INTO "public"."_penstock_old_262036a5" ("id", "note", "at") SELECT "id", "note", "at" FROM "public"."old" WHERE "id" IS NOT NULL
 ANALYZE "public"."_penstock_old_262036a5"
@@ -2481,16 +2521,17 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_9e7ae434"
 CREATE TABLE "public"."_penstock_new_9e7ae434" ("id" BIGINT, "name" TEXT)
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_9e7ae434"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_9e7ae434"''::regclass, who); END LOOP; END'
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 commit
 -- ^ stage replaced
@@ -2592,19 +2633,19 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 commit
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 5e0ce594
 SELECT schema_name FROM information_schema.schemata WHERE schema_name = $1
 CREATE TABLE IF NOT EXISTS "public"."_penstock_tables" (name ... 73ac9c2e
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT g ... 9fc24168
 SELECT revision FROM "public"."_penstock_tables" WHERE name = $1
 DROP TABLE IF EXISTS "public"."_penstock_new_0bc437e1"
 DELETE FROM "public"."_penstock_tables" WHERE name BETWEEN $1 AND $2
 INSERT INTO "public"."_penstock_tables" (name, revision, state) VALUES ($1, $2, $3)
 CREATE TABLE "public"."_penstock_new_0bc437e1" ("id" integer NOT NULL, "name" character varying(20), "at" timestamp without time zone)
-SELECT DISTINCT grantee::regrole::text FROM pg_class, aclexp ... face8558
+DO E'DECLARE who regrole; BEGIN FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl) WHERE oid = E''"public"."_penstock_new_0bc437e1"''::regclass AND pg_has_role(relowner, ''USAGE'') AND grantee <> relowner AND grantee IN (to_regrole(''anon''), to_regrole(''authenticated'')) LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'', E''"public"."_penstock_new_0bc437e1"''::regclass, who); END LOOP; END'
 commit
 -- ^ create the staging table
 
