@@ -229,7 +229,7 @@ func (d *Driver) connectAndCapture(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// UseTable warns the user of what is wrong with the keys, the masks or the topic of a table. A source calls it before the
+// UseTable warns the user of what is wrong with the keys or the topic of a table. A source calls it before the
 // table's first event.
 func (d *Driver) UseTable(t *Table) {
 	const maxTopics = 100_000
@@ -239,9 +239,6 @@ func (d *Driver) UseTable(t *Table) {
 
 	subject := connectapi.Subject{Table: t.name}
 
-	for _, text := range t.Warnings {
-		d.status.Warn(Warning{t.name, text})
-	}
 	if d.settings.lacksKeyColumn(t) {
 		d.status.Set(connectapi.Condition{
 			Code:     CodeKeyColumnMissing,

@@ -10,13 +10,15 @@ import (
 )
 
 // IdlePatterns returns a warning for each pattern that has no effect on the captured tables, which are given with the
-// names of their columns. Most often the name of the database was forgotten, and data is sent that should not be.
+// names of their columns. If a pattern that hides columns only lacks the name of the database or the table, it returns an error
+// for it, since the column would be sent in clear.
 func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error) {
-	var tables, columns []string
+	var tables, columns, shortNames []string
 	for id, names := range captured {
 		tables = append(tables, id.String())
 		for _, name := range names {
 			columns = append(columns, id.String()+"."+name)
+			shortNames = append(shortNames, id.Name+"."+name, name)
 		}
 	}
 
@@ -42,11 +44,19 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
-		isMask := maskKey.MatchString(key) || hashKey.MatchString(key) || truncateKey.MatchString(key)
 		isSelector := strings.HasSuffix(key, ".selector") || strings.Contains(key, ".selector.")
-		if isMask || isSelector || key == "column.include.list" || key == "column.exclude.list" || key == "column.propagate.source.type" {
-			keyWithoutSalt, _, _ := strings.Cut(key, ".with.salt.")
-			check(keyWithoutSalt, s.Raw[key], columns, aColumn)
+		if isSelector || key == "column.include.list" || key == "column.propagate.source.type" {
+			check(key, s.Raw[key], columns, aColumn)
+		}
+	}
+
+	for _, p := range s.hidingPatterns() {
+		switch {
+		case slices.ContainsFunc(columns, p.matches):
+		case slices.ContainsFunc(shortNames, p.matches):
+			warnings = append(warnings, connectapi.ConfigErrorf(p.key, "%s: %s matches no captured %s", p.key, p.text, aColumn))
+		default:
+			warn(p.key, p.text, aColumn)
 		}
 	}
 
@@ -59,6 +69,44 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 		}
 	}
 	return warnings
+}
+
+// hidingPattern is one pattern of a setting that excludes, masks, hashes or truncates columns.
+type hidingPattern struct {
+	key     string // without the salt
+	text    string
+	matches Matcher
+}
+
+func (s *Settings) hidingPatterns() (patterns []hidingPattern) {
+	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
+		isMask := maskKey.MatchString(key) || hashKey.MatchString(key) || truncateKey.MatchString(key)
+		if !isMask && key != "column.exclude.list" {
+			continue
+		}
+
+		keyWithoutSalt, _, _ := strings.Cut(key, ".with.salt.")
+		for _, text := range SplitPatterns(s.Raw[key]) {
+			patterns = append(patterns, hidingPattern{keyWithoutSalt, text, s.NewMatcher(keyWithoutSalt, text)})
+		}
+	}
+	return patterns
+}
+
+// CheckHidingPatterns returns an error if a pattern that hides columns matches none of these, which are named with their tables.
+//
+// A source calls it when it does not know what has become of the columns, as at its first start, or after its offset was reset.
+// The pattern may then be misspelled, or its column may have been renamed, and either would send values in clear. Without any
+// column there is nothing to send, so the patterns may be for the tables that will be created.
+func (s *Settings) CheckHidingPatterns(columns []string) error {
+	for _, p := range s.hidingPatterns() {
+		if len(columns) > 0 && !slices.ContainsFunc(columns, p.matches) {
+			return connectapi.ConfigErrorf(p.key, "%s: %s matches no captured column, and the task can't tell whether that column "+
+				"has another name now. Give the pattern the present name, as %s.table.column, or remove it. A pattern for a column "+
+				"that does not exist yet can be added once the task runs", p.key, p.text, s.namespace)
+		}
+	}
+	return nil
 }
 
 // fitsAny reports whether the rule names a table that has all its columns.

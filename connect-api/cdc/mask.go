@@ -138,38 +138,45 @@ func (r *Mask) ShowsLessThan(other *Mask) bool {
 	return r.kind < other.kind
 }
 
-// forColumn returns the mask for a column, and notes it in the column's schema. It returns nil if the values stay as they
-// are.
+// fits reports whether the mask can be applied to the values of a column.
+func (r *Mask) fits(column *Column) bool {
+	if r.kind != maskByTruncating {
+		return column.IsText
+	}
+	schema := column.Schema
+	return schema.Type() == connectapi.TypeString || schema.Type() == connectapi.TypeBytes && schema.Name() == ""
+}
+
+// keepsWhole reports whether the mask is a truncation that no value of a column is long enough for.
+func (r *Mask) keepsWhole(column *Column) bool {
+	return r.kind == maskByTruncating && r.fits(column) && column.Length >= 0 && column.Length <= r.length
+}
+
+// forColumn returns the mask for a column that it fits, and notes it in the column's schema. It returns nil if the values stay as
+// they are.
 func (r *Mask) forColumn(column *Column, schema *connectapi.Builder) maskFunc {
 	if r.kind == maskByTruncating {
 		return r.applyTruncation(column, schema)
 	}
 
 	schema.Parameter("masked", "true")
-	switch {
-	case !column.IsText:
-		return nil
-	case r.kind == maskWithHash:
+	if r.kind == maskWithHash {
 		return r.hasher(column.Length)
 	}
-
 	asterisks := bytes.Repeat([]byte{'*'}, r.length)
 	return func([]byte) []byte { return asterisks }
 }
 
 func (r *Mask) applyTruncation(column *Column, schema *connectapi.Builder) maskFunc {
-	if column.Length >= 0 && column.Length <= r.length {
+	if r.keepsWhole(column) {
 		return nil
 	}
 
 	schema.Parameter("truncateLength", strconv.Itoa(r.length))
-	switch {
-	case column.Schema.Type() == connectapi.TypeString:
+	if column.Schema.Type() == connectapi.TypeString {
 		return func(text []byte) []byte { return truncateText(text, r.length) }
-	case column.Schema.Type() == connectapi.TypeBytes && column.Schema.Name() == "":
-		return func(value []byte) []byte { return value[:min(len(value), r.length)] }
 	}
-	return nil
+	return func(value []byte) []byte { return value[:min(len(value), r.length)] }
 }
 
 // truncateText keeps at most so many UTF-16 units, as Java counts, but never half of a character.

@@ -139,9 +139,6 @@ type Column struct {
 type Table struct {
 	Selection
 
-	// Warnings name the columns that a mask is meant to hide, but does not.
-	Warnings []string
-
 	name         string // of ID
 	columns      []Column
 	layout       tableread.Layout // the columns, for the pipeline engine
@@ -163,7 +160,8 @@ type field struct {
 	isOptional bool
 }
 
-// NewTable returns a table with the selected columns. source is the schema of the events' source block.
+// NewTable returns a table with the selected columns. source is the schema of the events' source block. It returns an error if
+// a setting hides a column of the key, or masks a column that is not text.
 func (s *Settings) NewTable(selection Selection, columns []Column, source *connectapi.Schema) (*Table, error) {
 	if len(columns) != len(selection.Columns) {
 		return nil, fmt.Errorf("%d columns are selected, but %d are described", len(selection.Columns), len(columns))
@@ -179,6 +177,9 @@ func (s *Settings) NewTable(selection Selection, columns []Column, source *conne
 	topic := s.TopicOf(t.ID)
 	name := avroname.AdjustFull(s.SchemaNames, topic)
 
+	if err := s.checkHiding(t); err != nil {
+		return nil, err
+	}
 	value, err := s.addFields(t, name, columns)
 	if err != nil {
 		return nil, err
@@ -212,13 +213,6 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 	value := connectapi.NewStruct(schemaName + ".Value").Optional()
 	names := fieldNames{s.FieldNames, map[string]string{}}
 
-	for _, i := range t.key {
-		if s.Raw["column.exclude.list"] != "" && !slices.Contains(t.value, i) {
-			name := t.name + "." + columns[i].Name
-			t.Warnings = append(t.Warnings, name+" is NOT left out of keys; choose another key with message.key.columns")
-		}
-	}
-
 	for _, i := range t.value {
 		column := &columns[i]
 		f := field{column: i, isOptional: column.Schema.Optional()}
@@ -226,7 +220,6 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 		if rule := t.masks[i]; rule != nil {
 			f.mask = rule.forColumn(column, builder)
 			t.isWholeRow = false
-			t.warnIfVisible(rule, column, i)
 		}
 
 		schema, err := builder.Build()
@@ -243,20 +236,35 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 	return value.Build()
 }
 
-func (t *Table) warnIfVisible(rule *Mask, column *Column, inRow int) {
-	name := t.name + "." + column.Name
-	canBeTruncated := column.Schema.Type() == connectapi.TypeString || column.Schema.Type() == connectapi.TypeBytes && column.Schema.Name() == ""
-	switch {
-	case rule.kind == maskByTruncating && !canBeTruncated:
-		t.Warnings = append(t.Warnings, name+" is NOT truncated, since only text and bytes can be")
-	case rule.kind == maskByTruncating && slices.Contains(t.key, inRow):
-		t.Warnings = append(t.Warnings, name+" is NOT truncated in keys; choose another key with message.key.columns")
-	case rule.kind == maskByTruncating:
-	case !column.IsText:
-		t.Warnings = append(t.Warnings, name+" is NOT masked, since only text can be; use column.exclude.list")
-	case slices.Contains(t.key, inRow):
-		t.Warnings = append(t.Warnings, name+" is NOT masked in keys; choose another key with message.key.columns")
+// checkHiding returns an error if events would show a value that a setting hides. Keys are never masked, since rows would then
+// share keys, or move to other partitions. And a mask has no value to send for a type other than text.
+func (s *Settings) checkHiding(t *Table) error {
+	const keyAdvice = "is in the key of events, where it would be sent in clear. Choose another key with message.key.columns"
+	refuse := func(key string, i int, problem string) error {
+		return connectapi.ConfigErrorf(key, "%s hides the column %s.%s, which %s", key, t.name, t.columns[i].Name, problem)
 	}
+
+	for _, i := range t.key {
+		switch {
+		case slices.Contains(t.value, i), s.IsSignalTable(t.ID):
+		case strings.TrimSpace(s.Raw["column.include.list"]) != "":
+			return refuse("column.include.list", i, keyAdvice+", add the column to the list, or leave the table out")
+		default:
+			return refuse("column.exclude.list", i, keyAdvice+", or stop excluding the column")
+		}
+	}
+
+	for _, i := range t.value {
+		switch rule := t.masks[i]; {
+		case rule == nil || rule.keepsWhole(&t.columns[i]):
+		case slices.Contains(t.key, i):
+			return refuse(rule.key, i, keyAdvice+", or make the pattern pass the column")
+		case !rule.fits(&t.columns[i]):
+			return refuse(rule.key, i, "has the type "+t.columns[i].TypeName+". The setting does not work for that type, so "+
+				"put the column into column.exclude.list, or make the pattern pass it")
+		}
+	}
+	return nil
 }
 
 // keySchema returns nil if the table has no key.

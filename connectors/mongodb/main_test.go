@@ -110,6 +110,8 @@ func TestWrongSettingsAreRefusedWithoutAServer(t *testing.T) {
 	toSource := map[string]string{"mongodb.connection.string": nobody, "topic.prefix": "p"}
 	expectFinding(t, source.Source, with(toSource, "column.exclude.list", "a.b.c"), "not supported for MongoDB")
 	expectFinding(t, source.Source, with(toSource, "field.exclude.list", "a.b"), "database.collection.field")
+	expectFinding(t, source.Source, with(toSource, "field.exclude.list", "a.b.c", "capture.scope", "database", "capture.target", "d"),
+		"the database is d")
 	expectFinding(t, source.Source, with(toSource, "capture.scope", "collection", "capture.target", "d"), "capture.target")
 }
 

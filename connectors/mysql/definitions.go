@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -27,6 +28,9 @@ type definitions struct {
 
 	// changed are the tables that have changed since that position. They are missing from tables.
 	changed []schema.TableID
+
+	// changedColumns are the names that the columns of those tables have now, or have lost since.
+	changedColumns []string
 
 	// denied are the tables of table streams whose definitions the user may not read.
 	denied []schema.TableID
@@ -81,8 +85,16 @@ func (t *task) readDefinitions(
 
 	changes, err := t.conn.ChangesSince(ctx, at)
 	d.isComplete = len(changes) == 0
-	d.tables = slices.DeleteFunc(d.tables, func(table server.Definition) bool { return changes.Affect(table.Table.ID) })
+	isChanged := func(table server.Definition) bool { return changes.Affect(table.Table.ID) }
+	for _, table := range d.tables {
+		if isChanged(table) {
+			d.changedColumns = append(d.changedColumns, table.Table.ColumnNames()...)
+		}
+	}
+	d.tables = slices.DeleteFunc(d.tables, isChanged)
+
 	for _, statement := range changes {
+		d.changedColumns = slices.AppendSeq(append(d.changedColumns, statement.DroppedColumns()...), maps.Keys(statement.RenamedColumns()))
 		for _, id := range statement.Tables {
 			if statement.MayChange(id) {
 				d.changed = append(d.changed, id)
@@ -95,9 +107,35 @@ func (t *task) readDefinitions(
 	return d, err
 }
 
+// checkHidingPatterns is for definitions that do not follow from the history, so that hidden columns may have been renamed unseen.
+func (t *task) checkHidingPatterns(d definitions, catalog *schema.Catalog) error {
+	if !t.settings.HidesColumns() {
+		return nil
+	}
+
+	var names []string
+	tables := t.tables.WithCatalog(catalog)
+	for _, table := range catalog.Tables() {
+		if t.settings.IsCaptured(table.ID) {
+			names = append(names, tables.RulesOf(table).Names()...)
+		}
+	}
+	for _, id := range d.changed {
+		if t.settings.IsCaptured(id) {
+			names = append(names, t.settings.RulesFor(schema.ToCDC(id), d.changedColumns, catalog.Ancestry(id).Lineage).Names()...)
+		}
+	}
+	return t.settings.CheckHidingPatterns(names)
+}
+
 // useDefinitions replaces the catalog, and begins a new history with it.
 func (t *task) useDefinitions(ctx context.Context, d definitions) error {
-	t.tables.Catalog = d.catalog(t.conn.Dialect)
+	catalog := d.catalog(t.conn.Dialect)
+	if err := t.checkHidingPatterns(d, catalog); err != nil {
+		return err
+	}
+
+	t.tables.Catalog = catalog
 	for _, id := range d.changed {
 		t.tables.NoteForgotten(id)
 		t.doubtReplica(id)

@@ -68,7 +68,7 @@
 //     the change, or reset it.
 //   - Masks follow the renames that an offset moves over. If that part of the binlog is gone, or the offset moves back, the
 //     task compares only names: it stops if a hidden column is missing and a new one could be it, but misses a rename whose
-//     old name is reused. After reset, only renames that it has read count.
+//     old name is reused. After reset, only renames that it has read count, and each pattern must match a column.
 //
 // # Tables that need a snapshot
 //

@@ -172,6 +172,83 @@ func TestHiddenPrimaryKeyStaysOutOfKeysAfterRename(t *testing.T) {
 	f.wantNoSecret()
 }
 
+func TestSettingThatCannotHideItsColumnStopsTheTask(t *testing.T) {
+	for _, test := range []struct{ key, patterns, want string }{
+		{maskKey, "$db.staff.card", "has the type BIGINT"},
+		{"column.mask.hash.v2.MD5.with.salt.s", "$db.staff.born", "has the type DATE"},
+		{"column.truncate.to.2.chars", "$db.staff.card", "has the type BIGINT"},
+		{maskKey, "$db.staff.login", "is in the key"},
+		{"column.truncate.to.2.chars", "$db.staff.login", "is in the key"},
+		{"column.exclude.list", "$db.staff.login", "is in the key"},
+		{"column.include.list", "$db.staff.born", "is in the key"},
+		{maskKey, "$db.staff.lgoin", "matches no captured column"},
+	} {
+		t.Run(test.key+" "+test.want, func(t *testing.T) {
+			f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+			f.exec("CREATE TABLE staff (login VARCHAR(20) PRIMARY KEY, card BIGINT, born DATE)",
+				"INSERT INTO staff VALUES ('"+secret+"', 4111111111111111, '1980-01-02')")
+			f.Config[test.key] = f.expand(test.patterns)
+
+			f.Start()
+
+			f.wantError(f.CatchUp(), test.want)
+			f.wantNoSecret()
+		})
+	}
+}
+
+func TestMaskedColumnThatBecomesANumberStopsTheTask(t *testing.T) {
+	f := runWithCustomer(t)
+
+	f.exec("DELETE FROM customer", "ALTER TABLE customer MODIFY card BIGINT", "INSERT INTO customer VALUES (2, 'Bo', 4111)")
+
+	f.wantError(f.CatchUp(), "has the type BIGINT")
+	f.Config["column.exclude.list"] = f.expand("$db.customer.card")
+	f.Restart()
+	f.awaitEvent("c customer id=2 name='Bo'")
+	if events := fmt.Sprint(f.tableEvents()); strings.Contains(events, "4111") {
+		t.Errorf("got the events %s", events)
+	}
+}
+
+func TestQueriesAreRefusedBesideHiddenColumns(t *testing.T) {
+	for _, key := range []string{maskKey, "column.exclude.list", "column.include.list", "column.truncate.to.2.chars"} {
+		f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+		f.Config[key], f.Config["include.query"] = "shop.t.c", "true"
+
+		f.Start()
+
+		f.wantError(f.CatchUp(), "Remove include.query")
+	}
+}
+
+func TestRenamedColumnStopsTheTaskOnceTheHistoryIsLost(t *testing.T) {
+	for name, lose := range map[string]func(*fixture){
+		"recovery":     func(f *fixture) { f.Config["snapshot.mode"] = "recovery" },
+		"reset offset": func(f *fixture) { f.Commit(testPartition, "") },
+		"moved offset": func(f *fixture) { f.Commit(testPartition, f.endAfter()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := runWithCustomer(t, maskKey, "$db.customer.card", "schema.history.internal.kafka.topic", "history")
+			f.exec("ALTER TABLE customer RENAME COLUMN card TO pan")
+			f.MustCatchUp()
+			f.Stop()
+			f.DeleteTopic("history")
+			lose(f)
+			f.exec("UPDATE customer SET name = 'Al'")
+
+			f.Start()
+
+			f.wantError(f.CatchUp(), "customer.card matches no captured column")
+			f.Config[maskKey] = f.expand("$db.customer.pan")
+			f.Restart()
+			f.exec("INSERT INTO customer VALUES (2, 'Bo', '" + secret + "')")
+			f.MustCatchUp()
+			f.wantNoSecret()
+		})
+	}
+}
+
 func TestUnloggedRenameOfAHiddenColumnStopsTheTask(t *testing.T) {
 	f := runWithCustomer(t, maskKey, "$db.customer.card", "event.processing.failure.handling.mode", "skip")
 

@@ -43,10 +43,15 @@ func (t *task) rebuildCatalog(ctx context.Context, anchors []offsets.Anchor) err
 			return err
 		}
 	}
+	err = history.ErrLost
 	if len(anchors) > 0 {
-		if err := t.followSkippedRenames(ctx, anchors[len(anchors)-1], catalog); err != nil {
-			return err
-		}
+		err = t.followSkippedRenames(ctx, anchors[len(anchors)-1], catalog)
+	}
+	if errors.Is(err, history.ErrLost) {
+		err = t.checkHidingPatterns(present, catalog)
+	}
+	if err != nil {
+		return err
 	}
 
 	t.log.Info("the offset was moved, so the schema history begins again", "position", t.offset.Position.String())

@@ -2,10 +2,8 @@ package mysql
 
 import (
 	"context"
-	"errors"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
-	"github.com/penstockio/penstock/connectors/mysql/internal/history"
 	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -15,12 +13,9 @@ import (
 // history ends, and now has the definitions at the offset.
 //
 // It goes by the statements that were skipped. If these can't be read, it returns an error if the names before and after
-// suggest that a hidden column was uncovered.
+// suggest that a hidden column was uncovered. If the history lacks the anchor, it returns history.ErrLost.
 func (t *task) followSkippedRenames(ctx context.Context, last offsets.Anchor, now *schema.Catalog) error {
 	before, err := t.history.Load(ctx, t.host, t.conn, last.ID)
-	if errors.Is(err, history.ErrLost) {
-		return nil
-	}
 	if err != nil || !captures.HidesColumnIn(t.settings, before) {
 		return err
 	}

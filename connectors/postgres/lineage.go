@@ -14,9 +14,6 @@ import (
 // The WAL has no DDL. So the lineage of a table comes from the hidden columns in the offset: its own, those of the tables
 // that had its name before, and those of the tables that it may be a copy of.
 
-const tooManyHidden = "more than 200 columns are hidden. If one of the others is renamed, it is sent in clear; " +
-	"add the new name to the patterns first"
-
 // lineageFinder finds the lineages of tables.
 type lineageFinder struct {
 	*task
@@ -39,15 +36,15 @@ func (t *task) rulesFor(conn *server.Conn, sh shapes.Shape) (*relational.ColumnR
 	}
 
 	t.offset.Hidden = t.offset.Hidden.Locate(sh, rules)
-	t.rememberHidden(sh, rules)
-	return rules, nil
+	return rules, t.rememberHidden(sh, rules)
 }
 
-func (t *task) rememberHidden(sh shapes.Shape, rules *relational.ColumnRules) {
-	var isComplete bool
-	if t.offset.Hidden, isComplete = t.offset.Hidden.Remember(sh, rules); !isComplete {
-		t.status.Warn(cdc.Warning{Subject: t.settings.Target.Database, Message: tooManyHidden})
+func (t *task) rememberHidden(sh shapes.Shape, rules *relational.ColumnRules) error {
+	hidden, err := t.offset.Hidden.Remember(sh, rules)
+	if err == nil {
+		t.offset.Hidden = hidden
 	}
+	return err
 }
 
 // surveyHiddenColumns remembers the hidden columns of the captured tables that are new or renamed. A table may be renamed
@@ -71,6 +68,7 @@ func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) 
 		return err
 	}
 
+	var columns []string
 	f := &lineageFinder{task: t, survey: c, conn: conn}
 	for _, oid := range oids {
 		d := definitions[oid]
@@ -83,14 +81,30 @@ func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) 
 		if err != nil {
 			return err
 		}
-		t.rememberHidden(sh, rules)
+		if err := t.rememberHidden(sh, rules); err != nil {
+			return err
+		}
 		if f.originals != nil {
 			f.originals[oid] = d
 		}
+		if t.lacksFormerNames {
+			columns = append(columns, rules.Limit(columnNamesOf(d)).Names()...)
+		}
 	}
 
-	t.surveyedNames = names
+	if err := t.settings.CheckHidingPatterns(columns); err != nil {
+		return err
+	}
+	t.surveyedNames, t.lacksFormerNames = names, false
 	return nil
+}
+
+// columnNamesOf includes the columns that the WAL lacks.
+func columnNamesOf(d *server.Definition) (names []string) {
+	for _, column := range d.Columns {
+		names = append(names, column.Name)
+	}
+	return names
 }
 
 // droppedTables are tables with hidden columns that a survey has lacked. The stream may still have their changes.

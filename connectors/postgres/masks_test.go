@@ -7,7 +7,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -131,6 +133,78 @@ func TestTableKeepsItsMasksAmongManyHiddenColumns(t *testing.T) {
 	c.Database.Exec("ALTER TABLE customer RENAME TO archive", "UPDATE archive SET name = 'Al'")
 
 	c.WantEvents("r customer id=1 name='Ann'", "u archive id=1 name='Al'")
+}
+
+func TestEachOfManyHiddenColumnsStaysHiddenAfterARename(t *testing.T) {
+	var columns []string
+	for i := range 1200 {
+		columns = append(columns, fmt.Sprintf("card%d text", i))
+	}
+	c := runningConnector(t, settings{"column.exclude.list": "public.big.card.*"},
+		"CREATE TABLE big (id int PRIMARY KEY, "+strings.Join(columns, ", ")+")")
+	c.Stop()
+
+	c.Database.Exec("ALTER TABLE big RENAME card1199 TO pan", "INSERT INTO big (id, pan) VALUES (1, '"+hiddenValue+"')")
+	c.Start()
+
+	c.WantEvents("c big id=1")
+}
+
+func TestMoreHiddenColumnsThanAnOffsetHoldsStopTheTask(t *testing.T) {
+	var columns, statements []string
+	for i := range 1200 {
+		columns = append(columns, fmt.Sprintf("card%d_%s text", i, strings.Repeat("x", 50)))
+	}
+	for i := range 3 {
+		statements = append(statements, fmt.Sprintf("CREATE TABLE big%d (%s)", i, strings.Join(columns, ", ")))
+	}
+	c := connectorFor(t, settings{"column.exclude.list": "public.big.*"}, statements...)
+
+	c.Start()
+
+	wantError(t, c.Await(func() bool { return false }), "offset has no room")
+}
+
+func TestSettingThatCannotHideItsColumnStopsTheTask(t *testing.T) {
+	for column, want := range map[string]string{"card": "has the type", "born": "has the type", "login": "is in the key"} {
+		t.Run(column, func(t *testing.T) {
+			c := connectorFor(t, settings{maskKey: "public.staff." + column},
+				"CREATE TABLE staff (login text PRIMARY KEY, card bigint, born date)",
+				"INSERT INTO staff VALUES ('"+hiddenValue+"', 4111111111111111, '1980-01-02')")
+
+			c.Start()
+
+			wantError(t, c.Await(func() bool { return len(c.Events()) > 0 }), maskKey+" public.staff."+column+" "+want)
+		})
+	}
+}
+
+func TestRenamedColumnStopsTheTaskOnceTheOffsetIsReplaced(t *testing.T) {
+	for name, replace := range map[string]func(*pgtest.Connector) (connectapi.Offset, error){
+		"reset":  func(*pgtest.Connector) (connectapi.Offset, error) { return "", nil },
+		"latest": func(c *pgtest.Connector) (connectapi.Offset, error) { return c.OffsetAt(time.Time{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := runningConnector(t, settings{maskKey: "public.customer.card"}, customerTable, firstCustomer)
+			c.Database.Exec("ALTER TABLE customer RENAME card TO pan")
+			c.Stop()
+			c.AwaitFreeSlot()
+			offset, err := replace(c)
+			if err != nil {
+				t.Fatal(err)
+			}
+			c.Commit(c.Positions()[0].Partition, offset)
+			c.Database.Exec("UPDATE customer SET name = 'Al'")
+
+			c.Start()
+
+			wantError(t, c.Await(func() bool { return len(c.Events()) > 1 }), "public.customer.card matches no captured column")
+			c.Config[maskKey] = "public.customer.pan"
+			c.Restart()
+			awaitEvent(t, c, "customer id=1 name='Al' pan='***'")
+			wantNoHiddenValue(t, c)
+		})
+	}
 }
 
 // swapLikePgOSC runs the statements with which pg-osc replaces a table by an altered copy.

@@ -661,9 +661,12 @@ func TestLargeValueIsFetchedForARowThatEntersARowFilter(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestLargeValueIsNotFetchedFromAnotherColumn(t *testing.T) {
-	c := runningConnector(t, settings{"snapshot.mode": "no_data", "column.exclude.list": "public.t.secret"},
+	c := runningConnector(t, settings{"snapshot.mode": "no_data"},
 		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
 		"INSERT INTO t VALUES (1, repeat('x', 3000))")
+	c.Config["column.exclude.list"] = "public.t.secret" // a first start would refuse a pattern without a column
+	c.Restart()
+	c.MustCatchUp()
 
 	c.Database.Exec("UPDATE t SET id = 2; ALTER TABLE t DROP body, ADD secret text DEFAULT 'hush'")
 

@@ -53,6 +53,9 @@ type task struct {
 
 	surveyedNames map[uint32]cdc.TableID // see surveyHiddenColumns
 
+	// lacksFormerNames says that the task has started without an offset of its own, which has the names of the hidden columns.
+	lacksFormerNames bool
+
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
 	earlierWriters []uint32
 
@@ -157,6 +160,7 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 	}
 	t.acks.Note(t.offset)
 	t.startedWithoutOffset = stored == ""
+	t.lacksFormerNames = t.offset.Tables.NewestFirst == 0
 	t.isSnapshotDue = t.settings.SnapshotMode == "always"
 
 	switch {

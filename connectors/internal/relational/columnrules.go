@@ -48,7 +48,7 @@ func (s *Settings) RulesFor(id cdc.TableID, columns []string, lineage Lineage) *
 	return r
 }
 
-// Limit returns the same rules for a list in which more of the columns have an empty name.
+// Limit returns the same rules for another list of the columns, such as one in which more have an empty name.
 func (r *ColumnRules) Limit(columns []string) *ColumnRules {
 	limited := *r
 	limited.columns = columns
@@ -144,6 +144,22 @@ func (r *ColumnRules) HidingNames(table cdc.TableID, column string) []string {
 		isHidden := s.MaskOf(table, name) != nil || !s.Sends(table, name) && r.isListed(table)
 		return name == "" || !isHidden
 	})
+}
+
+// Names returns each name under which the patterns are applied to a column, with that of its table. The signal table has none.
+func (r *ColumnRules) Names() (names []string) {
+	if r.settings.IsSignalTable(r.id) {
+		return nil
+	}
+
+	for _, table := range append([]cdc.TableID{r.id}, r.others...) {
+		for _, column := range r.columns {
+			for _, name := range r.lineage.NamesOf(column) {
+				names = append(names, table.String()+"."+name)
+			}
+		}
+	}
+	return names
 }
 
 // describeInherited returns a warning about the columns that only a former name hides, or "" if there are none.

@@ -106,12 +106,6 @@ type settings struct {
 	exclusions             []exclusion
 }
 
-// exclusion is an item of field.exclude.list.
-type exclusion struct {
-	database, collection *regexp.Regexp
-	path                 []string
-}
-
 // keysOfTables are those of the driver's settings that need columns, SQL or transactions.
 var keysOfTables = []string{
 	"column.include.list", "column.exclude.list", "message.key.columns", "snapshot.select.statement.overrides", "heartbeat.action.query",
@@ -155,30 +149,6 @@ func (s *settings) readTarget() error {
 		return cdc.InvalidValue("capture.target", s.Target, "it must be a database for the scope database, and database.collection for collection")
 	}
 	return nil
-}
-
-func (s *settings) readExclusions() error {
-	pattern := func(text string) *regexp.Regexp {
-		return regexp.MustCompile("(?is)^" + strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(text, "")), `\*`, ".*") + "$")
-	}
-	for _, item := range s.ExcludedFields {
-		parts := strings.Split(item, ".")
-		if len(parts) < 3 || slices.Contains(parts, "") || parts[2] == "_id" {
-			return cdc.InvalidValue("field.exclude.list", item, "the form is database.collection.field, and keys need _id")
-		}
-		s.exclusions = append(s.exclusions, exclusion{pattern(parts[0]), pattern(parts[1]), parts[2:]})
-	}
-	return nil
-}
-
-// excludedIn returns the paths of the fields that are not sent of a collection.
-func (s *settings) excludedIn(id cdc.TableID) (excluded paths) {
-	for _, e := range s.exclusions {
-		if e.database.MatchString(id.Namespace) && e.collection.MatchString(id.Name) {
-			excluded = append(excluded, e.path)
-		}
-	}
-	return excluded
 }
 
 // workCollection matches those of the server, of $out, of a rename between databases, and of our sink.
@@ -241,6 +211,9 @@ func validate(ctx context.Context, cfg Config) error {
 			server.Close(changes)
 		}
 
+		if err := d.checkExclusions(ctx, formerNamesAllowed); err != nil {
+			return err
+		}
 		captured, err := d.listCaptured(ctx, collectionType)
 		if err != nil {
 			return err

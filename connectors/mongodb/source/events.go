@@ -263,11 +263,10 @@ func (s *stream) handle(raw bson.Raw) (err error) {
 	switch operation, isOfDocument := operations[e.operation]; {
 	case isOfDocument:
 		err = s.addChange(id, operation, &e)
-	case s.replicas == nil:
-	case e.operation == "drop":
-		s.replicas.Drop(id, 0)
 	case e.operation == "rename":
 		err = s.rename(id, idOf(e.renamedTo))
+	case e.operation == "drop" && s.replicas != nil:
+		s.replicas.Drop(id, 0)
 	}
 	if err != nil {
 		return fmt.Errorf("collection %s: %w", id, err)
@@ -338,6 +337,10 @@ func (s *stream) findByID(id cdc.TableID, e *event) (found bsoncore.Document, er
 
 // rename has a collection loaded under its new name. The lookups of its last updates have failed under the old one.
 func (s *stream) rename(from, to cdc.TableID) error {
+	if err := s.checkRename(from, to); err != nil || s.replicas == nil {
+		return err
+	}
+
 	c, err := s.collectionOf(to)
 	if c == nil {
 		s.replicas.Drop(from, 0)

@@ -26,6 +26,9 @@ func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := t.checkExclusions(ctx, onlyPresentNames); err != nil {
+		return nil, err
+	}
 	start := position{time: bson.Timestamp{T: now.T, I: now.I + 1}, setID: id.setID}
 	if t.SnapshotMode == "no_data" || t.SnapshotMode == "never" {
 		t.position = start

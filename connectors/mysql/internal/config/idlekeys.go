@@ -39,7 +39,7 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 		when(tls.Truststore == "", "without database.ssl.truststore", "database.ssl.truststore.password"),
 		when(tls.Keystore == "", "without database.ssl.keystore", "database.ssl.keystore.password"),
 		when(tls.IsTLSDisabled(), "with "+settingname.Assignment("database.ssl.mode")+tls.SSLMode,
-			"database.ssl.keystore", "database.ssl.keystore.password"),
+			"database.ssl.ca", "database.ssl.truststore", "database.ssl.keystore", "database.ssl.keystore.password"),
 		s.Connection.IdleSSHKeys(), s.Connection.IdleAuthKeys(),
 	}, s.KeyConditions()...)
 }
@@ -58,13 +58,5 @@ func (s *Settings) WarnOfIdleKeys() error {
 			warn(key, "%s has no effect: %s is not in the list converters", key, name)
 		}
 	}
-
-	if s.SendsQueries && slices.ContainsFunc(slices.Collect(maps.Keys(s.Raw)), hidesColumns) {
-		warn("include.query", "statements are sent as they are, with the values of masked and excluded columns")
-	}
 	return errors.Join(warnings...)
-}
-
-func hidesColumns(key string) bool {
-	return strings.HasPrefix(key, "column.mask.") || key == "column.exclude.list"
 }

@@ -18,7 +18,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		bigint.unsigned.handling.mode time.precision.mode binary.handling.mode tinyint.schema.type enable.time.adjuster
 		converters event.converting.failure.handling.mode include.schema.changes include.schema.comments
 		schema.history.internal.kafka.topic schema.history.internal.store.only.captured.tables.ddl database.hostname
-		database.port database.user database.password database.ssl.mode database.ssl.ca database.ssl.truststore
+		database.port database.user database.password database.ssl.mode
 		database.initial.statements connect.timeout.ms database.query.timeout.ms binlog.net.write.timeout
 		binlog.net.read.timeout topic.prefix topic.delimiter topic.naming.strategy schema.name.adjustment.mode
 		field.name.adjustment.mode table.include.list table.exclude.list table.independent.list column.include.list column.exclude.list

@@ -68,7 +68,7 @@ type Options struct {
 
 	SendsSchemaChanges    bool   `connect:"include.schema.changes,default=true" doc:"Whether schema changes are sent to the topic <prefix>."`
 	SendsComments         bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of tables and columns are sent."`
-	SendsQueries          bool   `connect:"include.query,default=false,importance=low,affects=columns" doc:"Whether events contain their statement. That also shows columns that are masked or left out."`
+	SendsQueries          bool   `connect:"include.query,default=false,importance=low,affects=columns" doc:"Whether events contain their statement. It is refused if a setting hides columns."`
 	HistoryTopic          string `connect:"schema.history.internal.kafka.topic,old_name=database.history.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default: <prefix>.schema-history."`
 	OnlyCapturedTables    bool   `connect:"schema.history.internal.store.only.captured.tables.ddl,old_name=database.history.store.only.captured.tables.ddl,default=false,importance=low" doc:"Whether the first snapshot and the schema change topic leave out tables that are not captured."`
 	OnlyCapturedDatabases bool   `connect:"schema.history.internal.store.only.captured.databases.ddl,default=false,importance=low" doc:"Whether the schema history leaves out databases that are not captured."`

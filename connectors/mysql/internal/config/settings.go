@@ -63,6 +63,10 @@ func New(raw map[string]string) (*Settings, error) {
 		s.Connection.Host = strings.Trim(s.Connection.Host, "[]")
 	}
 
+	if s.SendsQueries && s.HidesColumns() {
+		return nil, connectapi.ConfigErrorf("include.query", "include.query sends statements as they are, with the values of the "+
+			"columns that other settings hide. Remove include.query")
+	}
 	if err := s.Connection.ApplyDriverKeys(cfg.Raw); err != nil {
 		return nil, err
 	}

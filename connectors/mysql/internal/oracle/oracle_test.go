@@ -43,6 +43,7 @@ func TestAgainstDebezium(t *testing.T) {
 				t.Run(fmt.Sprintf("%03d-%s", i, v.name), func(t *testing.T) {
 					script := newScript(t, server, seed+uint64(2*i+f))
 					script.avoid(v.avoids...)
+					script.hidesColumns = v.name == "masks" || v.name == "filters"
 					records += compareScript(script, debezium, newConnector(t, server, v.config))
 				})
 			}

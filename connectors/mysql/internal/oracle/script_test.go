@@ -21,6 +21,9 @@ type script struct {
 	random  *rand.Rand
 	kinds   []string // of the columns that it may create
 	names   int      // how many it has made
+
+	// hidesColumns says that the connectors get masks or filters. Ours stops if those hide a key, or match no column.
+	hidesColumns bool
 }
 
 // newScript empties the database and returns a script for it.
@@ -48,6 +51,17 @@ func (s *script) fill() {
 	for range 3 {
 		s.createTable()
 	}
+	if !s.hidesColumns {
+		return
+	}
+
+	definitions := []string{s.newName("id") + " INT PRIMARY KEY"}
+	for _, kind := range []string{"text", "blob"} {
+		for range 10 { // one for each last digit
+			definitions = append(definitions, s.define(s.newName(kind)))
+		}
+	}
+	s.run("CREATE TABLE z_1 (%s)", strings.Join(definitions, ", "))
 }
 
 // change makes random changes, and marks their end.
@@ -91,7 +105,7 @@ func (s *script) createTable() {
 	definitions, key := []string{id + " INT NOT NULL"}, id
 	for range 3 + s.random.IntN(10) {
 		column := s.newColumn()
-		if kindOf(column).canBeKey && key == id {
+		if kindOf(column).canBeKey && key == id && !s.hidesColumns {
 			key = column + ", " + id
 			definitions = append(definitions, column+" "+s.choose(kindOf(column).types)+" NOT NULL")
 		} else {

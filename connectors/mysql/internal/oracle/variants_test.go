@@ -29,10 +29,10 @@ var variants = []variant{
 		"binary.handling.mode":  "hex",
 	}},
 	{name: "masks", config: map[string]string{
-		"column.mask.with.4.chars":                  `.*\.(char|varchar|text|enum|json|int)_\d*[01]\D?`,
+		"column.mask.with.4.chars":                  `.*\.(char|varchar|text|enum|json)_\d*[01]\D?`,
 		"column.mask.hash.SHA-256.with.salt.pepper": `.*\.(char|varchar|text|latin|chinese)_\d*[234]\D?`,
 		"column.mask.hash.v2.MD5.with.salt.pepper":  `.*\.(char|varchar|text|latin|chinese)_\d*[56]\D?`,
-		"column.truncate.to.5.chars":                `.*\.(char|varchar|text)_\d*[789]\D?,.*(binary|blob)_.*`,
+		"column.truncate.to.5.chars":                `.*\.(char|varchar|text)_\d*[789]\D?,.*\.(binary|varbinary|blob)_.*`,
 	}},
 	{name: "propagation", config: map[string]string{
 		"column.propagate.source.type":   `.*_\d*[0-6]\D?`,

@@ -1,6 +1,7 @@
 package validation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,6 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
-	"github.com/penstockio/penstock/internal/settingname"
 )
 
 const (
@@ -195,10 +195,6 @@ func (c *checker) checkOperation() {
 	if c.variable("binlog_row_image") == "NOBLOB" {
 		c.Warn(key, "BLOB and TEXT columns that an update does not change are sent as %s. "+
 			"Run: SET GLOBAL binlog_row_image=FULL", c.Placeholder)
-	}
-	if c.Connection.IgnoresAuthorities() {
-		c.Warn("database.ssl.mode", "the server's certificate is not verified, although authorities are configured: "+
-			"set %s to verify_ca or verify_identity", settingname.Of("database.ssl.mode"))
 	}
 	if err := CheckReplicaID(c.Settings, c.conn); err != nil {
 		c.Warn("database.server.id", "%v", err)
@@ -446,6 +442,7 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	definition, err := c.conn.DefinitionOf(id)
 	var table *captures.Capture
 	if err == nil {
+		c.columns[schema.ToCDC(id)] = definition.Table.ColumnNames()
 		rules := c.RulesFor(schema.ToCDC(id), definition.Table.ColumnNames(), relational.Lineage{})
 		table, err = captures.NewCapture(c.Settings, definition.Table, rules, c.ValueOptions(c.conn.Dialect), connectapi.StringSchema)
 	}
@@ -461,19 +458,15 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	case server.IsMissing(err):
 		return ""
 	case err != nil:
-		c.Refuse(key, "%w", err)
+		c.Refuse(cmp.Or(connectapi.AsError(err).Key, key), "%w", err)
 		return ""
 	}
 
 	for _, column := range definition.Table.Columns {
-		c.columns[schema.ToCDC(id)] = append(c.columns[schema.ToCDC(id)], column.Name)
 		c.types = append(c.types, schema.ToCDC(id).String()+"."+column.TypeName())
 		if strings.HasPrefix(column.TypeName(), "DECIMAL") {
 			c.checkDecimals(id, column.Name)
 		}
-	}
-	for _, text := range table.Events.Warnings {
-		c.Warn("column.exclude.list", "%s", text)
 	}
 	if !table.Events.HasKey() && !c.IsReplica {
 		c.Warn("message.key.columns", "table %s has no primary key, so its events have no key", id)

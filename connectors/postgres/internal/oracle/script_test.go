@@ -52,7 +52,23 @@ func (s *script) fill() {
 	if s.oneIn(2) {
 		s.createPartitionedTable()
 	}
+	if !s.hidesColumns() {
+		return
+	}
+
+	definitions := []string{"id int PRIMARY KEY"}
+	for _, kind := range []string{"text", "bytes", "json"} {
+		for range 10 { // one for each last digit
+			definitions = append(definitions, s.define(s.newName(kind)))
+		}
+	}
+	table := s.newName("t") + "1" // no filter leaves it out
+	s.run("CREATE TABLE %s (%s)", table, strings.Join(definitions, ", "))
+	s.run("ALTER TABLE %s REPLICA IDENTITY FULL", table)
 }
+
+// hidesColumns reports whether the connectors get masks or filters. Ours stops if those hide a key, or match no column.
+func (s *script) hidesColumns() bool { return s.variant.name == "masks" || s.variant.name == "filters" }
 
 // change makes random changes. Debezium misreads changes if their table has been altered since. So before each statement
 // that does that, the script calls catchUp.
@@ -85,7 +101,7 @@ func (s *script) createTable() {
 	definitions, key := []string{"id int NOT NULL"}, "id"
 	for range 3 + s.random.IntN(10) {
 		column := s.newColumn()
-		if kindOf(column).canBeKey && key == "id" && s.oneIn(2) {
+		if kindOf(column).canBeKey && key == "id" && !s.hidesColumns() && s.oneIn(2) {
 			key = column + ", id"
 			definitions = append(definitions, column+" "+s.choose(kindOf(column).types)+" NOT NULL")
 		} else {

@@ -31,7 +31,7 @@ var variants = []variant{
 		"include.unknown.datatypes": "true",
 	}},
 	{name: "masks", config: map[string]string{
-		"column.mask.with.4.chars":                  `.*\.(char|varchar|text|largetext|enum|json|int)_\d*[01]`,
+		"column.mask.with.4.chars":                  `.*\.(char|varchar|text|largetext|enum)_\d*[01]`,
 		"column.mask.hash.SHA-256.with.salt.pepper": `.*\.(char|varchar|text|citext|largetext)_\d*[234]`,
 		"column.mask.hash.v2.MD5.with.salt.pepper":  `.*\.(char|varchar|text)_\d*[56]`,
 		"column.truncate.to.5.chars":                `.*\.(char|varchar|text|largetext)_\d*[789],.*bytes_.*`,

@@ -1,6 +1,7 @@
 package shapes
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -11,12 +12,10 @@ import (
 // Patterns go by names, so a rename could uncover a hidden column. The offset remembers the names of such columns by their
 // numbers, which stay.
 
+// An offset is one record, which brokers limit to about 1 MB by default.
 const (
-	// maxHiddenColumns limits the names of columns that an offset remembers.
-	maxHiddenColumns = 200
-
-	// maxHiddenTables is the limit for the first column under each name of a table. One is enough to follow the table.
-	maxHiddenTables = 1000
+	maxHiddenBytes       = 512 << 10
+	bytesPerHiddenColumn = 100 // in an offset, without the names
 )
 
 // HiddenColumn is one name of a column that is excluded, masked, hashed or truncated.
@@ -124,12 +123,13 @@ func (h HiddenColumns) Locate(sh Shape, rules *relational.ColumnRules) (located 
 	return located
 }
 
-// Remember adds the names under which the columns of a shape are hidden, followed by their present ones. It reports
-// whether there was room for all.
-func (h HiddenColumns) Remember(sh Shape, rules *relational.ColumnRules) (_ HiddenColumns, isComplete bool) {
+// Remember adds the names under which the columns of a shape are hidden, followed by their present ones. It returns
+// an error if the offset has no room for them.
+func (h HiddenColumns) Remember(sh Shape, rules *relational.ColumnRules) (HiddenColumns, error) {
 	r, details := sh.Relation, sh.Details()
 	tables := rules.Inheritance().Tables
-	h, isComplete = slices.Clip(h), true
+	own := h.Of(r.OID)
+	known := len(own)
 
 	add := func(place int, table cdc.TableID, name string) {
 		column := HiddenColumn{
@@ -142,18 +142,12 @@ func (h HiddenColumns) Remember(sh Shape, rules *relational.ColumnRules) (_ Hidd
 			column.Number = details[place].Number
 		}
 
-		own := h.Of(r.OID)
-		hasTable := slices.ContainsFunc(own, func(known HiddenColumn) bool { return known.TableID() == table })
-		hasName := slices.ContainsFunc(own, func(known HiddenColumn) bool {
-			return known.Name[2] == name && known.placeIn(sh, details) == place
+		hasTable := slices.ContainsFunc(own, func(other HiddenColumn) bool { return other.TableID() == table })
+		hasName := slices.ContainsFunc(own, func(other HiddenColumn) bool {
+			return other.Name[2] == name && other.placeIn(sh, details) == place
 		})
-
-		switch {
-		case hasTable && hasName:
-		case len(h) < maxHiddenColumns, !hasTable && len(h) < maxHiddenTables:
-			h = append(h, column)
-		default:
-			isComplete = false
+		if !hasTable || !hasName {
+			own = append(own, column)
 		}
 	}
 
@@ -168,5 +162,19 @@ func (h HiddenColumns) Remember(sh Shape, rules *relational.ColumnRules) (_ Hidd
 		}
 		add(i, IDOf(r), column.Name)
 	}
-	return h, isComplete
+
+	if h = append(slices.Clip(h), own[known:]...); h.size() > maxHiddenBytes {
+		return nil, fmt.Errorf("table %s: more than %d columns are hidden, and the offset has no room for their names. Without those, "+
+			"a renamed column would be sent in clear. Divide the tables among several connectors, or use a pipeline",
+			IDOf(r), len(h)-len(own)+known)
+	}
+	return h, nil
+}
+
+// size estimates the bytes that the columns take in an offset.
+func (h HiddenColumns) size() (bytes int) {
+	for _, column := range h {
+		bytes += bytesPerHiddenColumn + len(column.Name[0]) + len(column.Name[1]) + len(column.Name[2])
+	}
+	return bytes
 }

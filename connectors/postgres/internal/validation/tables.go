@@ -204,7 +204,8 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	rules := t.RulesFor(table.ID, sh.Names(), relational.Lineage{Relatives: t.coverage.RelativesOf(table.OID)})
 	c, err := t.factory.NewCapture(t.conn, sh, rules)
 	if err != nil {
-		t.Refuse("table.include.list", "%w", err)
+		t.columns[table.ID] = sh.Names() // or its patterns would seem to match nothing
+		t.Refuse(cmp.Or(connectapi.AsError(err).Key, "table.include.list"), "%w", err)
 		return
 	}
 
@@ -252,10 +253,6 @@ func (t *tableChecker) checkReplicas(definitions map[uint32]*server.Definition) 
 }
 
 func (t *tableChecker) checkNames(events *cdc.Table) {
-	for _, text := range events.Warnings {
-		t.Warn("column.exclude.list", "%s", text)
-	}
-
 	id, topic := events.ID, t.TopicOf(events.ID)
 	switch other, isTaken := t.topics[strings.ToLower(topic)]; {
 	case isTaken && t.TopicOf(other) == topic:

@@ -237,6 +237,29 @@ func TestVerifyRepairsTheReplicaOfACollection(t *testing.T) {
 	s.expectEqual()
 }
 
+func TestAnExcludedFieldStaysHiddenWhenItsCollectionIsRenamed(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	s := newMongoSource(t, mongotest.Options{})
+	exclude := func(list string) {
+		const file = "{name: shop, source: {url: SOURCE, config: {field.exclude.list: '%s'}}, targets: {copy: {url: 'TARGET0'}}}"
+		s.useFile(&database{url: "'" + s.server.URI() + "/shop'"}, fmt.Sprintf(file, list))
+	}
+	_, err := s.collection("users").InsertOne(t.Context(), bson.M{"_id": 1, "token": "SECRET"})
+	must(t, err)
+	exclude("users.token.value")
+	s.expectExit(1, "the form is database.collection.field", append([]string{"plan"}, s.args...)...)
+	exclude("shop.users.token")
+	s.once()
+
+	rename := bson.D{{Key: "renameCollection", Value: "shop.users"}, {Key: "to", Value: "shop.customers"}}
+	must(t, s.server.Client.Database("admin").RunCommand(t.Context(), rename).Err())
+
+	s.expectFailure("field.exclude.list", "renamed")
+	exclude("shop.users.token,shop.customers.token")
+	s.once()
+	s.targets[0].expect(t, sourceTable{name: "customers", columns: []column{{name: "document"}}}, []row{{"document": `{"_id":1}`}})
+}
+
 func TestCollectionsAreResyncedWhenTheOplogIsLost(t *testing.T) {
 	tier.In(t, tier.Chaos)
 	s := newMongoSource(t, mongotest.Options{Args: []string{"--oplogSize", "1", "--syncdelay", "1"}})
