@@ -207,9 +207,10 @@ func TestTLS(t *testing.T) {
 	authority, stranger := testenv.NewAuthority(t), testenv.NewAuthority(t)
 	db := pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{
 		TLS: authority,
-		HBA: []string{"hostssl all by_certificate all cert", "hostnossl all by_certificate all reject"},
+		HBA: []string{"hostssl all by_certificate all cert", "hostnossl all by_certificate all reject", "host all in_clear all password"},
 	}))
-	db.Exec(keyedTable, "INSERT INTO t VALUES (1)", "CREATE ROLE by_certificate LOGIN SUPERUSER")
+	db.Exec(keyedTable, "INSERT INTO t VALUES (1)", "CREATE ROLE by_certificate LOGIN SUPERUSER",
+		"CREATE ROLE in_clear LOGIN SUPERUSER PASSWORD 'p'")
 
 	client := authority.Issue("by_certificate")
 	der, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
@@ -225,6 +226,13 @@ func TestTLS(t *testing.T) {
 		"sslmode=require channelBinding=require":            "",
 		withKey(client.File):                                "",
 		withKey(derFile):                                    "",
+
+		"user=in_clear password=p":                                                "",
+		"user=in_clear password=p hostname=0.0.0.0":                               "clear text only to a verified server database.sslrootcert",
+		"user=in_clear password=p hostname=0.0.0.0 sslmode=require":               "",
+		"user=in_clear password=p hostname=0.0.0.0 sslrootcert=" + authority.File: "",
+		"sslmode=require sslrootcert=" + stranger.File:                            "unknown authority",
+		"sslrootcert=" + stranger.File:                                            "unknown authority",
 
 		"sslmode=verify-ca hostname=0.0.0.0 sslrootcert=" + authority.File:       "",
 		"sslmode=verify-full sslfactory=org.postgresql.ssl.NonValidatingFactory": "",

@@ -22,13 +22,12 @@ import (
 	"github.com/apache/iceberg-go/catalog/rest"
 	sqlcatalog "github.com/apache/iceberg-go/catalog/sql"
 	"github.com/apache/iceberg-go/table"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/stdlib"
 	_ "modernc.org/sqlite" // registers the driver
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/bytecache"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
+	"github.com/penstockio/penstock/connectors/internal/dbtls/pgtls"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/traffic"
@@ -216,14 +215,14 @@ func (c *Catalog) openEmpty(name string, properties iceberg.Properties) (err err
 }
 
 func openPostgres(uri, user, password string) (*sql.DB, error) {
-	config, err := pgx.ParseConfig(uri)
+	config, policy, err := pgtls.ParseURL(uri)
 	if err != nil {
 		return nil, err
 	}
 
 	config.User, config.Password = cmp.Or(user, config.User), cmp.Or(password, config.Password)
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, catalogTimeout)
-	return stdlib.OpenDB(*config), nil
+	return sql.OpenDB(pgtls.NewConnector(policy, config)), nil
 }
 
 func openSQLite(path, warehouse string) (*sql.DB, error) {

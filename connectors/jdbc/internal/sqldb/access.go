@@ -10,6 +10,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
+	"github.com/penstockio/penstock/connectors/internal/dbtls/pgtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
@@ -26,28 +28,25 @@ func (as login) check(u *jdbcURL) error {
 	return as.CheckSSH()
 }
 
-// protectTokens makes TLS required if the login uses IAM tokens. It returns an error if the URL rules that out.
-func (as login) protectTokens(s *security) error {
-	if as.UsesIAM() && s.mode == tlsPreferred {
-		s.mode = tlsRequired
-	}
-	return as.CheckAuth(awsiam.Login{User: as.user, Password: as.password, DisablesTLS: s.mode == tlsDisabled})
+// checkTokens returns an error if the login uses IAM tokens, and the URL rules that out.
+func (as login) checkTokens(s *security) error {
+	return as.CheckAuth(awsiam.Login{User: as.user, Password: as.password, DisablesTLS: s.mode == dbtls.Disabled})
 }
 
 // postgreSQLConnector returns a connector for the server at an address that uses the tunnel, and a new token for each connection.
-func (as login) postgreSQLConnector(cfg *pgx.ConnConfig, address string) driver.Connector {
+func (as login) postgreSQLConnector(cfg *pgx.ConnConfig, address string, policy dbtls.Policy) driver.Connector {
 	if as.HasTunnel() {
 		cfg.DialFunc, cfg.LookupFunc = as.Dial, dial.KeepName
 	}
 
-	return stdlib.GetConnector(*cfg, stdlib.OptionBeforeConnect(func(ctx context.Context, own *pgx.ConnConfig) (err error) {
+	return pgtls.NewConnector(policy, cfg, stdlib.OptionBeforeConnect(func(ctx context.Context, own *pgx.ConnConfig) (err error) {
 		own.Password, err = as.PasswordFor(ctx, address, as.user, as.password)
 		return err
 	}))
 }
 
 // mySQLConnector returns a connector that uses the tunnel, and a new token for each connection.
-func (as login) mySQLConnector(cfg *mysql.Config) (driver.Connector, error) {
+func (as login) mySQLConnector(cfg *mysql.Config, policy dbtls.Policy) (driver.Connector, error) {
 	if as.HasTunnel() {
 		cfg.DialFunc = as.Dial
 	}
@@ -60,5 +59,21 @@ func (as login) mySQLConnector(cfg *mysql.Config) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mysql.NewConnector(cfg)
+	connector, err := mysql.NewConnector(cfg)
+	return mySQLConnector{connector, policy}, err
+}
+
+// mySQLConnector explains why a token is not sent. It needs only one attempt, since the driver sends no password as clear text.
+type mySQLConnector struct {
+	driver.Connector
+	policy dbtls.Policy
+}
+
+// Connect opens a connection.
+func (c mySQLConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
+	err = c.policy.LogIn(func(dbtls.Attempt) (err error) {
+		conn, err = c.Connector.Connect(ctx)
+		return err
+	})
+	return conn, err
 }

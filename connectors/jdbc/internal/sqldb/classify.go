@@ -18,6 +18,7 @@ import (
 	mssql "github.com/microsoft/go-mssqldb"
 	"modernc.org/sqlite"
 
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/pgstate"
 )
@@ -61,7 +62,7 @@ func Classify(err error) Class {
 	if e, ok := errors.AsType[mssql.Error](err); ok {
 		return sqlServerErrors.classOf(int(e.Number))
 	}
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok || errors.Is(err, dbtls.ErrUnverified) {
 		return Refused
 	}
 

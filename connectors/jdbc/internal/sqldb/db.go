@@ -125,10 +125,6 @@ func (db *DB) Warnings() error {
 		text := "these properties of the Java driver have no effect: " + strings.Join(names, ", ")
 		warnings = append(warnings, &connectapi.ConfigWarning{Key: URLKey, Text: text})
 	}
-	if db.url.ignoresAuthorities {
-		text := "the server's certificate is not verified, although authorities are configured: set sslmode to verify-ca or verify-full"
-		warnings = append(warnings, &connectapi.ConfigWarning{Key: URLKey, Text: text})
-	}
 	if !db.Dialect.IsProven() {
 		text := fmt.Sprintf("the connector was never tested against a server of %s; check its results", db.Dialect)
 		warnings = append(warnings, &connectapi.ConfigWarning{Key: URLKey, Text: text})

@@ -20,6 +20,7 @@ import (
 	"github.com/microsoft/go-mssqldb/msdsn"
 	"modernc.org/sqlite"
 
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/mysqltls"
 	"github.com/penstockio/penstock/internal/settingname"
 )
@@ -27,17 +28,17 @@ import (
 const applicationName = "penstock"
 
 func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
-	security, err := postgreSQLSecurity(u)
+	security, err := postgreSQLSecurity(u, as)
 	if err != nil {
 		return nil, err
 	}
-	if err := as.protectTokens(security); err != nil {
+	if err := as.checkTokens(security); err != nil {
 		return nil, err
 	}
 
 	// pgx makes a list of attempts from these. The empty values keep it from using the files of the worker's user.
 	settings := url.Values{
-		"sslmode":     {[...]string{"disable", "prefer", "require"}[min(security.mode, tlsRequired)]},
+		"sslmode":     {[...]string{"disable", "prefer", "require"}[min(security.mode, dbtls.Required)]},
 		"sslrootcert": {""},
 		"sslcert":     {""},
 		"sslkey":      {""},
@@ -87,18 +88,19 @@ func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 		cfg.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 	u.take("stringtype", "reWriteBatchedInserts", "tcpKeepAlive") // what they ask for is always done
-	return sql.OpenDB(postgreSQLConnector{as.postgreSQLConnector(cfg, u.hosts[0]), security.mode == tlsPreferred}), nil
+	connector := as.postgreSQLConnector(cfg, u.hosts[0], security.Policy)
+	return sql.OpenDB(postgreSQLConnector{connector, security.mode == dbtls.Preferred}), nil
 }
 
 func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	if len(u.hosts) > 1 {
 		return nil, fmt.Errorf("a URL of %s may have only one server; name the primary, or a proxy", u.dialect)
 	}
-	security, err := mySQLSecurity(u)
+	security, err := mySQLSecurity(u, as)
 	if err != nil {
 		return nil, err
 	}
-	if err := as.protectTokens(security); err != nil {
+	if err := as.checkTokens(security); err != nil {
 		return nil, err
 	}
 
@@ -109,11 +111,11 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	cfg.MaxAllowedPacket = 0 // ask the server
 	cfg.ClientFoundRows = true
 	cfg.Logger = &mysql.NopLogger{} // it logs errors that it also returns
-	if security.mode != tlsDisabled {
+	if security.mode != dbtls.Disabled {
 		host, _, _ := net.SplitHostPort(cfg.Addr)
-		cfg.TLS, cfg.AllowFallbackToPlaintext = security.configFor(host), security.mode == tlsPreferred
+		cfg.TLS, cfg.AllowFallbackToPlaintext = security.configFor(host), security.mode == dbtls.Preferred
 		mysqltls.AllowRSAKeyExchange(cfg.TLS)
-		if security.mode == tlsPreferred {
+		if security.mode == dbtls.Preferred {
 			mysqltls.AllowOldVersions(cfg.TLS)
 		}
 	}
@@ -130,7 +132,7 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 	// What these ask for is always done.
 	u.take("allowPublicKeyRetrieval", "rewriteBatchedStatements", "useUnicode", "characterEncoding", "autoReconnect")
 
-	connector, err := as.mySQLConnector(cfg)
+	connector, err := as.mySQLConnector(cfg, security.Policy)
 	if err != nil {
 		return nil, err
 	}

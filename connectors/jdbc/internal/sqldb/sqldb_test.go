@@ -173,11 +173,24 @@ func TestRequiredChannelBindingRefusesAConnectionWithoutTLS(t *testing.T) {
 	}
 }
 
-func TestAnAuthorityThatVerifiesNothingIsReported(t *testing.T) {
-	file := testenv.NewAuthority(t).File
-	for _, url := range []string{"jdbc:postgresql://127.0.0.1/a?sslmode=require&sslrootcert=", "jdbc:mysql://127.0.0.1/a?ssl-ca="} {
-		if warnings := connect(t, url+file).Warnings(); !strings.Contains(fmt.Sprint(warnings), "not verified") {
-			t.Errorf("%s has the warnings %v", url, warnings)
+// Linux connects 0.0.0.0 to the server of the test, but it does not count as loopback.
+func TestAClearPasswordGoesOnlyToAVerifiedServer(t *testing.T) {
+	authority := testenv.NewAuthority(t)
+	server := testenv.StartPostgresWith(t, testenv.PostgresOptions{TLS: authority, HBA: []string{"host all all all password"}})
+
+	for _, c := range []struct{ host, properties, want string }{
+		{"127.0.0.1", "", "<nil>"},
+		{"0.0.0.0", "", "clear text, which goes only to a verified server"},
+		{"0.0.0.0", "sslmode=require", "<nil>"},
+		{"0.0.0.0", "sslrootcert=" + authority.File, "<nil>"},
+		{"127.0.0.1", "sslmode=require&sslrootcert=" + testenv.NewAuthority(t).File, "unknown authority"},
+	} {
+		url := fmt.Sprintf("jdbc:postgresql://%s:%d/postgres?user=postgres&password=secret&%s", c.host, server.Port, c.properties)
+
+		err := connect(t, url).Ping()
+
+		if !strings.Contains(fmt.Sprint(err), c.want) || err != nil && Classify(err) != Refused {
+			t.Errorf("%s: got %v, want %s", url, err, c.want)
 		}
 	}
 }
@@ -188,12 +201,13 @@ func TestTLSOfMySQL(t *testing.T) {
 	trusted := "&trustCertificateKeyStoreUrl=file:" + filepath.Join(server.Dir, "data", "ca.pem")
 
 	for properties, want := range map[string]string{
-		"":                                  "version TLS",
-		"useSSL=false":                      "version .",
-		"sslMode=REQUIRED":                  "version TLS",
-		"verifyServerCertificate=true":      "certificate",
-		"sslMode=VERIFY_CA" + trusted:       "version TLS",
-		"sslMode=VERIFY_IDENTITY" + trusted: "certificate",
+		"":                                       "version TLS",
+		"useSSL=false":                           "version .",
+		"sslMode=REQUIRED":                       "version TLS",
+		"ssl-ca=" + testenv.NewAuthority(t).File: "certificate",
+		"verifyServerCertificate=true":           "certificate",
+		"sslMode=VERIFY_CA" + trusted:            "version TLS",
+		"sslMode=VERIFY_IDENTITY" + trusted:      "certificate",
 	} {
 		var name, version string
 		db := connect(t, fmt.Sprintf("jdbc:mysql://127.0.0.1:%d/?user=root&%s", server.Port, properties))

@@ -3,48 +3,42 @@ package sqldb
 import (
 	"crypto/tls"
 	"errors"
+	"net"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 )
-
-// tlsMode says whether a connection is encrypted, and what is checked of the server's certificate.
-type tlsMode uint8
-
-const (
-	tlsDisabled  tlsMode = iota
-	tlsPreferred         // if the server offers it; nothing is checked
-	tlsRequired          // nothing is checked
-	tlsVerifyAuthority
-	tlsVerifyName
-)
-
-// tlsModes has the values of sslmode of all Java drivers, in lower case and with hyphens.
-var tlsModes = map[string]tlsMode{
-	"disable": tlsDisabled, "disabled": tlsDisabled, "false": tlsDisabled,
-	"allow": tlsPreferred, "prefer": tlsPreferred, "preferred": tlsPreferred,
-	"require": tlsRequired, "required": tlsRequired, "trust": tlsRequired,
-	"verify-ca":   tlsVerifyAuthority,
-	"verify-full": tlsVerifyName, "verify-identity": tlsVerifyName, "true": tlsVerifyName,
-}
 
 // security is what a URL says about TLS.
 type security struct {
-	mode   tlsMode
+	dbtls.Policy
+	mode   dbtls.Mode  // the effective one, after applyPolicy
 	config *tls.Config // without the name of the server
 }
 
-func postgreSQLSecurity(u *jdbcURL) (*security, error) {
-	s := &security{mode: tlsPreferred}
+// newSecurity returns the default for the servers of a URL. authority and mode are the names of its properties.
+func newSecurity(u *jdbcURL, as login, authority, mode string) *security {
+	s := &security{mode: dbtls.Preferred}
+	s.UsesToken, s.AuthoritySetting, s.ModeSetting = as.UsesIAM(), "the URL's "+authority, "the URL's "+mode
+	for _, address := range u.hosts {
+		host, _, _ := net.SplitHostPort(address)
+		s.Hosts = append(s.Hosts, host)
+	}
+	return s
+}
+
+func postgreSQLSecurity(u *jdbcURL, as login) (*security, error) {
+	s := newSecurity(u, as, "sslrootcert", "sslmode")
 	if u.takeBool("ssl") {
-		s.mode = tlsVerifyName
+		s.mode = dbtls.VerifyName
 	}
 	if err := s.takeMode(u); err != nil {
 		return nil, err
 	}
 	if strings.HasSuffix(u.take("sslfactory"), ".NonValidatingFactory") {
-		s.mode = min(s.mode, tlsRequired)
+		s.mode, s.IsModeNamed = min(s.mode, dbtls.Required), true
 	}
 
 	own := tlsconfig.Store{Path: u.take("sslkey"), Password: connectapi.Password(u.take("sslpassword"))}
@@ -54,27 +48,28 @@ func postgreSQLSecurity(u *jdbcURL) (*security, error) {
 
 	root := u.take("sslrootcert")
 	if root == "system" { // as in libpq, it also asks for the server's name
-		root, s.mode = "", tlsVerifyName
+		root, s.mode = "", dbtls.VerifyName
 	}
-	u.ignoresAuthorities = root != "" && s.mode < tlsVerifyAuthority
+	s.applyPolicy(tlsconfig.Store{Path: root})
 	return s, s.read(tlsconfig.Store{Path: root}, own)
 }
 
-func mySQLSecurity(u *jdbcURL) (*security, error) {
+func mySQLSecurity(u *jdbcURL, as login) (*security, error) {
 	useSSL := strings.ToLower(u.take("useSSL"))
 	isRequired, isVerified := u.takeBool("requireSSL"), u.takeBool("verifyServerCertificate")
 	isTrusted := u.takeBool("trustServerCertificate")
 
-	s := &security{mode: tlsPreferred}
+	s := newSecurity(u, as, "ssl-ca", "ssl-mode")
+	s.IsModeNamed = isTrusted
 	switch {
 	case useSSL == "false":
-		s.mode = tlsDisabled
+		s.mode = dbtls.Disabled
 	case u.dialect == MariaDB && useSSL == "true" && !isTrusted:
-		s.mode = tlsVerifyName
+		s.mode = dbtls.VerifyName
 	case isVerified:
-		s.mode = tlsVerifyAuthority
+		s.mode = dbtls.VerifyCA
 	case isRequired || u.dialect == MariaDB && useSSL == "true":
-		s.mode = tlsRequired
+		s.mode = dbtls.Required
 	}
 	if err := s.takeMode(u); err != nil {
 		return nil, err
@@ -84,7 +79,7 @@ func mySQLSecurity(u *jdbcURL) (*security, error) {
 		Path:     u.take("trustCertificateKeyStoreUrl", "trustStore", "serverSslCert", "ssl-ca"),
 		Password: connectapi.Password(u.take("trustCertificateKeyStorePassword", "trustStorePassword")),
 	}
-	u.ignoresAuthorities = authorities.Path != "" && s.mode < tlsVerifyAuthority
+	s.applyPolicy(authorities)
 	if strings.HasPrefix(authorities.Path, "-----BEGIN ") {
 		authorities.Path, authorities.PEM = "", authorities.Path
 	}
@@ -99,9 +94,9 @@ func mySQLSecurity(u *jdbcURL) (*security, error) {
 }
 
 func sqlServerSecurity(u *jdbcURL) (*security, error) {
-	s := &security{mode: tlsVerifyName}
+	s := &security{mode: dbtls.VerifyName}
 	if u.takeBool("trustServerCertificate") || strings.EqualFold(u.take("encrypt"), "false") {
-		s.mode = tlsRequired // the login is encrypted in any case
+		s.mode = dbtls.Required // the login is encrypted in any case
 	}
 	authorities := tlsconfig.Store{Path: u.take("trustStore"), Password: connectapi.Password(u.take("trustStorePassword"))}
 	return s, s.read(authorities, tlsconfig.Store{})
@@ -114,20 +109,26 @@ func (s *security) takeMode(u *jdbcURL) error {
 		return nil
 	}
 
-	var ok bool
-	if s.mode, ok = tlsModes[strings.ReplaceAll(strings.ToLower(name), "_", "-")]; !ok {
+	s.mode, s.IsModeNamed = dbtls.ParseMode(name)
+	if !s.IsModeNamed {
 		return errors.New("sslmode must be disable, prefer, require, verify-ca or verify-full")
 	}
 	return nil
+}
+
+// applyPolicy raises the mode to what the authorities and the login need.
+func (s *security) applyPolicy(authorities tlsconfig.Store) {
+	s.Mode, s.HasAuthority = s.mode, authorities.Path != ""
+	s.mode = s.EffectiveMode()
 }
 
 // read reads the stores, which may be empty. The mode must be set.
 func (s *security) read(authorities, own tlsconfig.Store) (err error) {
 	options := tlsconfig.Options{Authorities: []tlsconfig.Store{authorities}, Client: own}
 	switch {
-	case s.mode == tlsVerifyAuthority:
+	case s.mode == dbtls.VerifyCA:
 		options.Verify = tlsconfig.VerifyCA
-	case s.mode < tlsVerifyAuthority:
+	case s.mode < dbtls.VerifyCA:
 		options.Verify = tlsconfig.VerifyNone
 	}
 

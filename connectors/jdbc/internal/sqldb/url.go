@@ -25,8 +25,6 @@ type jdbcURL struct {
 	isOceanBase     bool // its dialect is MySQL
 	liftsTimeLimits bool // see OpenWithoutTimeLimits
 	keepsTimeZone   bool // see DB.UsualTimeZone
-
-	ignoresAuthorities bool // it names some, but its TLS mode verifies nothing
 }
 
 // property is a setting of the driver. Its name in lower case is its key in the map.

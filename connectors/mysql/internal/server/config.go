@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
@@ -34,16 +35,13 @@ type Config struct {
 
 	awsiam.AuthConfig
 	dial.SSHConfig
+
+	isModeNamed bool // see ApplyDriverKeys
 }
 
-// CheckAccess returns an error if the settings of the tunnel or of the login do not fit. With IAM tokens it raises SSLMode, so that
-// no token is sent without TLS.
+// CheckAccess returns an error if the settings of the tunnel or of the login do not fit.
 func (c *Config) CheckAccess() error {
-	if c.UsesIAM() && c.mode() == tlsPreferred {
-		c.SSLMode = "required"
-	}
-
-	login := awsiam.Login{User: c.User, Password: string(c.Password), DisablesTLS: c.mode() == tlsDisabled}
+	login := awsiam.Login{User: c.User, Password: string(c.Password), DisablesTLS: c.mode() == dbtls.Disabled}
 	return errors.Join(c.CheckSSH(), c.CheckAuth(login))
 }
 

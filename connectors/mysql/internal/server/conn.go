@@ -16,6 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/protocol"
@@ -43,17 +44,23 @@ type Conn struct {
 
 // Connect returns a connection, which is aborted when ctx ends.
 func Connect(ctx context.Context, cfg *Config) (*Conn, error) {
-	tlsConfig, err := cfg.newTLSConfig()
+	tlsConfig, err := cfg.newTLSConfig(cfg.policy().EffectiveMode())
 	if err != nil {
 		return nil, err
 	}
 
 	c := &Conn{cfg: cfg}
-	if cfg.mode() == tlsPreferred {
-		err = c.logInPreferringTLS(ctx, tlsConfig)
-	} else {
-		err = c.logIn(ctx, tlsConfig)
-	}
+	err = cfg.policy().LogIn(func(attempt dbtls.Attempt) (err error) {
+		if attempt.Mode != cfg.policy().EffectiveMode() {
+			if tlsConfig, err = cfg.newTLSConfig(attempt.Mode); err != nil {
+				return err
+			}
+		}
+		if attempt.Mode == dbtls.Preferred {
+			return c.logInPreferringTLS(ctx, tlsConfig, attempt)
+		}
+		return c.logIn(ctx, tlsConfig, attempt)
+	})
 	if err != nil {
 		return nil, cfg.explain(err)
 	}
@@ -69,7 +76,7 @@ func Connect(ctx context.Context, cfg *Config) (*Conn, error) {
 }
 
 // logIn connects and logs in. Without tlsConfig the connection is not encrypted.
-func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
+func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config, attempt dbtls.Attempt) error {
 	password, err := c.cfg.PasswordFor(ctx, c.cfg.Address(), c.cfg.User, string(c.cfg.Password))
 	if err != nil {
 		return err
@@ -84,6 +91,9 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
 
 	useTLS := func(conn *client.Conn) error {
 		conn.SetTLSConfig(tlsConfig)
+		if attempt.WithholdsClearPassword {
+			socket.guarded = conn
+		}
 		return nil
 	}
 	c.Client, err = protocol.Guard(func() (*client.Conn, error) {

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/internal/settingname"
@@ -137,6 +138,9 @@ func (c *Config) explain(err error) error {
 			err = fmt.Errorf("%w: %w", errUnreachable, err)
 		}
 		return failure.Blame(fmt.Errorf("%s: %w", attempt, err))
+	}
+	if errors.Is(err, dbtls.ErrUnverified) {
+		return connectapi.ConfigErrorf(caKey, "%s: %w", attempt, err)
 	}
 	if key, advice := c.tlsAdvice(err); key != "" {
 		return connectapi.ConfigErrorf(key,

@@ -1,11 +1,18 @@
 package server
 
 import (
+	"cmp"
+	"crypto/tls"
+	"errors"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/go-mysql-org/go-mysql/packet"
+
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
+	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
 const okPacket = "\x00\x00\x00\x02\x00\x00\x00"
@@ -37,6 +44,53 @@ func TestUnknownWayOfLoggingInIsNotTakenForAnOutage(t *testing.T) {
 
 	if err == nil || IsTransient(err) || !strings.Contains(err.Error(), "Set database.user") {
 		t.Errorf("got %v, want advice on the account", err)
+	}
+}
+
+// Linux connects 0.0.0.0 to the server of the test, but it does not count as loopback.
+func TestAClearPasswordGoesOnlyToAVerifiedServer(t *testing.T) {
+	authority := testenv.NewAuthority(t)
+	certificates := []tls.Certificate{authority.Issue("db").Certificate}
+
+	for _, c := range []struct {
+		host, mode, ca    string
+		hasTLS, isRefused bool
+	}{
+		{host: "0.0.0.0", isRefused: true},
+		{host: "0.0.0.0", hasTLS: true, isRefused: true},
+		{host: "0.0.0.0", hasTLS: true, ca: authority.File},
+		{host: "0.0.0.0", hasTLS: true, mode: "required"},
+		{host: "127.0.0.1"},
+	} {
+		var hasPassword atomic.Bool
+		cfg := fakeServer(t, func(conn net.Conn) {
+			const tlsRequestBytes = 32
+			hello := greeting
+			if c.hasTLS {
+				hello = strings.Replace(greeting, "\x00\x82", "\x00\x8a", 1)
+			}
+			packets := packet.NewTLSConn(conn)
+			_ = packets.WritePacket(append(make([]byte, 4), hello...))
+			if response, _ := packets.ReadPacket(); len(response) == tlsRequestBytes {
+				packets = packet.NewConn(tls.Server(conn, &tls.Config{Certificates: certificates}))
+				packets.Sequence = 2
+				_, _ = packets.ReadPacket()
+			}
+
+			_ = packets.WritePacket(append(make([]byte, 4), "\xfemysql_clear_password\x00"...))
+			if response, _ := packets.ReadPacket(); string(response) == "hunter2\x00" {
+				hasPassword.Store(true)
+			}
+		})
+		cfg.Host, cfg.Password, cfg.SSLMode, cfg.CA = c.host, "hunter2", cmp.Or(c.mode, "preferred"), c.ca
+		must(t, cfg.ApplyDriverKeys(map[string]string{modeKey: c.mode}))
+
+		_, err := Connect(t.Context(), cfg)
+
+		isRefused := errors.Is(err, dbtls.ErrUnverified) && !IsTransient(err)
+		if isRefused != c.isRefused || hasPassword.Load() == c.isRefused {
+			t.Errorf("%+v: the server has the password: %t; the error is %v", c, hasPassword.Load(), err)
+		}
 	}
 }
 

@@ -5,9 +5,14 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"reflect"
 	"sync/atomic"
 	"time"
 
+	"github.com/go-mysql-org/go-mysql/client"
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 )
 
@@ -28,6 +33,9 @@ type limitedConn struct {
 	isLoggedIn bool
 	maxBytes   int64
 	received   int64
+
+	guarded     *client.Conn // logs in over this connection, and must not send a clear password; may be nil
+	hasWithheld bool
 }
 
 func openSocket(ctx context.Context, cfg *Config) (*limitedConn, error) {
@@ -59,7 +67,7 @@ func (c *limitedConn) asDialer(context.Context, string, string) (net.Conn, error
 func (c *limitedConn) liftLimits() {
 	c.timer.Stop()
 	c.limitTo(math.MaxInt64)
-	c.isLoggedIn = true
+	c.isLoggedIn, c.guarded = true, nil
 }
 
 // limitTo makes reads fail after about so many more bytes.
@@ -75,6 +83,8 @@ func (c *limitedConn) isOverLimit() bool {
 func (c *limitedConn) explain(err error) error {
 	const notMySQL = "the server did not respond as MySQL does"
 	switch {
+	case c.hasWithheld:
+		return dbtls.ErrClearPassword
 	case c.isOverdue.Load():
 		return fmt.Errorf("%s: it sent %d bytes in %s, and the handshake is not over", notMySQL, c.received, c.timeLimit)
 	case c.isOverLimit():
@@ -96,11 +106,22 @@ func (c *limitedConn) Read(p []byte) (int, error) {
 // Write ignores errors during the handshake. A server that refuses a certificate says so and closes the connection.
 // The next read returns that reason, or fails too.
 func (c *limitedConn) Write(p []byte) (int, error) {
+	if c.guarded != nil && authPluginOf(c.guarded) == mysql.AUTH_CLEAR_PASSWORD {
+		c.hasWithheld = true
+		return 0, dbtls.ErrClearPassword
+	}
+
 	n, err := c.Conn.Write(p)
 	if !c.isLoggedIn {
 		return len(p), nil
 	}
 	return n, err
+}
+
+// authPluginOf returns the plugin with which go-mysql is about to answer. The library follows each server that asks for another
+// plugin, and has no option against that. The request arrives within TLS, so only the library's own field tells of it.
+func authPluginOf(conn *client.Conn) string {
+	return reflect.ValueOf(conn).Elem().FieldByName("authPluginName").String()
 }
 
 func (c *limitedConn) Close() error {

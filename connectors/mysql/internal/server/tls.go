@@ -6,13 +6,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"maps"
-	"net"
 	"regexp"
 	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/mysqltls"
 	"github.com/penstockio/penstock/internal/settingname"
 )
@@ -24,39 +24,30 @@ const (
 	keystoreKey   = "database.ssl.keystore"
 )
 
-// tlsMode is how a connection is protected. Each mode promises more than the one before it.
-type tlsMode int
-
-const (
-	tlsDisabled tlsMode = iota
-	tlsPreferred
-	tlsRequired
-	tlsVerifyCA
-	tlsVerifyIdentity
-)
-
-// tlsModes contains MySQL's and MariaDB's names for the modes.
-var tlsModes = map[string]tlsMode{
-	"disabled":        tlsDisabled,
-	"disable":         tlsDisabled,
-	"preferred":       tlsPreferred,
-	"required":        tlsRequired,
-	"trust":           tlsRequired,
-	"verify_ca":       tlsVerifyCA,
-	"verify-ca":       tlsVerifyCA,
-	"verify_identity": tlsVerifyIdentity,
-	"verify-full":     tlsVerifyIdentity,
+func (c *Config) mode() dbtls.Mode {
+	mode, _ := dbtls.ParseMode(c.SSLMode)
+	return mode
 }
 
-func (c *Config) mode() tlsMode {
-	return tlsModes[c.SSLMode]
+func (c *Config) policy() dbtls.Policy {
+	return dbtls.Policy{
+		Mode:             c.mode(),
+		IsModeNamed:      c.isModeNamed,
+		HasAuthority:     c.CA != "" || c.Truststore != "",
+		UsesToken:        c.UsesIAM(),
+		Hosts:            []string{c.Host},
+		AuthoritySetting: settingname.Of(caKey),
+		ModeSetting:      settingname.Of(modeKey),
+	}
 }
 
 // DriverTLSKeys matches the keys with which Java's drivers are asked for TLS.
 var DriverTLSKeys = regexp.MustCompile(`^(database|driver)\.((?i)useSSL|requireSSL|sslMode|verifyServerCertificate)$`)
 
-// ApplyDriverKeys raises SSLMode to what the DriverTLSKeys in a configuration ask for. It never lowers it.
+// ApplyDriverKeys raises SSLMode to what the DriverTLSKeys in a configuration ask for. It never lowers it. It also notes
+// whether the user has named a mode.
 func (c *Config) ApplyDriverKeys(raw map[string]string) error {
+	c.isModeNamed = strings.TrimSpace(raw[modeKey]) != ""
 	for _, key := range slices.Sorted(maps.Keys(raw)) {
 		match := DriverTLSKeys.FindStringSubmatch(key)
 		if match == nil {
@@ -64,12 +55,13 @@ func (c *Config) ApplyDriverKeys(raw map[string]string) error {
 		}
 
 		name := modeOfDriverKey(strings.ToLower(match[2]), strings.ToLower(strings.TrimSpace(raw[key])))
-		mode, isKnown := tlsModes[name]
+		mode, isKnown := dbtls.ParseMode(name)
+		c.isModeNamed = c.isModeNamed || strings.EqualFold(match[2], "sslMode") && mode > dbtls.Disabled
 		switch {
 		case !isKnown:
 			return connectapi.ConfigErrorf(key, "%s=%s is not understood; use %s instead",
 				key, raw[key], settingname.Of(modeKey))
-		case mode > tlsDisabled && c.mode() == tlsDisabled:
+		case mode > dbtls.Disabled && c.mode() == dbtls.Disabled:
 			return connectapi.ConfigErrorf(key,
 				"%s=%s contradicts %s%s; remove one of them", key, raw[key], settingname.Assignment(modeKey), c.SSLMode)
 		case mode > c.mode():
@@ -96,25 +88,20 @@ func modeOfDriverKey(key, value string) string {
 
 // IsTLSDisabled reports whether connections are never encrypted.
 func (c *Config) IsTLSDisabled() bool {
-	return c.mode() == tlsDisabled
-}
-
-// IgnoresAuthorities reports whether authorities are configured, although the mode verifies no certificate.
-func (c *Config) IgnoresAuthorities() bool {
-	return (c.CA != "" || c.Truststore != "") && c.mode() < tlsVerifyCA
+	return c.mode() == dbtls.Disabled
 }
 
 // newTLSConfig returns nil if TLS is disabled. Files are read each time, so a renewed certificate needs no restart.
-func (c *Config) newTLSConfig() (*tls.Config, error) {
-	if c.mode() == tlsDisabled {
+func (c *Config) newTLSConfig(mode dbtls.Mode) (*tls.Config, error) {
+	if mode == dbtls.Disabled {
 		return nil, nil
 	}
 
 	options := tlsconfig.Options{Client: storeOf(keystoreKey, c.Keystore, c.KeystorePassword)}
-	if c.mode() == tlsVerifyCA {
+	if mode == dbtls.VerifyCA {
 		options.Verify = tlsconfig.VerifyCA
 	}
-	if c.mode() < tlsVerifyCA {
+	if mode < dbtls.VerifyCA {
 		options.Verify = tlsconfig.VerifyNone
 	} else {
 		options.Authorities = []tlsconfig.Store{
@@ -128,7 +115,7 @@ func (c *Config) newTLSConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	mysqltls.AllowRSAKeyExchange(config)
-	if c.mode() == tlsPreferred {
+	if mode == dbtls.Preferred {
 		mysqltls.AllowOldVersions(config)
 	}
 
@@ -145,30 +132,22 @@ func storeOf(key, path string, password connectapi.Password) tlsconfig.Store {
 
 // logInPreferringTLS logs in with TLS if the server offers it. Within one machine, where encryption only costs time,
 // it first tries without.
-func (c *Conn) logInPreferringTLS(ctx context.Context, config *tls.Config) error {
+func (c *Conn) logInPreferringTLS(ctx context.Context, config *tls.Config, attempt dbtls.Attempt) error {
 	var refusal error
-	if isLoopback(c.cfg.Host) && c.cfg.Keystore == "" {
+	if dbtls.IsLoopback(c.cfg.Host) && c.cfg.Keystore == "" {
 		// An account that requires TLS is refused in the same way as a wrong password.
-		if refusal = c.logIn(ctx, nil); !isLoginRefused(refusal) && Code(refusal) != codeTLSRequired {
+		if refusal = c.logIn(ctx, nil, attempt); !isLoginRefused(refusal) && Code(refusal) != codeTLSRequired {
 			return refusal
 		}
 	}
 
-	switch err := c.logIn(ctx, config); {
-	case !isTLSNotOffered(err):
+	switch err := c.logIn(ctx, config, attempt); {
+	case !dbtls.IsTLSNotOffered(err):
 		return err
 	case refusal != nil:
 		return refusal
 	}
-	return c.logIn(ctx, nil)
-}
-
-func isLoopback(host string) bool {
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
-func isTLSNotOffered(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "does not support TLS")
+	return c.logIn(ctx, nil, attempt)
 }
 
 // go-mysql keeps only the text of most errors of TLS. These patterns match it.
@@ -194,7 +173,7 @@ func (c *Config) tlsAdvice(err error) (key, advice string) {
 	case isUntrusted:
 		return trustKey, "The server's certificate must be valid, and signed by an authority in " +
 			settingname.Of(trustKey)
-	case isTLSNotOffered(err):
+	case dbtls.IsTLSNotOffered(err):
 		return modeKey, "Set ssl-cert and ssl-key in the server's configuration, or change " + settingname.Of(modeKey)
 	case Code(err) == codeTLSRequired:
 		return modeKey, "Set " + settingname.Assignment(modeKey) + "required"

@@ -2,7 +2,6 @@ package config
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/settingname"
@@ -33,8 +32,7 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 		when(s.ToastMode == "omit", "with toast.mode=omit", "unavailable.value.placeholder"),
 		when(s.Plugin != "pgoutput", "on the slot, which is always read with pgoutput", "plugin.name"),
 
-		when(s.Target.SSLMode == "disable", tls, "database.sslcert", "database.sslkey", "database.sslpassword"),
-		when(!strings.HasPrefix(s.Target.SSLMode, "verify-"), tls+", which does not verify the server", "database.sslrootcert"),
+		when(s.Target.SSLMode == "disable", tls, "database.sslrootcert", "database.sslcert", "database.sslkey", "database.sslpassword"),
 		when(s.Target.SSLKey == "", "without "+settingname.Of("database.sslkey"), "database.sslpassword"),
 		s.Target.IdleSSHKeys(), s.Target.IdleAuthKeys(),
 	}, s.KeyConditions()...)

@@ -79,7 +79,7 @@ func New(raw map[string]string) (*Settings, error) {
 	s.expandSnapshotMode()
 
 	var targetErr, valuesErr error
-	s.Target, targetErr = server.NewTarget(cfg.ConnectionConfig, cmp.Or(s.Raw["name"], s.Prefix))
+	s.Target, targetErr = server.NewTarget(cfg.ConnectionConfig, cmp.Or(s.Raw["name"], s.Prefix), s.Raw)
 	s.Values, valuesErr = values.NewOptions(cfg.ValueConfig)
 	if s.IsReplica && valuesErr == nil {
 		s.Values = s.Values.WithExactText()

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/internal/settingname"
 )
@@ -53,6 +54,7 @@ type Target struct {
 	// Application is the name under which the server lists the connections.
 	Application string
 
+	policy         dbtls.Policy
 	hosts          []host
 	sessionPoolers sync.Map // has the hosts that have passed [Conn.checkPooler] as poolers
 }
@@ -66,20 +68,28 @@ func (h host) String() string {
 	return net.JoinHostPort(h.name, strconv.Itoa(int(h.port)))
 }
 
-// NewTarget checks the configuration of a connector, whose modes must be in lower case.
-func NewTarget(cfg Config, connector string) (*Target, error) {
+// NewTarget checks the configuration of a connector, whose modes must be in lower case. raw has the settings that the user has given.
+func NewTarget(cfg Config, connector string, raw map[string]string) (*Target, error) {
 	t := &Target{Config: cfg, Application: applicationName(connector)}
+	t.policy = dbtls.Policy{
+		IsModeNamed:      strings.TrimSpace(raw["database.sslmode"]) != "",
+		HasAuthority:     cfg.SSLRootCert != "",
+		UsesToken:        cfg.UsesIAM(),
+		AuthoritySetting: settingname.Of("database.sslrootcert"),
+		ModeSetting:      settingname.Of("database.sslmode"),
+	}
 	for text := range strings.SplitSeq(cfg.Host, ",") {
 		h, ok := parseHost(strings.TrimSpace(text), uint16(cfg.Port))
 		if !ok {
 			return nil, cdc.InvalidValue("database.hostname", cfg.Host, "the form is host or host:port, and commas separate several")
 		}
-		t.hosts = append(t.hosts, h)
+		t.hosts, t.policy.Hosts = append(t.hosts, h), append(t.policy.Hosts, h.name)
 	}
 
 	switch strings.TrimPrefix(cfg.SSLFactory, "org.postgresql.ssl.") {
 	case "", "LibPQFactory", "DefaultJavaSSLFactory":
 	case "NonValidatingFactory":
+		t.policy.IsModeNamed = true
 		if t.verifiesServer() {
 			t.SSLMode = "require"
 		}
@@ -89,8 +99,9 @@ func NewTarget(cfg Config, connector string) (*Target, error) {
 				settingname.Of("database.sslrootcert"))
 	}
 
-	if t.UsesIAM() && (t.SSLMode == "allow" || t.SSLMode == "prefer") { // no token is sent without TLS
-		t.SSLMode = "require"
+	t.policy.Mode, _ = dbtls.ParseMode(t.SSLMode)
+	if mode := t.policy.EffectiveMode(); mode != t.policy.Mode {
+		t.SSLMode = modeNames[mode]
 	}
 	login := awsiam.Login{User: t.User, Password: string(t.Password), DisablesTLS: t.SSLMode == "disable"}
 	if err := errors.Join(t.CheckSSH(), t.CheckAuth(login)); err != nil {
@@ -98,6 +109,8 @@ func NewTarget(cfg Config, connector string) (*Target, error) {
 	}
 	return t, nil
 }
+
+var modeNames = map[dbtls.Mode]string{dbtls.Required: "require", dbtls.VerifyCA: "verify-ca", dbtls.VerifyName: "verify-full"}
 
 // applicationName returns a name that the server keeps as it is.
 func applicationName(connector string) string {

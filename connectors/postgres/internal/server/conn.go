@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/internal/dbtls/pgtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -104,7 +105,11 @@ func (t *Target) connectTo(ctx context.Context, h host, parameters map[string]st
 	if cfg.Password, err = t.PasswordFor(ctx, h.String(), t.User, cfg.Password); err != nil {
 		return nil, t.newConnectError(h, err)
 	}
-	pg, err := pgconn.ConnectConfig(ctx, cfg)
+	var pg *pgconn.PgConn
+	err = pgtls.LogIn(t.policy, cfg, func() (err error) {
+		pg, err = pgconn.ConnectConfig(ctx, cfg)
+		return err
+	})
 	if err != nil {
 		return nil, t.newConnectError(h, err)
 	}

@@ -97,6 +97,32 @@ func TestMongoDBIsReadAndWrittenThroughABastion(t *testing.T) {
 	}
 }
 
+func TestATokenGoesOnlyToAVerifiedServer(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, kind := range []string{mariaDB, postgres} {
+		t.Run(kind, func(t *testing.T) {
+			db, copyDB := newDatabase(t, kind), newDatabase(t, kind)
+			db.exec("CREATE TABLE t (id INT PRIMARY KEY)")
+			source, target := startRDS(db), startRDS(copyDB)
+			keys := "auth: aws-iam, " + sshKeyOf(testenv.StartBastion(t, source.port, target.port))
+			p := newPipelineOf(t, db.url, db.either(mySQL, postgres), targetIn(copyDB))
+			p.variables = awsVariables(iamSecretKey)
+
+			p.useURLs(source.bareURL(), target.bareURL(), keys)
+			p.expectFailure("a token goes only to a verified server")
+			if count := source.tokens.Load(); count > 0 {
+				t.Errorf("the source has got %d tokens", count)
+			}
+
+			p.useURLs(source.bareURL()+db.either("?ssl-mode=required", "?sslmode=require"), target.bareURL(), keys)
+			p.expectFailure("a token goes only to a verified server")
+			if source.tokens.Load() == 0 || target.tokens.Load() > 0 {
+				t.Errorf("the source has got %d tokens, and the target %d", source.tokens.Load(), target.tokens.Load())
+			}
+		})
+	}
+}
+
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestEachConnectionLogsInWithANewIAMToken(t *testing.T) {
 	tier.In(t, tier.Full)

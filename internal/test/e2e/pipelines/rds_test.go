@@ -47,8 +47,10 @@ type rdsStandIn struct {
 	backend *url.URL
 	port    int
 	tls     *tls.Config
+	caFile  string
 
-	refusesReplication atomic.Bool // as without rds.iam_auth_for_replication
+	tokens             atomic.Int32 // how many it has got
+	refusesReplication atomic.Bool  // as without rds.iam_auth_for_replication
 
 	mu        sync.Mutex
 	notBefore time.Time // earlier tokens have expired
@@ -59,7 +61,8 @@ func startRDS(db *database) *rdsStandIn {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(db.t, err)
 	r := &rdsStandIn{db: db, port: listener.Addr().(*net.TCPAddr).Port}
-	r.tls = &tls.Config{Certificates: []tls.Certificate{testenv.NewAuthority(db.t).Issue("rds").Certificate}}
+	authority := testenv.NewAuthority(db.t)
+	r.tls, r.caFile = &tls.Config{Certificates: []tls.Certificate{authority.Issue("rds").Certificate}}, authority.File
 	r.backend, err = url.Parse(db.url)
 	must(db.t, err)
 	db.t.Cleanup(func() {
@@ -81,7 +84,12 @@ func startRDS(db *database) *rdsStandIn {
 // address is where a tunnel finds the stand-in.
 func (r *rdsStandIn) address() string { return fmt.Sprint(testenv.BehindBastion, ":", r.port) }
 
+// url verifies only the authority, since the certificate lacks the name behind the tunnel.
 func (r *rdsStandIn) url() string {
+	return r.bareURL() + r.db.either("?ssl-mode=verify_ca&ssl-ca=", "?sslmode=verify-ca&sslrootcert=") + r.caFile
+}
+
+func (r *rdsStandIn) bareURL() string {
 	return fmt.Sprintf("%s://%s@%s/%s", r.backend.Scheme, iamUser, r.address(), r.db.name)
 }
 
@@ -105,6 +113,7 @@ func (r *rdsStandIn) expireTokens() {
 
 // accepts reports whether a token is valid.
 func (r *rdsStandIn) accepts(user, token string) bool {
+	r.tokens.Add(1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.checkToken(user, token) == nil

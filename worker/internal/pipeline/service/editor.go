@@ -288,7 +288,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	defer cancel()
 	e.runtime.Plugins().AwaitURLs(waitCtx, pipeline.URLKinds(file))
 
-	file = pipelinefile.WithImpliedTLS(file, before.File)
+	file = pipelinefile.WithImpliedTLS(file)
 	in, err := e.inputFor(before, pipelinefile.WithoutVerifyParameter(file))
 	if err != nil {
 		return before, err
@@ -431,7 +431,6 @@ func (e *editor) examine(ctx context.Context, before, after topics.Pipeline) (pr
 		return nil, nil, err
 	}
 
-	warnings = pipelinefile.UnverifiedWarnings(after.File)
 	for i, result := range results {
 		if result == nil {
 			continue

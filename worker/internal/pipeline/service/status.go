@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/access"
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -76,7 +75,6 @@ func (e *editor) describePipeline(p topics.Pipeline) api.PipelineStatus {
 		described.Conditions = append(described.Conditions, pipeline.Unmatched(flow, target)...)
 		config := p.Connectors[target.Connector]
 		described.Conditions = append(described.Conditions, pipeline.CostAdvice(target, config, e.herder.Capabilities(config))...)
-		warnIfUnverified(&described)
 		status.Targets = append(status.Targets, described)
 	}
 
@@ -97,7 +95,6 @@ func (e *editor) describeServer(p topics.Pipeline, server string, flow pipeline.
 	status.PollMillis = pipeline.PollInterval(file).Milliseconds()
 	status.Source = e.describeSide(flow.Source, file.Source.URL)
 	status.Source.Conditions = append(status.Source.Conditions, pipeline.BlockLoads(flow, p.File, p.Connectors, e.herder.Capabilities)...)
-	warnIfUnverified(&status.Source)
 	e.addSourceConnector(&status.Source, p)
 	if p.Problem != nil {
 		status.Source.State, status.Source.Problem = api.Failed, p.Problem.Error()
@@ -121,17 +118,6 @@ func (e *editor) describeServer(p topics.Pipeline, server string, flow pipeline.
 	status.Source.UnreadBytes, status.Source.RetainedBytes = flow.Source.Log.UnreadBytes, flow.Source.Log.RetainedBytes
 	status.Tables = pipeline.Tables(flow, e.flows.stateOf(flow.Source.Connector), lags, now)
 	return status
-}
-
-// warnIfUnverified adds a condition if a side verifies less of its server than the database's client would.
-func warnIfUnverified(side *api.PipelineConnector) {
-	if message := pipelinefile.UnverifiedWarning(side.URL); message != "" {
-		side.Conditions = append(side.Conditions, api.ConditionGroup{
-			Code:     "server-unverified",
-			Severity: connectapi.SeverityWarning.String(),
-			Message:  message,
-		})
-	}
 }
 
 // describeCutOver returns the status of a pipeline that has stopped for good.
