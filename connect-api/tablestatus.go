@@ -85,6 +85,10 @@ type TableStatus struct {
 	// WaitingDocuments is a source's estimate of how many joined documents wait to be rewritten.
 	WaitingDocuments int64
 
+	// Columns names the columns of a source's table that wait for an approval, and those that the source has renamed. It is
+	// JSON that only the toolkits and the worker read.
+	Columns string
+
 	// LeftOutRows counts the rows that a sink lacks because its target has refused them. WantedKeys names some of them that the
 	// source has to send again, as JSON that only the toolkits and the worker read.
 	LeftOutRows int64

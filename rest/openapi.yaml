@@ -775,6 +775,21 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
 
+  /pipelines/{name}/approve:
+    post:
+      operationId: approveColumns
+      summary: Let the targets get columns that wait for an approval, and resync their tables
+      parameters:
+        - $ref: "#/components/parameters/pipeline"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/PipelineRequest"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PipelineResult"}}}
+
   /pipelines/{name}/resync:
     post:
       operationId: resyncPipeline
@@ -2396,6 +2411,8 @@ components:
               to: {type: string}
               where: {type: string, description: An expression of CEL}
               exclude: {type: array, items: {type: string}}
+              allow: {type: array, items: {type: string}, description: Columns that are sent although they would wait for an approval}
+              new_columns: {type: string, enum: [wait, allow]}
               mask: {type: object, additionalProperties: {enum: [hash, "null"]}}
               add: {type: object, additionalProperties: {type: string}}
               key: {type: array, items: {type: string}}
@@ -2471,6 +2488,7 @@ components:
               mode: {enum: [mirror, soft_delete, history]}
               synced_at: {type: boolean}
               keep: {type: string}
+              past_values: {type: string, enum: [erase, keep]}
               tables: {type: array, minItems: 1, items: {type: string}}
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}
@@ -2509,6 +2527,8 @@ components:
             consistent: {type: boolean}
             replace: {type: boolean}
         way_back: {type: boolean, description: A cutover has started it into the old database}
+        exclude: {type: array, items: {type: string}, description: Columns that are left out of all tables}
+        mask: {type: object, additionalProperties: {type: string}, description: Columns that are masked in all tables}
         mask_secret: {type: string, description: A reference to the secret of hashed columns}
         loads:
           type: object
@@ -2630,10 +2650,19 @@ components:
         path: {type: string, description: "The key that is refused or has no effect, such as targets.lake.keep"}
         remedy: {type: string}
 
+    WaitingColumn:
+      type: object
+      description: A column that may have hidden values. No target gets them until a rule names the column, or a user approves it.
+      required: [name, reason]
+      properties:
+        name: {type: string}
+        reason: {type: string}
+
     PlannedTable:
       type: object
       required: [name, rows, bytes]
       properties:
+        waiting_columns: {type: array, items: {$ref: "#/components/schemas/WaitingColumn"}}
         name: {type: string}
         sources: {type: array, items: {type: string}, description: "The tables of the source, if a rule renames, merges or joins them"}
         rows: {type: integer, description: "An estimate; -1: the source has none"}
@@ -2720,6 +2749,8 @@ components:
         accept_replaced_source: {type: boolean, description: "Resume a source that looks restored, and load all tables again"}
         adopt: {type: boolean, description: "Only let the targets take back the tables that another pipeline has adopted"}
         compare: {type: boolean, description: "Make a resync compare its tables where that is possible, and only write the rows that differ"}
+        columns: {type: array, items: {type: string}, description: The waiting columns that an approval is for}
+        accept_restored_rules: {type: boolean, description: "Resume a pipeline that comes from a backup, although no file was applied since"}
         skip_waiting: {type: boolean, description: "Make a resync give up the changes that wait, which leaves a gap in a history"}
 
     Barrier:
@@ -2811,6 +2842,7 @@ components:
               name: {type: string}
               topic: {type: string}
               server: {type: string, description: The one of several whose part of the table this is}
+              waiting_columns: {type: array, items: {$ref: "#/components/schemas/WaitingColumn"}}
               source: {$ref: "#/components/schemas/TableState"}
               targets: {type: object, additionalProperties: {$ref: "#/components/schemas/TableState"}}
         resources:
@@ -2839,6 +2871,7 @@ components:
                   name: {type: string}
                   topic: {type: string}
                   target: {type: string}
+                  waiting_columns: {type: array, items: {$ref: "#/components/schemas/WaitingColumn"}}
                   behind: {type: boolean, description: It is streaming but lacks changes that it should have by now}
         total: {type: integer, description: Of the items that pass the filter}
         pipeline: {$ref: "#/components/schemas/PipelineStatus"}

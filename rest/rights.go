@@ -155,6 +155,7 @@ var rights = map[string]right{
 	"GET /pipelines/:name/series":     {check: onPipeline(access.Describe)},
 	"DELETE /pipelines/:name":         {check: onPipeline(access.Delete), change: "delete-pipeline"},
 	"POST /pipelines/:name/pause":     {check: onPipeline(access.Alter), change: "pause-pipeline"},
+	"POST /pipelines/:name/approve":   {check: onPipeline(access.AlterConfigs), change: "approve-columns"},
 	"POST /pipelines/:name/resume":    {check: onPipeline(access.Alter), change: "resume-pipeline"},
 	"POST /pipelines/:name/resync":    {check: onPipeline(access.Alter), change: "resync-pipeline"},
 	"POST /pipelines/:name/barrier":   {check: onPipeline(access.Alter), change: "barrier"},

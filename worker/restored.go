@@ -49,14 +49,16 @@ func StopAll(ctx context.Context, clients *kafka.Clients, configTopic string, lo
 
 	for _, name := range configs.PipelineNames() {
 		p, _ := configs.Pipeline(name)
-		if p.IsPaused || p.IsDeleting || p.Cutover != nil || p.Problem != nil {
+		if p.IsDeleting || p.Cutover != nil || p.Problem != nil {
 			continue
 		}
-		p.IsPaused = true
+		if !p.IsPaused {
+			stopped.Pipelines = append(stopped.Pipelines, name)
+		}
+		p.IsPaused, p.AwaitsFile = true, true
 		if err := writer.PutPipeline(ctx, p); err != nil {
 			return stopped, err
 		}
-		stopped.Pipelines = append(stopped.Pipelines, name)
 	}
 
 	for _, name := range configs.Names() {

@@ -270,6 +270,7 @@ func (v *Version) forEngine(sendsOriginals bool) source.Version {
 	converted := source.Version{
 		TableRef:    source.TableRef{Name: v.ID.name(), Number: v.Number},
 		Key:         v.Key,
+		Absent:      v.Absent,
 		IsRewritten: v.IsRewritten,
 		IsGuessed:   v.IsGuessed,
 		Problem:     v.Problem,
@@ -294,10 +295,10 @@ func (v *Version) columns(sendsOriginals bool) []rules.Column {
 			IsBackfilled: c.IsBackfilled,
 			Dimensions:   described.Dimensions,
 			IsPoint:      described.IsPoint,
+			Inputs:       described.Inputs,
 
 			NeedsOriginals: described.NeedsOriginals && sendsOriginals,
 		}
-		columns[i].MayReplace = v.Absent
 		if len(c.Fill) <= tablestream.MaxFillBytes {
 			columns[i].Fill = c.Fill
 		}

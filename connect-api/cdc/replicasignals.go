@@ -40,6 +40,8 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 		} else {
 			e.Streams().Resume(request.Topics)
 		}
+	case tablestream.ActionApprove:
+		e.Streams().Approve(request.Topics, request.Columns)
 	default:
 		return fmt.Errorf("its action %q is not known", request.Action)
 	}

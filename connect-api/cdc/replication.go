@@ -183,8 +183,8 @@ func (s *Settings) readRules() error {
 	if s.documents, err = documents.Parse(s.Documents); err != nil {
 		return connectapi.ConfigError(tablestream.DocumentsKey, err)
 	}
-	if len(s.documents) > 0 && strings.TrimSpace(s.ReplicaRules) == "" {
-		s.rules = &rules.Set{}
+	if len(s.documents) > 0 {
+		s.rules.SelectOnlyByRules()
 	}
 	s.rules.Lists = s.tables
 	if err := s.readModels(); err != nil {

@@ -132,6 +132,7 @@ type Column struct {
 	Dimensions     int
 	IsPoint        bool
 	NeedsOriginals bool
+	Inputs         []string
 }
 
 // Table makes the keys and values for one definition of a table, or for the documents that have the same fields. It does

@@ -9,12 +9,11 @@
 package connectpb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -2916,6 +2915,7 @@ type TableStatus struct {
 	LeftOutRows      int64  `protobuf:"varint,25,opt,name=left_out_rows,json=leftOutRows,proto3" json:"left_out_rows,omitempty"`              // of a sink: that it lacks because its target has refused them
 	WantedKeys       string `protobuf:"bytes,26,opt,name=wanted_keys,json=wantedKeys,proto3" json:"wanted_keys,omitempty"`                    // of such rows that the source has to send again, as JSON
 	WaitingDocuments int64  `protobuf:"varint,27,opt,name=waiting_documents,json=waitingDocuments,proto3" json:"waiting_documents,omitempty"` // of a source: about how many joined documents wait to be rewritten
+	Columns          string `protobuf:"bytes,28,opt,name=columns,proto3" json:"columns,omitempty"`                                            // of a source: its waiting and its renamed columns, as JSON
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3137,6 +3137,13 @@ func (x *TableStatus) GetWaitingDocuments() int64 {
 		return x.WaitingDocuments
 	}
 	return 0
+}
+
+func (x *TableStatus) GetColumns() string {
+	if x != nil {
+		return x.Columns
+	}
+	return ""
 }
 
 // Condition is something about a task that its operator should know. Code and subject identify it.
@@ -5334,7 +5341,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"E\n" +
 	"\tTableList\x128\n" +
-	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xc2\x06\n" +
+	"\x06tables\x18\x01 \x03(\v2 .penstock.connect.v1.TableStatusR\x06tables\"\xdc\x06\n" +
 	"\vTableStatus\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
@@ -5366,7 +5373,8 @@ const file_connect_proto_rawDesc = "" +
 	"\rleft_out_rows\x18\x19 \x01(\x03R\vleftOutRows\x12\x1f\n" +
 	"\vwanted_keys\x18\x1a \x01(\tR\n" +
 	"wantedKeys\x12+\n" +
-	"\x11waiting_documents\x18\x1b \x01(\x03R\x10waitingDocuments\"\xbe\x02\n" +
+	"\x11waiting_documents\x18\x1b \x01(\x03R\x10waitingDocuments\x12\x18\n" +
+	"\acolumns\x18\x1c \x01(\tR\acolumns\"\xbe\x02\n" +
 	"\tCondition\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
 	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +
@@ -5520,82 +5528,79 @@ func file_connect_proto_rawDescGZIP() []byte {
 	return file_connect_proto_rawDescData
 }
 
-var (
-	file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_connect_proto_msgTypes  = make([]protoimpl.MessageInfo, 59)
-	file_connect_proto_goTypes   = []any{
-		Description_Kind(0),           // 0: penstock.connect.v1.Description.Kind
-		Metric_Kind(0),                // 1: penstock.connect.v1.Metric.Kind
-		Key_Type(0),                   // 2: penstock.connect.v1.Key.Type
-		Key_Importance(0),             // 3: penstock.connect.v1.Key.Importance
-		RecordShape_Extent(0),         // 4: penstock.connect.v1.RecordShape.Extent
-		RecordShape_Action(0),         // 5: penstock.connect.v1.RecordShape.Action
-		Schema_Type(0),                // 6: penstock.connect.v1.Schema.Type
-		Position_Mark(0),              // 7: penstock.connect.v1.Position.Mark
-		Failure_Kind(0),               // 8: penstock.connect.v1.Failure.Kind
-		Condition_Severity(0),         // 9: penstock.connect.v1.Condition.Severity
-		(*ScanRequest)(nil),           // 10: penstock.connect.v1.ScanRequest
-		(*ScanReply)(nil),             // 11: penstock.connect.v1.ScanReply
-		(*DescribeRequest)(nil),       // 12: penstock.connect.v1.DescribeRequest
-		(*Descriptions)(nil),          // 13: penstock.connect.v1.Descriptions
-		(*Description)(nil),           // 14: penstock.connect.v1.Description
-		(*OtherKey)(nil),              // 15: penstock.connect.v1.OtherKey
-		(*Metric)(nil),                // 16: penstock.connect.v1.Metric
-		(*Key)(nil),                   // 17: penstock.connect.v1.Key
-		(*Config)(nil),                // 18: penstock.connect.v1.Config
-		(*RecordShape)(nil),           // 19: penstock.connect.v1.RecordShape
-		(*Validation)(nil),            // 20: penstock.connect.v1.Validation
-		(*Finding)(nil),               // 21: penstock.connect.v1.Finding
-		(*TasksRequest)(nil),          // 22: penstock.connect.v1.TasksRequest
-		(*TasksReply)(nil),            // 23: penstock.connect.v1.TasksReply
-		(*Changed)(nil),               // 24: penstock.connect.v1.Changed
-		(*AlterRequest)(nil),          // 25: penstock.connect.v1.AlterRequest
-		(*AlterReply)(nil),            // 26: penstock.connect.v1.AlterReply
-		(*LocateRequest)(nil),         // 27: penstock.connect.v1.LocateRequest
-		(*LocateReply)(nil),           // 28: penstock.connect.v1.LocateReply
-		(*DeleteRequest)(nil),         // 29: penstock.connect.v1.DeleteRequest
-		(*DeleteReply)(nil),           // 30: penstock.connect.v1.DeleteReply
-		(*Schema)(nil),                // 31: penstock.connect.v1.Schema
-		(*Parameter)(nil),             // 32: penstock.connect.v1.Parameter
-		(*Field)(nil),                 // 33: penstock.connect.v1.Field
-		(*Route)(nil),                 // 34: penstock.connect.v1.Route
-		(*Batch)(nil),                 // 35: penstock.connect.v1.Batch
-		(*Position)(nil),              // 36: penstock.connect.v1.Position
-		(*PartitionOffset)(nil),       // 37: penstock.connect.v1.PartitionOffset
-		(*Credit)(nil),                // 38: penstock.connect.v1.Credit
-		(*Shared)(nil),                // 39: penstock.connect.v1.Shared
-		(*Failure)(nil),               // 40: penstock.connect.v1.Failure
-		(*Report)(nil),                // 41: penstock.connect.v1.Report
-		(*TableList)(nil),             // 42: penstock.connect.v1.TableList
-		(*TableStatus)(nil),           // 43: penstock.connect.v1.TableStatus
-		(*Condition)(nil),             // 44: penstock.connect.v1.Condition
-		(*Subject)(nil),               // 45: penstock.connect.v1.Subject
-		(*Remedy)(nil),                // 46: penstock.connect.v1.Remedy
-		(*Resolution)(nil),            // 47: penstock.connect.v1.Resolution
-		(*Open)(nil),                  // 48: penstock.connect.v1.Open
-		(*ReadTopic)(nil),             // 49: penstock.connect.v1.ReadTopic
-		(*TopicRecords)(nil),          // 50: penstock.connect.v1.TopicRecords
-		(*Done)(nil),                  // 51: penstock.connect.v1.Done
-		(*Flush)(nil),                 // 52: penstock.connect.v1.Flush
-		(*Ack)(nil),                   // 53: penstock.connect.v1.Ack
-		(*Produced)(nil),              // 54: penstock.connect.v1.Produced
-		(*ToSource)(nil),              // 55: penstock.connect.v1.ToSource
-		(*FromSource)(nil),            // 56: penstock.connect.v1.FromSource
-		(*ToSink)(nil),                // 57: penstock.connect.v1.ToSink
-		(*FromSink)(nil),              // 58: penstock.connect.v1.FromSink
-		(*Offsets)(nil),               // 59: penstock.connect.v1.Offsets
-		(*Failed)(nil),                // 60: penstock.connect.v1.Failed
-		nil,                           // 61: penstock.connect.v1.Config.ValuesEntry
-		(*RecordShape_Markers)(nil),   // 62: penstock.connect.v1.RecordShape.Markers
-		(*RecordShape_Dropper)(nil),   // 63: penstock.connect.v1.RecordShape.Dropper
-		(*RecordShape_TopicRule)(nil), // 64: penstock.connect.v1.RecordShape.TopicRule
-		nil,                           // 65: penstock.connect.v1.Route.TopicConfigEntry
-		nil,                           // 66: penstock.connect.v1.Report.MetricsEntry
-		nil,                           // 67: penstock.connect.v1.Report.FailedSignalsEntry
-		nil,                           // 68: penstock.connect.v1.Remedy.SettingsEntry
-	}
-)
-
+var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_connect_proto_goTypes = []any{
+	(Description_Kind)(0),         // 0: penstock.connect.v1.Description.Kind
+	(Metric_Kind)(0),              // 1: penstock.connect.v1.Metric.Kind
+	(Key_Type)(0),                 // 2: penstock.connect.v1.Key.Type
+	(Key_Importance)(0),           // 3: penstock.connect.v1.Key.Importance
+	(RecordShape_Extent)(0),       // 4: penstock.connect.v1.RecordShape.Extent
+	(RecordShape_Action)(0),       // 5: penstock.connect.v1.RecordShape.Action
+	(Schema_Type)(0),              // 6: penstock.connect.v1.Schema.Type
+	(Position_Mark)(0),            // 7: penstock.connect.v1.Position.Mark
+	(Failure_Kind)(0),             // 8: penstock.connect.v1.Failure.Kind
+	(Condition_Severity)(0),       // 9: penstock.connect.v1.Condition.Severity
+	(*ScanRequest)(nil),           // 10: penstock.connect.v1.ScanRequest
+	(*ScanReply)(nil),             // 11: penstock.connect.v1.ScanReply
+	(*DescribeRequest)(nil),       // 12: penstock.connect.v1.DescribeRequest
+	(*Descriptions)(nil),          // 13: penstock.connect.v1.Descriptions
+	(*Description)(nil),           // 14: penstock.connect.v1.Description
+	(*OtherKey)(nil),              // 15: penstock.connect.v1.OtherKey
+	(*Metric)(nil),                // 16: penstock.connect.v1.Metric
+	(*Key)(nil),                   // 17: penstock.connect.v1.Key
+	(*Config)(nil),                // 18: penstock.connect.v1.Config
+	(*RecordShape)(nil),           // 19: penstock.connect.v1.RecordShape
+	(*Validation)(nil),            // 20: penstock.connect.v1.Validation
+	(*Finding)(nil),               // 21: penstock.connect.v1.Finding
+	(*TasksRequest)(nil),          // 22: penstock.connect.v1.TasksRequest
+	(*TasksReply)(nil),            // 23: penstock.connect.v1.TasksReply
+	(*Changed)(nil),               // 24: penstock.connect.v1.Changed
+	(*AlterRequest)(nil),          // 25: penstock.connect.v1.AlterRequest
+	(*AlterReply)(nil),            // 26: penstock.connect.v1.AlterReply
+	(*LocateRequest)(nil),         // 27: penstock.connect.v1.LocateRequest
+	(*LocateReply)(nil),           // 28: penstock.connect.v1.LocateReply
+	(*DeleteRequest)(nil),         // 29: penstock.connect.v1.DeleteRequest
+	(*DeleteReply)(nil),           // 30: penstock.connect.v1.DeleteReply
+	(*Schema)(nil),                // 31: penstock.connect.v1.Schema
+	(*Parameter)(nil),             // 32: penstock.connect.v1.Parameter
+	(*Field)(nil),                 // 33: penstock.connect.v1.Field
+	(*Route)(nil),                 // 34: penstock.connect.v1.Route
+	(*Batch)(nil),                 // 35: penstock.connect.v1.Batch
+	(*Position)(nil),              // 36: penstock.connect.v1.Position
+	(*PartitionOffset)(nil),       // 37: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),                // 38: penstock.connect.v1.Credit
+	(*Shared)(nil),                // 39: penstock.connect.v1.Shared
+	(*Failure)(nil),               // 40: penstock.connect.v1.Failure
+	(*Report)(nil),                // 41: penstock.connect.v1.Report
+	(*TableList)(nil),             // 42: penstock.connect.v1.TableList
+	(*TableStatus)(nil),           // 43: penstock.connect.v1.TableStatus
+	(*Condition)(nil),             // 44: penstock.connect.v1.Condition
+	(*Subject)(nil),               // 45: penstock.connect.v1.Subject
+	(*Remedy)(nil),                // 46: penstock.connect.v1.Remedy
+	(*Resolution)(nil),            // 47: penstock.connect.v1.Resolution
+	(*Open)(nil),                  // 48: penstock.connect.v1.Open
+	(*ReadTopic)(nil),             // 49: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),          // 50: penstock.connect.v1.TopicRecords
+	(*Done)(nil),                  // 51: penstock.connect.v1.Done
+	(*Flush)(nil),                 // 52: penstock.connect.v1.Flush
+	(*Ack)(nil),                   // 53: penstock.connect.v1.Ack
+	(*Produced)(nil),              // 54: penstock.connect.v1.Produced
+	(*ToSource)(nil),              // 55: penstock.connect.v1.ToSource
+	(*FromSource)(nil),            // 56: penstock.connect.v1.FromSource
+	(*ToSink)(nil),                // 57: penstock.connect.v1.ToSink
+	(*FromSink)(nil),              // 58: penstock.connect.v1.FromSink
+	(*Offsets)(nil),               // 59: penstock.connect.v1.Offsets
+	(*Failed)(nil),                // 60: penstock.connect.v1.Failed
+	nil,                           // 61: penstock.connect.v1.Config.ValuesEntry
+	(*RecordShape_Markers)(nil),   // 62: penstock.connect.v1.RecordShape.Markers
+	(*RecordShape_Dropper)(nil),   // 63: penstock.connect.v1.RecordShape.Dropper
+	(*RecordShape_TopicRule)(nil), // 64: penstock.connect.v1.RecordShape.TopicRule
+	nil,                           // 65: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                           // 66: penstock.connect.v1.Report.MetricsEntry
+	nil,                           // 67: penstock.connect.v1.Report.FailedSignalsEntry
+	nil,                           // 68: penstock.connect.v1.Remedy.SettingsEntry
+}
 var file_connect_proto_depIdxs = []int32{
 	18,  // 0: penstock.connect.v1.ScanRequest.config:type_name -> penstock.connect.v1.Config
 	14,  // 1: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description

@@ -68,6 +68,8 @@ type PlannedTable struct {
 	Problem string           `json:"problem,omitempty"` // why it would be paused or fail
 	Texts   *TextSample      `json:"texts,omitempty"`   // nil if it has no vectors, or no rows could be read
 
+	Waiting []tablestream.WaitingColumn `json:"waiting,omitempty"`
+
 	Values *ValueSample `json:"values,omitempty"` // nil unless rows were read for it
 
 	SlowLoad string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass encoded rows
@@ -112,7 +114,7 @@ type Size struct {
 type PlannedColumn struct {
 	Name string `json:"name"`
 	Type string `json:"type,omitempty"`
-	Rule string `json:"rule,omitempty"` // exclude, hash, null or add
+	Rule string `json:"rule,omitempty"` // exclude, hash, null, add or wait
 	To   string `json:"to,omitempty"`   // the name that a rule gives it
 }
 

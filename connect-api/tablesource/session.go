@@ -136,7 +136,7 @@ func newDefinition(settings *cdc.Settings, t Table) (_ *definition, err error) {
 	var schemas []tablestream.Schema
 	var ids []string
 	for _, c := range t.Columns {
-		described = append(described, cdc.Column{Name: c.Name, Schema: c.Schema, Length: -1, Scale: -1})
+		described = append(described, cdc.Column{Name: c.Name, Schema: c.Schema, Length: -1, Scale: -1, Inputs: c.Inputs})
 		schemas = append(schemas, tablestream.Schema{Schema: c.Schema})
 		ids = append(ids, c.ID)
 	}

@@ -105,6 +105,10 @@ type Column struct {
 	// name identifies the column.
 	ID string
 
+	// Inputs names the columns from which the system computes this one. If a rule hides one of those, this column waits until a
+	// user allows it.
+	Inputs []string
+
 	// Wider is for a system whose columns can hold values of any type, when it is polled or copied. See [MisfitError].
 	Wider []*connectapi.Schema
 }

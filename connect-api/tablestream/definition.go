@@ -2,7 +2,9 @@ package tablestream
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,6 +47,11 @@ type Column struct {
 	ExtractedFrom string `json:"extracted_from,omitempty"` // the column of the source from whose JSON a rule makes it
 	ExtractedPath string `json:"extracted_path,omitempty"`
 
+	// Inputs has the names of the columns from which the source or a rule computes this one. It may have further words of the
+	// expression, and is [UnknownInputs] if that is not known. Expression is the [ExpressionID] of a rule's expression.
+	Inputs     []string `json:"inputs,omitempty"`
+	Expression string   `json:"expression,omitempty"`
+
 	// Schema should have the type in the source's database, in the parameters __debezium.source.column.type, .length and .scale.
 	Schema Schema `json:"schema"`
 
@@ -61,6 +68,15 @@ type Column struct {
 
 	// NeedsOriginals says that the source's type can't be written from the fields, so each value has an [Original].
 	NeedsOriginals bool `json:"needs_originals,omitempty"`
+}
+
+// UnknownInputs is the only entry in the Inputs of a column that may be computed from any other.
+const UnknownInputs = "*"
+
+// ExpressionID returns the Expression of a column that a rule computes.
+func ExpressionID(expression string) string {
+	sum := sha256.Sum256([]byte(expression))
+	return hex.EncodeToString(sum[:6])
 }
 
 // NameInRules returns the name by which rules refer to the column, which a rule's Rename does not change.
@@ -178,6 +194,9 @@ type Definition struct {
 	// Columns has no names, or in a merged table those of the columns that it takes from its tables. The map may be empty
 	// if no rule has Columns.
 	Lists map[string][]string `json:"lists,omitempty"`
+
+	// Hidden describes the columns whose clear values the rules keep from the targets.
+	Hidden []HiddenColumn `json:"hidden,omitempty"`
 
 	// Mapping, by the names of columns, and IndexSettings are those of the table's rule. Only search indexes use them.
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"`

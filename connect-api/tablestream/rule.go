@@ -54,6 +54,15 @@ type Rule struct {
 	// Columns, unless it is empty, excludes all other columns of the source.
 	Columns []string `json:"columns,omitempty"`
 
+	// Allow names the columns that are sent although they would wait for an approval. With NewColumns set to [AllowNewColumns],
+	// no column waits because it is new.
+	Allow      []string `json:"allow,omitempty"`
+	NewColumns string   `json:"new_columns,omitempty"`
+
+	// IsCommon marks the rule whose Exclude and Mask apply to all tables, beside the rule that each table follows. It
+	// selects no table, and has no other members.
+	IsCommon bool `json:"common,omitempty"`
+
 	// Rename has the names that some columns get. All other members use the source's names.
 	Rename map[string]string `json:"rename,omitempty"`
 
@@ -65,6 +74,12 @@ type Rule struct {
 
 	Vectors map[string]VectorRule `json:"vectors,omitempty"` // embeddings, by the names of new columns
 }
+
+// These are the values of [Rule.NewColumns]. The first is the default.
+const (
+	WaitForNewColumns = "wait"
+	AllowNewColumns   = "allow"
+)
 
 // Extraction makes a column from a field in JSON.
 type Extraction struct {

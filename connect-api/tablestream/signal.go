@@ -19,6 +19,9 @@ const (
 	// ActionResume is a user's answer to a pause in the source. With Topics it ends that of those tables. Without, it accepts a
 	// database that looks restored or replaced, so that all tables are loaded again.
 	ActionResume Action = "resume"
+
+	// ActionApprove lets the tables of Topics send those of their waiting columns that the signal names.
+	ActionApprove Action = "approve"
 )
 
 // Signal is a request to the source of a table stream.
@@ -29,6 +32,7 @@ type Signal struct {
 	Reason  string   `json:"reason,omitempty"`  // of ActionLoad
 	Scope   *Scope   `json:"scope,omitempty"`   // of ActionLoad; nil: all rows
 	Barrier int64    `json:"barrier,omitempty"` // larger than all earlier ones
+	Columns []string `json:"columns,omitempty"` // of ActionApprove
 
 	// MayCompare lets the source answer an ActionLoad with a comparison, see [StepCompare].
 	MayCompare bool `json:"may_compare,omitempty"`

@@ -79,8 +79,23 @@ func (t *task) defineCatalog() {
 
 	t.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return t.settings.IsCaptured(schema.FromCDC(id)) })
 	for _, table := range t.tables.Catalog.Tables() {
-		t.defineReplica(table, nil)
+		t.defineReplica(t.withInputs(table), nil)
 	}
+}
+
+// withInputs returns a stored definition with the inputs of its generated columns. It asks the server for those that the history
+// lacks. If that fails, the rules take such a column for one that may reveal any other.
+func (t *task) withInputs(table *schema.Table) *schema.Table {
+	lacksInputs := slices.ContainsFunc(table.Columns, func(c schema.Column) bool { return c.LacksInputs() })
+	if !lacksInputs || !t.settings.CompiledRules().HidesColumns() {
+		return table
+	}
+
+	present, err := t.conn.DefinitionUnlessLocked(table.ID)
+	if err != nil {
+		return table
+	}
+	return table.WithInputsOf(present.Table)
 }
 
 // DefineTables implements [cdc.TableDefiner].

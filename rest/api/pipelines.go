@@ -22,6 +22,10 @@ type Pipeline struct {
 	Verify        VerifySchedule            `json:"verify,omitzero"`
 	Loads         LoadLimits                `json:"loads,omitzero"`
 
+	// These hide columns in all tables, whichever rule a table follows.
+	Exclude []string          `json:"exclude,omitempty"`
+	Mask    map[string]string `json:"mask,omitempty"`
+
 	// IsWayBack marks the pipeline that a cutover has started into the old database. Its source loads no table by itself.
 	IsWayBack bool `json:"way_back,omitempty"`
 
@@ -86,6 +90,9 @@ type TableRule struct {
 	Add     map[string]string `json:"add,omitempty"`
 	Key     []string          `json:"key,omitempty"`
 
+	Allow      []string `json:"allow,omitempty"`       // columns that are sent although they would wait for an approval
+	NewColumns string   `json:"new_columns,omitempty"` // wait or allow
+
 	Columns []string              `json:"columns,omitempty"` // none: all
 	Rename  map[string]string     `json:"rename,omitempty"`  // new names, by those in the source
 	Extract map[string]Extraction `json:"extract,omitempty"` // by the names of new columns
@@ -132,6 +139,10 @@ type PipelineTarget struct {
 	HasSyncedAt bool `json:"synced_at,omitempty"` // its tables get the column _synced_at
 
 	Keep string `json:"keep,omitempty"` // for how long deleted rows and replaced versions stay, such as 90d; empty: for ever
+
+	// PastValues is erase or keep. It decides on the clear values that a table keeps of a column which a rule now hides. Without
+	// it, such a table pauses.
+	PastValues string `json:"past_values,omitempty"`
 
 	// These are for a target of change events.
 	Connector      map[string]string `json:"connector,omitempty"`       // the configuration of a sink, in the place of URL
@@ -310,6 +321,8 @@ type PipelineTable struct {
 
 	// With several servers, the part of each counts as a table, and has a name such as shop.orders@eu.
 	Server string `json:"server,omitempty"`
+
+	WaitingColumns []WaitingColumn `json:"waiting_columns,omitempty"` // the first ones, if there are very many
 }
 
 // TableState is the status of a table in the source or in one target.
@@ -399,13 +412,19 @@ type PipelineResource struct {
 	Name string `json:"name"`
 }
 
-// PipelineRequest is the body of the calls that resume a pipeline or resync it. It may be left out.
+// PipelineRequest is the body of the calls that resume a pipeline, resync it or approve its columns. It may be left out.
 type PipelineRequest struct {
 	Tables  []string `json:"tables,omitempty"`  // names or patterns; none: all
 	Targets []string `json:"targets,omitempty"` // none: all
 
+	// Columns names the waiting columns that an approval is for, as the source does.
+	Columns []string `json:"columns,omitempty"`
+
 	// AcceptsReplacedSource resumes a source that looks restored or replaced. All tables are then resynced.
 	AcceptsReplacedSource bool `json:"accept_replaced_source,omitempty"`
+
+	// AcceptsRestoredRules resumes a pipeline that comes from a backup, although no file was applied since.
+	AcceptsRestoredRules bool `json:"accept_restored_rules,omitempty"`
 
 	// Adopts makes a resume do nothing but let the targets take back the tables that another pipeline has adopted from them.
 	Adopts bool `json:"adopt,omitempty"`

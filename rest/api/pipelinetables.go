@@ -27,6 +27,8 @@ type TableInTarget struct {
 	// IsBehind says that the table is streaming, but lacks changes that it should have by now. Either they are more than five
 	// minutes overdue, or the source or the target does not work.
 	IsBehind bool `json:"behind,omitempty"`
+
+	WaitingColumns []WaitingColumn `json:"waiting_columns,omitempty"`
 }
 
 // TablesInTargets returns an item for each table in each of its targets. The items with problems come first, and then
@@ -42,6 +44,8 @@ func (s PipelineStatus) TablesInTargets() []TableInTarget {
 					Target:     target.Name,
 					TableState: state,
 					IsBehind:   s.IsBehind(state, target),
+
+					WaitingColumns: table.WaitingColumns,
 				})
 			}
 		}
@@ -71,7 +75,7 @@ func (s PipelineStatus) OverdueMillis(target string) int64 {
 	return max(overdue-s.PollMillis, 0)
 }
 
-// IsTroubled reports whether the table has failed, is paused or behind, or differs from its source.
+// IsTroubled reports whether the table has failed, is paused or behind, lacks a waiting column, or differs from its source.
 func (t TableInTarget) IsTroubled() bool { return t.rank() <= rankBehind }
 
 // The ranks of tables, in the order in which they are listed.
@@ -94,7 +98,7 @@ func (t TableInTarget) rank() int {
 		return rankPaused
 	case t.State == TableDropped:
 		return rankDropped
-	case t.Verified != nil && t.Verified.IsWrong:
+	case t.Verified != nil && t.Verified.IsWrong, len(t.WaitingColumns) > 0:
 		return rankWrong
 	case t.IsBehind:
 		return rankBehind

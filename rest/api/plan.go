@@ -71,6 +71,8 @@ type PlannedTable struct {
 	Columns []PlannedColumn `json:"columns,omitempty"`
 	Vectors []PlannedVector `json:"vectors,omitempty"`
 
+	WaitingColumns []WaitingColumn `json:"waiting_columns,omitempty"`
+
 	SlowLoad  string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass rows, which is the slower way
 	Prefilter string `json:"prefilter,omitempty"` // the part of its rule's where that the source evaluates in a load, as SQL
 
@@ -82,7 +84,7 @@ type PlannedTable struct {
 type PlannedColumn struct {
 	Name string `json:"name"`
 	Type string `json:"type,omitempty"`
-	Rule string `json:"rule,omitempty"` // what a rule does to it: exclude, hash, null or add
+	Rule string `json:"rule,omitempty"` // what a rule does to it: exclude, hash, null, add or wait
 	To   string `json:"to,omitempty"`   // the name that a rule gives it
 }
 

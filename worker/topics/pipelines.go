@@ -31,6 +31,10 @@ const (
 
 	// columnsVersion is that of a record with columns, rename, extract or names. An earlier worker would drop these keys.
 	columnsVersion = 5
+
+	// hidingVersion is that of a record that hides columns, or awaits a file. An earlier worker would drop the keys for all
+	// tables, and would send the columns that wait.
+	hidingVersion = 6
 )
 
 // Pipeline is what the config topic says about a pipeline.
@@ -45,6 +49,10 @@ type Pipeline struct {
 	Retired    []string `json:"retired,omitempty"` // connectors of former targets, which are still to be deleted
 	IsPaused   bool     `json:"paused,omitempty"`
 	IsDeleting bool     `json:"deleting,omitempty"`
+
+	// AwaitsFile is set in a paused pipeline that comes from a backup, until a user applies a file or accepts the stored one. The
+	// rules of the backup may show what the present file hides.
+	AwaitsFile bool `json:"awaits_file,omitempty"`
 
 	// Cutover is set once the pipeline has stopped for good. IsDeleting is set too until its connectors are gone and its targets are
 	// handed over. The record then stays, without Connectors.
@@ -98,7 +106,7 @@ func (c *Config) applyPipeline(name string, value []byte) {
 func decodePipeline(name string, value []byte) *Pipeline {
 	p := &Pipeline{}
 	err := json.Unmarshal(value, p)
-	if p.Version > columnsVersion {
+	if p.Version > hidingVersion {
 		err = fmt.Errorf("it has version %d of the format: upgrade this worker", p.Version)
 	}
 	if err != nil {
@@ -128,6 +136,9 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 	if hasColumnRules(p.File) {
 		p.Version = columnsVersion
 	}
+	if hidesColumns(p.File) || p.AwaitsFile {
+		p.Version = hidingVersion
+	}
 	records := []table.Record{{Key: []byte(pipelinePrefix + p.File.Name), Value: encodeJSON(p)}}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Connectors)) {
@@ -150,6 +161,11 @@ func hasColumnRules(file api.Pipeline) bool {
 		}
 	}
 	return slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 })
+}
+
+func hidesColumns(file api.Pipeline) bool {
+	hides := func(r api.TableRule) bool { return len(r.Exclude)+len(r.Mask) > 0 }
+	return len(file.Exclude)+len(file.Mask) > 0 || slices.ContainsFunc(file.Tables, hides)
 }
 
 // DeletePipeline deletes the record of a pipeline, but not its connectors.

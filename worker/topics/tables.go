@@ -80,6 +80,7 @@ type storedTable struct {
 	FailedAttempts int64                  `json:"failed_attempts,omitempty"`
 	LeftOutRows    int64                  `json:"left_out_rows,omitempty"`
 	WantedKeys     string                 `json:"wanted_keys,omitempty"`
+	Columns        string                 `json:"columns,omitempty"`
 	VisibleRows    connectapi.VisibleRows `json:"visible_rows,omitempty"`
 	Remedy         connectapi.TableRemedy `json:"remedy,omitempty"`
 	Rows           int64                  `json:"rows,omitempty"`
@@ -177,6 +178,7 @@ func encodeTableList(tables []connectapi.TableStatus, maxCauseBytes int) []byte 
 			Taken:          t.Taken,
 			LeftOutRows:    t.LeftOutRows,
 			WantedKeys:     t.WantedKeys,
+			Columns:        t.Columns,
 			LagMillis:      t.Lag.Milliseconds(),
 			IntervalMillis: t.Commits.Interval.Milliseconds(),
 			IsPaced:        t.Commits.IsPaced,
@@ -248,6 +250,7 @@ func (r tablesRecord) tables() ([]connectapi.TableStatus, error) {
 			Taken:          t.Taken,
 			LeftOutRows:    t.LeftOutRows,
 			WantedKeys:     t.WantedKeys,
+			Columns:        t.Columns,
 			Lag:            time.Duration(t.LagMillis) * time.Millisecond,
 			Commits: connectapi.TableCommits{
 				Interval:       time.Duration(t.IntervalMillis) * time.Millisecond,

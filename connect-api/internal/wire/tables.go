@@ -14,6 +14,7 @@ const (
 	maxTableTextBytes = 256     // of a topic, a name and an approval
 	maxCausesBytes    = 1 << 20 // of all causes and loads; further ones are cut to shortCauseBytes
 	shortCauseBytes   = 100
+	maxColumnsBytes   = 8 << 10 // see tablestream.ColumnReport
 )
 
 // encodeTables returns the message of a list. Of one that is too long it has enough for the worker to refuse it, since a
@@ -44,6 +45,7 @@ func encodeTables(tables []connectapi.TableStatus) *connectpb.TableList {
 			Taken:          t.Taken,
 			LeftOutRows:    t.LeftOutRows,
 			WantedKeys:     t.WantedKeys,
+			Columns:        t.Columns,
 			LagMs:          t.Lag.Milliseconds(),
 
 			WaitingDocuments: t.WaitingDocuments,
@@ -89,6 +91,7 @@ func decodeTables(m *connectpb.TableList) ([]connectapi.TableStatus, error) {
 			Taken:          t.Taken,
 			LeftOutRows:    t.LeftOutRows,
 			WantedKeys:     t.WantedKeys,
+			Columns:        t.Columns,
 			Lag:            time.Duration(t.LagMs) * time.Millisecond,
 
 			WaitingDocuments: t.WaitingDocuments,
@@ -123,6 +126,7 @@ func boundedTable(t connectapi.TableStatus, room *int) connectapi.TableStatus {
 		t.WantedKeys = ""
 	}
 	*room -= len(t.WantedKeys)
+	t.Columns = prefixOf(t.Columns, maxColumnsBytes)
 	t.Rows, t.ExpectedRows, t.Lag = max(t.Rows, 0), max(t.ExpectedRows, 0), max(t.Lag, 0)
 	t.Commits.Interval, t.WaitingDocuments = max(t.Commits.Interval, 0), max(t.WaitingDocuments, 0)
 

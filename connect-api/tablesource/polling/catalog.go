@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -187,11 +185,6 @@ func (c *catalog) define(p *polledTable) {
 		v.Columns = append(v.Columns, cdc.ColumnVersion{ID: name, Name: name})
 	}
 
-	isOnlyWidened := !maps.Equal(before.Misfits, p.Misfits) && slices.Equal(known.Columns, v.Columns)
-	if v.IsRewritten && !isOnlyWidened && c.engine.Tables.HidesColumns(nameOf(p.ID)) {
-		c.engine.Tables.Suspend(nameOf(p.ID), fmt.Sprintf("the columns of table %s have changed. Polling can't see a rename, so "+
-			"hidden values may now be in a column that no rule hides. Check the rules, and resume the table", p.ID))
-	}
 	c.replicator.Define(v)
 	c.replicator.Doubt(p.ID, 0)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -48,8 +47,8 @@ func (s *System) configure(spec string) (err error) {
 	}
 
 	compiled := s.Settings.CompiledRules()
-	if len(s.spec.Queries) > 0 && strings.TrimSpace(s.Settings.ReplicaRules) == "" {
-		compiled.Clear()
+	if len(s.spec.Queries) > 0 {
+		compiled.SelectOnlyByRules()
 	}
 	for _, q := range s.queries() {
 		compiled.AddQuery(nameOf(q.ID), s.spec.Queries[q.ID.Name].Key)

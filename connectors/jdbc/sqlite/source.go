@@ -193,5 +193,8 @@ func (s *session) Describe(ctx context.Context, name tablesource.Name) (t tables
 		schemas := schemasOf(c.DatabaseTypeName())
 		t.Columns = append(t.Columns, tablesource.Column{Name: c.Name(), Schema: schemas[0], Wider: schemas[1:]})
 	}
-	return t, errors.Join(err, rows.Close())
+	if err := errors.Join(err, rows.Close()); err != nil {
+		return t, err
+	}
+	return t, s.addInputs(ctx, &t)
 }

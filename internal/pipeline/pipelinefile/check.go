@@ -62,6 +62,7 @@ func CheckDraft(p api.Pipeline) error {
 		checkModels(p),
 		checkCursorsAndQueries(p),
 		checkLayouts(p),
+		checkHiding(p),
 	}
 	if len(p.Targets) > maxTargets {
 		problems = append(problems, errTargetCount)
@@ -70,11 +71,6 @@ func CheckDraft(p api.Pipeline) error {
 	for i, rule := range p.Tables {
 		if rule.Match == "" {
 			problems = append(problems, fmt.Errorf(`tables: rule %d needs "match", with the name of a table or a pattern`, i+1))
-		}
-		for _, column := range slices.Sorted(maps.Keys(rule.Mask)) {
-			if mask := rule.Mask[column]; mask != "hash" && mask != "null" {
-				problems = append(problems, fmt.Errorf("tables: the mask of column %.60q in rule %d must be hash or null", column, i+1))
-			}
 		}
 	}
 
@@ -122,6 +118,7 @@ func checkTarget(name string, t api.PipelineTarget) error {
 	problems = append(problems, checkChoice(path+".consistency", t.Consistency, "table", "transactional"))
 	problems = append(problems, checkChoice(path+".resyncs", t.Resyncs, "compare", ResyncsByLoad))
 	problems = append(problems, checkChoice(path+".names", t.Names, string(namestyle.SnakeCase), string(namestyle.Lower)))
+	problems = append(problems, checkChoice(path+".past_values", t.PastValues, tablestream.ErasePastValues, tablestream.KeepPastValues))
 	if t.Consistency == "transactional" && t.Tasks > 1 {
 		problems = append(problems, fmt.Errorf("%s: one task writes all tables of a transactional target; remove tasks", path))
 	}

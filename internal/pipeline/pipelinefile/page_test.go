@@ -41,6 +41,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"topics": {"", "Deprecated: use a [Kafka target](../pipelines/change-events.md). " +
 			"With `debezium`, each change is also written as a Debezium event in JSON, for other programs to read. " +
 			"The rules apply to these events too. Their topic is `NAME.ID.DATABASE.TABLE`, where Penstock chooses the id."},
+		"exclude": {"", "Columns that are [left out](../pipelines/hidden-columns.md) of all tables, whichever rule a table follows."},
+		"mask":    {"", "Columns that are masked in all tables, as in `{email: hash}`, whichever rule a table follows."},
 		"mask_secret": {"a random secret", "A reference such as `${env:MASK_SECRET}` to the secret with which `mask` hashes " +
 			"columns. With it, the hashes stay the same after you have [lost the data directory](../operation/recovery.md#hashed-columns)."},
 		"verify": {"", "A [schedule](#verify) on which the targets are compared with the source."},
@@ -115,7 +117,9 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"columns":      {"all", "The only [columns](../pipelines/columns.md) that targets get."},
 		"rename":       {"", "New names of columns."},
 		"extract":      {"", "[Columns from JSON](#extract)."},
-		"exclude":      {"", "Columns that are [left out](../pipelines/README.md#hidden-columns)."},
+		"exclude":      {"", "Columns that are [left out](../pipelines/hidden-columns.md)."},
+		"allow":        {"", "Columns that are sent although they would [wait for an approval](../pipelines/hidden-columns.md#columns-that-wait)."},
+		"new_columns":  {"`wait`", "With `allow`, a new column of a table that hides others is sent without an approval."},
 		"mask": {"", "Columns whose values are replaced, as in `{email: hash, phone: \"null\"}`. `hash` is a keyed hash with a " +
 			"secret that the pipeline stores, or with `mask_secret`, so equal values get equal hashes. A column of the key can " +
 			"only be hashed."},
@@ -175,10 +179,12 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"old_values":      {"`false`", "Whether the field `before` of an event has the whole old row."},
 		"initial_load":    {"`true`", "With `false`, the rows that the tables have at the start are not sent as events."},
 		"synced_at":       {"`false`", "Whether tables get the column [`_synced_at`](../pipelines/dbt.md#which-rows-are-new)."},
-		"keep":            {"for ever", "How long [past rows stay](../pipelines/erasure.md#keep), such as `90d`."},
-		"secret":          {"", "The secret that signs the requests to a [webhook](../pipelines/change-events.md#webhooks). Make one with `echo whsec_$(openssl rand -base64 32)`."},
-		"freshness":       {"`auto`, or `10s` in a local folder", "How often Iceberg, Delta Lake, Hudi or Parquet [commits](../pipelines/layouts.md#freshness): `auto`, or from `1s` to `1h`."},
-		"url":             {"required without `connector`", "The address of the target. [Sources and targets](../targets/README.md) lists the forms."},
+		"past_values": {"the table pauses", "`erase` or `keep`: what becomes of the [clear values](../pipelines/hidden-columns.md#past-values) " +
+			"that a table keeps of a column which a rule now hides."},
+		"keep":      {"for ever", "How long [past rows stay](../pipelines/erasure.md#keep), such as `90d`."},
+		"secret":    {"", "The secret that signs the requests to a [webhook](../pipelines/change-events.md#webhooks). Make one with `echo whsec_$(openssl rand -base64 32)`."},
+		"freshness": {"`auto`, or `10s` in a local folder", "How often Iceberg, Delta Lake, Hudi or Parquet [commits](../pipelines/layouts.md#freshness): `auto`, or from `1s` to `1h`."},
+		"url":       {"required without `connector`", "The address of the target. [Sources and targets](../targets/README.md) lists the forms."},
 		"mode": {"`mirror`; for Parquet `history`", "`mirror`, `soft_delete` or `history`. The [mode](../pipelines/README.md#modes) says " +
 			"whether the target keeps deleted rows and old versions. You can't change it later."},
 		"tables": {"all tables", "Patterns of the tables and documents that this target gets."},

@@ -48,6 +48,12 @@ func (c *catalog) findWithArchives(
 		}
 	}
 
+	archives, err := c.findArchives(ctx, t)
+	return append(found, archives...), err
+}
+
+// findArchives returns the tables that were archived under the name of a table.
+func (c *catalog) findArchives(ctx context.Context, t *storedTable) (found []*storedTable, _ error) {
 	for number, misses := 1, 0; c.cfg.Mode != contract.Mirror && misses <= maxDroppedArchives; number++ {
 		archived, err := c.inspect(ctx, t.archiveName(number))
 		if err != nil {

@@ -5,7 +5,7 @@
 // The dispatcher passes each record to the replica of its topic. The replica asks the state machine (package follow) for the
 // record's actions, and has its parts carry them out. A part only calls those that are listed after it:
 //
-//	replica        begins comparisons, which need no other step of a table (comparisons.go)
+//	replica        begins comparisons (comparisons.go), and settles the past values of hidden columns (pastvalues.go)
 //	loader         begins and ends loads, and swaps staging tables in
 //	fullSchema     gives the table its indexes and constraints
 //	schemaChanger  creates, alters, renames and archives the table, or has it fed until its rebuild (rebuilds.go)
@@ -43,6 +43,6 @@
 //	I4  No error of one table stops another, unless it is one of the connection.
 //	I5  A task holds at most Traits.BatchBytes of rows, and its inbox, apart from the steps in the background.
 //	I6  The past rows of the modes soft_delete and history are never removed by a task. Only a session does that, when a
-//	    user has asked for it (package erasure).
+//	    user has asked for it (package erasure). A task erases the values of a hidden column only if its settings say so.
 //	I7  From its first load on, a table of those modes takes every change in its topic, or has a gap that it reports (gaps.go).
 package sink

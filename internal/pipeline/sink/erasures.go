@@ -31,22 +31,26 @@ func (s *scanSession) erasable(ctx context.Context, t *storedTable, place erasur
 	case s.shared != nil:
 		return s.shared.Erasable(ctx, t.name, isArchived)
 	}
+	return t.forErasure(ctx, isArchived)
+}
 
+// forErasure returns a table that has columns for one call of package erasure.
+func (t *storedTable) forErasure(ctx context.Context, isArchived bool) (*erasure.Table, error) {
 	encoder, err := t.newEncoder(t.name, t.state.Live, false)
 	if err != nil {
 		return nil, err
 	}
-	if converter := s.target.Converter; converter != nil {
+	if converter := t.target.Converter; converter != nil {
 		if err := converter.NoteNormalForms(ctx, encoder.Table, encoder.Columns); err != nil {
 			return nil, err
 		}
 	}
 	return &erasure.Table{
 		Table:      encoder.Table,
-		Target:     s.target,
+		Target:     t.target,
 		Shape:      t.state.Live,
 		Casts:      encoder.Casts,
-		Names:      namestyle.Style(s.cfg.Names),
+		Names:      namestyle.Style(t.cfg.Names),
 		Mode:       t.state.Mode,
 		IsArchived: isArchived,
 		LastNumber: t.state.LastID,

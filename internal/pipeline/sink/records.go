@@ -42,6 +42,9 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		return nil
 	}
 
+	if err := t.reviewPast(ctx, r); err != nil {
+		return err
+	}
 	if err := t.audit(ctx, r); err != nil {
 		return err
 	}
@@ -127,6 +130,10 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 				return err
 			}
 		}
+	}
+
+	if err := t.purgeClearVersions(ctx, r); err != nil {
+		return err
 	}
 
 	if s := &t.table.state; s.NeedsScope() {

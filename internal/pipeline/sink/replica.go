@@ -24,6 +24,8 @@ type replica struct {
 	schema     *schemaChanger
 	fullSchema *fullSchema
 	loader     *loader
+
+	reviewed *tablestream.Definition // the last one that reviewPast has passed
 }
 
 // open resumes or adopts the table that the catalog has found for a topic, or begins a new one.

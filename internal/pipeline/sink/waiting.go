@@ -116,6 +116,11 @@ func (r waitingDecisions) isSkipped(origin connectapi.Origin) bool {
 	return exists && origin.Offset < skip.Before && connectapi.IsSameTopic(origin.History, skip.History)
 }
 
+// isOfPresentRules reports whether the source has made a record with the masks that the sink knows.
+func (r waitingDecisions) isOfPresentRules(record *tablestream.Record) bool {
+	return r.hiding == nil && record.HidingID == "" || r.hiding != nil && record.HidingID == r.hiding.ID
+}
+
 // causeOfJump returns why a table has missed the records before one.
 func (r waitingDecisions) causeOfJump(origin connectapi.Origin, from int64) string {
 	origin.Offset = from

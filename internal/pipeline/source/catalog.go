@@ -52,6 +52,7 @@ type Version struct {
 	TableRef
 	Columns []rules.Column // nil if they are not known
 	Key     []string
+	Absent  []string
 
 	IsRewritten, IsGuessed   bool
 	Problem, Statement, Note string
@@ -91,6 +92,8 @@ type sourceTable struct {
 	checked    *tableread.Layout // the last layout that matched the columns
 	isChanged  bool
 	digest     string // see shardVersion; empty after a change
+
+	isOfOldFormat bool // it was read from a record before waitsStoreVersion
 }
 
 func (t *sourceTable) ref() TableRef { return TableRef{t.Name, t.Number} }
@@ -135,6 +138,11 @@ func (c *Catalog) restore(ctx context.Context) error {
 
 	for _, serial := range slices.Sorted(maps.Keys(tables)) {
 		t := tables[serial]
+		if t.isOfOldFormat {
+			c.rules.Upgrade(&t.Table)
+			c.store.note(t)
+		}
+
 		c.bySerial[serial], c.serial = t, serial
 		c.index(t)
 		if t.Number != 0 {
@@ -187,6 +195,7 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 
 	if v.Columns != nil {
 		c.rules.Alter(&t.Table, v.Columns, v.IsGuessed)
+		c.rules.NoteAbsent(&t.Table, v.Absent)
 		t.Key, t.checked = v.Key, nil // most tables have no changes, and the layout keeps much memory alive
 	}
 	if v.IsRewritten && !isNew {

@@ -106,9 +106,6 @@ func (w *ChangeWriter) Add(c *Change) {
 		}
 	case !t.fits(c.Layout):
 		w.tables.MarkStale(t.Name, t.Number)
-	case t.projection != nil && w.settings.Rules.NoteCopy(&t.Table, t.projection, c.fullBefore(), c.After):
-		w.tables.touch(t)
-		w.streams.settle() // which pauses the table
 	case t.stream.isSilent:
 		w.documents.Note(c.forDocuments(t.Name, w.out.millis))
 	default:

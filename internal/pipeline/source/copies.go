@@ -2,7 +2,7 @@ package source
 
 import "github.com/penstockio/penstock/internal/pipeline/source/rules"
 
-// copyIndex holds the tables from which a new table may have copied hidden values. See [rules.Set.NoteOriginal].
+// copyIndex holds the tables from which a new table may have copied hidden values. See [rules.Set.NoteOriginals].
 //
 // Comparing each new table with all others would take minutes among thousands. But most tables have nothing to pass on to a
 // copy, and with a schema for each tenant, the others are mostly alike. So the index groups the tables by what they pass on,
@@ -20,11 +20,11 @@ func newCopyIndex(set *rules.Set) *copyIndex {
 // update is called when a table is new or has changed.
 func (x *copyIndex) update(t *rules.Table) {
 	x.remove(t)
-	if !x.affectsCopies(t) {
+	if !x.rules.AffectsCopies(t) {
 		return
 	}
 
-	key := x.keyOf(t)
+	key := x.rules.DigestAsOriginal(t)
 	if x.groups[key] == nil {
 		x.groups[key] = map[*rules.Table]bool{}
 	}
@@ -40,28 +40,6 @@ func (x *copyIndex) remove(t *rules.Table) {
 	}
 }
 
-// affectsCopies reports whether a table may have a list of columns or siblings, or has a hidden column that was lost, renamed or replaced.
-func (x *copyIndex) affectsCopies(t *rules.Table) bool {
-	for i := range t.Columns {
-		if c := &t.Columns[i]; len(c.MayReplace) > 0 || len(c.FormerNames) > 0 && x.rules.HidesByName(t, i) {
-			return true
-		}
-	}
-	return len(t.Lost) > 0 || len(t.FormerNames) > 0 || len(x.rules.RuleOf(t.Name).Columns) > 0 || x.rules.HasSiblings(t)
-}
-
-// keyOf returns a digest of all that NoteOriginal reads of an original.
-func (x *copyIndex) keyOf(t *rules.Table) string {
-	parts := []any{x.rules.RuleOf(t.Name).Match, t.FormerNames, t.Lost}
-	if len(t.Lost) > 0 {
-		parts = append(parts, t.Name)
-	}
-	for _, c := range t.Columns {
-		parts = append(parts, c.Name, c.FormerNames, c.WasUnlisted, c.MayReplace)
-	}
-	return rules.Digest(parts...)
-}
-
 // reviewCopies compares the new tables with the others once more, since those may have changed later in the same look at the source.
 func (c *Catalog) reviewCopies() {
 	for _, t := range c.changed {
@@ -74,12 +52,14 @@ func (c *Catalog) reviewCopies() {
 
 // noteOriginals tells a new table which hidden columns it may have copied from the other tables.
 func (x *copyIndex) noteOriginals(t *rules.Table) {
+	var originals []*rules.Table
 	for _, group := range x.groups {
 		for original := range group {
 			if original != t {
-				x.rules.NoteOriginal(t, original)
+				originals = append(originals, original)
 				break
 			}
 		}
 	}
+	x.rules.NoteOriginals(t, originals)
 }

@@ -129,6 +129,7 @@ func (d documentStream) OwnBarrier() int64         { return d.s.ownBarrier }
 
 func (d documentStream) SetObstacle(o joined.Obstacle) {
 	d.set.streams.setObstacle(d.s, obstacle{o.State, o.Cause, o.Statement})
+	d.s.columns = d.set.streams.reportOnDocuments(d.s.document)
 	d.set.statuses.noteOutdated()
 }
 

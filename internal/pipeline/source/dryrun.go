@@ -143,7 +143,7 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
 	t.Topic, t.Definition, t.Domain, t.SlowLoad = s.route.Topic, s.definition, d.inventory.Domain, s.whyRows()
 	t.BaseEpoch = s.base
-	t.Hidden = s.hidden
+	t.Hidden, t.Waiting = s.hidden, tablestream.DecodeColumnReport(s.columns).Waiting
 	if d.engine.Structures != nil {
 		t.Structure = d.engine.Structures.structureOf(s)
 	}

@@ -192,7 +192,7 @@ func (set *Streams) resume(streams []*tableStream) {
 		s.failure = failure{}
 		for _, t := range s.members {
 			t.Suspension = ""
-			set.rules.Approve(&t.Table)
+			set.rules.Resume(&t.Table)
 			set.tables.touch(t)
 		}
 		if s.document != nil {

@@ -77,17 +77,6 @@ func (c *Catalog) Suspend(name tablestream.Name, cause string) {
 	}
 }
 
-// HidesColumns reports whether a rule names a column of a table in mask or exclude.
-func (c *Catalog) HidesColumns(name tablestream.Name) bool {
-	t := c.find(name, 0)
-	for i := 0; t != nil && i < len(t.Columns); i++ {
-		if c.rules.HidesByName(&t.Table, i) {
-			return true
-		}
-	}
-	return false
-}
-
 // UsePolling marks the source as polled. It is called before [Engine.Open], and has two effects. An interrupted load
 // through a topic begins again, since its rows are hashed. And an end of the log stays valid after a load. Otherwise a
 // table that each round resyncs would keep a barrier from ever being reached.

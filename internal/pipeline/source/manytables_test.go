@@ -52,8 +52,8 @@ func TestANewTableIsComparedWithOneTableOfEachKind(t *testing.T) {
 		}
 	}
 
-	if got := len(c.copies.groups); got != 2 {
-		t.Errorf("a new table is compared with %d tables, want a listed and a masked one", got)
+	if got := len(c.copies.groups); got != 3 {
+		t.Errorf("a new table is compared with %d tables, want a listed one, a masked one, and one with a namesake", got)
 	}
 }
 
@@ -81,9 +81,11 @@ func TestTheIndexesOfTheCatalogAgreeWithASearchOfAllTables(t *testing.T) {
 
 			indexed, searched := newCopy(), newCopy()
 			c.copies.noteOriginals(indexed)
+			var all []*rules.Table
 			for _, other := range c.bySerial {
-				c.rules.NoteOriginal(searched, &other.Table)
+				all = append(all, &other.Table)
 			}
+			c.rules.NoteOriginals(searched, all)
 			if got, want := describeCopy(indexed), describeCopy(searched); got != want {
 				t.Fatalf("seed %d: a copy is\n%s, want\n%s", seed, got, want)
 			}

@@ -89,7 +89,9 @@ func (om *Omissions) uncomparedColumns(s *tableStream) (exceptions []tablescan.E
 
 	for _, t := range s.members {
 		for i, column := range t.Columns {
-			if om.rules.Withholds(&t.Table, i) {
+			if om.rules.WhyWaits(&t.Table, i) != "" {
+				add(column.Name, "it waits for an approval")
+			} else if om.rules.Withholds(&t.Table, i) {
 				add(column.Name, "a rule excludes it or sets it to null")
 			}
 		}

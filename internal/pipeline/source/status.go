@@ -130,11 +130,12 @@ func (st *StatusTable) statusOf(s *tableStream) connectapi.TableStatus {
 		Barrier:      st.state.barrierOf(s),
 		Rows:         s.load.rows,
 		ExpectedRows: s.load.expectedRows,
+		Columns:      s.columns,
 	}
 
 	switch {
 	case s.isDropped():
-		status.State = connectapi.TableDropped
+		status.State, status.Columns = connectapi.TableDropped, ""
 	case st.replacement != "":
 		status.State, status.Cause = connectapi.TablePaused, st.replacement
 	case s.obstacle.cause != "":

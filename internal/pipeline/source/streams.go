@@ -70,6 +70,7 @@ type tableStream struct {
 	digest     string                  // of the definition
 	hidden     string                  // see tablestream.Header
 	rules      string                  // see tablestream.Run
+	columns    string                  // see connectapi.TableStatus
 	fieldIDs   string                  // see tablestream.Header
 	base       string                  // the tablestream.Header.BaseEpoch of the definition
 	namesakes  []tablestream.Name      // see tablestream.Definition
@@ -289,6 +290,10 @@ func (set *Streams) refresh(s *tableStream) {
 		if isWaiting := problem.cause != ""; t.IsStale != isWaiting || t.MayBeCopy && !isWaiting && definition != nil {
 			t.IsStale, t.MayBeCopy = isWaiting, t.MayBeCopy && (isWaiting || definition == nil)
 			set.tables.store.note(t)
+			set.tables.copies.update(&t.Table)
+		}
+		if problem.cause == "" && set.rules.NoteSent(&t.Table) {
+			set.tables.store.note(t)
 		}
 	}
 
@@ -313,6 +318,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, base 
 	tables := make([]*rules.Table, len(s.members))
 	for i, t := range s.members {
 		tables[i] = &t.Table
+		set.noteWaits(t)
 		if t.Problem != "" || t.Suspension != "" {
 			problem = obstacle{connectapi.TablePaused, cmp.Or(t.Problem, t.Suspension), t.Statement}
 		}
@@ -320,7 +326,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, base 
 
 	p := set.rules.Apply(s.name, tables)
 	s.rules = set.rules.DigestFor(tables)
-	s.isMerged, s.hidden = p.IsMerged, p.Hidden()
+	s.isMerged, s.hidden, s.columns = p.IsMerged, p.Hidden(), set.reportOn(s)
 	if p.Definition == nil {
 		return nil, "", problem
 	}

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// A record has the later of these versions only if it is about loads in ranges.
-	tableStoreVersion, loadsStoreVersion = 1, 2
+	// Records have version 2 since loads in ranges, and version 3 since columns can wait for an approval.
+	waitsStoreVersion = 3
+	tableStoreVersion = waitsStoreVersion
 
 	storedLoadsPerRecord = 500
 
@@ -143,9 +144,7 @@ func (s *tableStore) writeTables() {
 }
 
 func (s *tableStore) add(stored storedTables) {
-	if stored.Version = tableStoreVersion; stored.Loads != nil {
-		stored.Version = loadsStoreVersion
-	}
+	stored.Version = tableStoreVersion
 	value, _ := json.Marshal(stored) // strings, numbers and schemas always can be
 
 	last, id := &s.state.Tables, rand.Text()[:16]
@@ -207,7 +206,7 @@ func applyStored(tables map[int64]*sourceTable, loads map[string]load.Request, v
 	if err := json.Unmarshal(value, &stored); err != nil {
 		return err
 	}
-	if stored.Version > loadsStoreVersion {
+	if stored.Version > tableStoreVersion {
 		return errors.New("a newer version of Penstock has written it; upgrade this one")
 	}
 
@@ -215,7 +214,7 @@ func applyStored(tables map[int64]*sourceTable, loads map[string]load.Request, v
 		if t == nil {
 			return errors.New("a table is null")
 		}
-		tables[t.Serial] = t
+		tables[t.Serial], t.isOfOldFormat = t, stored.Version < waitsStoreVersion
 	}
 	for _, serial := range stored.Removed {
 		delete(tables, serial)

@@ -3,6 +3,7 @@ package source
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"reflect"
 	"strings"
@@ -13,21 +14,23 @@ import (
 )
 
 func TestStoredTablesAreReadWhole(t *testing.T) {
-	stored, err := os.ReadFile("testdata/replica-state-v1.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	for _, version := range []int{1, 3} {
+		stored, err := os.ReadFile(fmt.Sprintf("testdata/replica-state-v%d.json", version))
+		if err != nil {
+			t.Fatal(err)
+		}
 
-	tables := map[int64]*sourceTable{1: {}}
-	if err := applyStored(tables, nil, stored); err != nil || len(tables) != 1 {
-		t.Fatalf("got the tables %v: %v", tables, err)
-	}
+		tables := map[int64]*sourceTable{1: {}}
+		if err := applyStored(tables, nil, stored); err != nil || len(tables) != 1 || tables[2].isOfOldFormat != (version == 1) {
+			t.Fatalf("version %d gives the tables %v: %v", version, tables, err)
+		}
 
-	var want bytes.Buffer
-	_ = json.Compact(&want, stored)
-	got, _ := json.Marshal(storedTables{Version: tableStoreVersion, Tables: []*sourceTable{tables[2]}, Removed: []int64{1}})
-	if string(got) != want.String() {
-		t.Errorf("it is written again as %s, want %s", got, &want)
+		var want bytes.Buffer
+		_ = json.Compact(&want, stored)
+		got, _ := json.Marshal(storedTables{Version: version, Tables: []*sourceTable{tables[2]}, Removed: []int64{1}})
+		if string(got) != want.String() {
+			t.Errorf("it is written again as %s, want %s", got, &want)
+		}
 	}
 }
 
@@ -47,7 +50,7 @@ func TestStoredLoadsAreReadWhole(t *testing.T) {
 }
 
 func TestStoredTablesOfLaterVersionAreRefused(t *testing.T) {
-	if err := applyStored(nil, nil, []byte(`{"version": 3}`)); err == nil || !strings.Contains(err.Error(), "newer version") {
+	if err := applyStored(nil, nil, []byte(`{"version": 4}`)); err == nil || !strings.Contains(err.Error(), "newer version") {
 		t.Errorf("got %v", err)
 	}
 }

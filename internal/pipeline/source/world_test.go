@@ -50,7 +50,7 @@ const (
 
 	// secret is in each value of the columns that the rules hide.
 	secret      = "s3cr3t-value"
-	hidingRules = `[{"match": "*", "exclude": ["hidden"]}]`
+	hidingRules = `[{"match": "*", "exclude": ["hidden"], "new_columns": "allow"}]`
 )
 
 // inEachWorld runs a test with each kind of loads.

@@ -9,8 +9,8 @@ import (
 )
 
 // Migrations are the ways in which the values of a hidden column get another name. They are for a table with the columns id,
-// name, email and note, of which email is hidden. Each statement is "add COLUMN", "drop COLUMN", "rename FROM TO" or
-// "copy FROM TO". The values end up in the column NEW.
+// name, email and note, of which email is hidden. Each statement is "add COLUMN", "drop COLUMN", "rename FROM TO",
+// "copy FROM TO", "convert FROM TO" or "move FROM TO". The values end up in the column NEW.
 var Migrations = []string{
 	"rename email NEW",
 	"rename email NEW, add email",
@@ -18,6 +18,8 @@ var Migrations = []string{
 	"add NEW, copy email NEW, drop email",
 	"add temp, copy email temp, drop email, rename temp NEW",
 	"add temp, copy email temp, drop email, rename temp email, rename email NEW",
+	"add temp, convert email temp, rename temp NEW",
+	"add temp, move email temp, rename temp NEW",
 }
 
 // RandomMigration returns the statements of one of the [Migrations], with random changes of other columns between them. With
@@ -27,6 +29,9 @@ func RandomMigration(random *rand.Rand, index int, hasList bool) []string {
 	if hasList {
 		// A copy straight into a listed column is no doubt, since its user has asked for that column.
 		text = strings.Replace(Migrations[index], "add NEW, copy email NEW, drop email", "rename note x, rename email NEW", 1)
+		if !strings.Contains(text, "rename email") && !strings.Contains(text, "drop email") {
+			text = "rename note x, rename email NEW" // a list names NEW, so only a rename is in doubt
+		}
 		text = []string{"drop name, ", "rename name former, "}[random.IntN(2)] + strings.ReplaceAll(text, "NEW", "name")
 	}
 

@@ -58,9 +58,9 @@ type Input struct {
 	Claims   map[string]string // the values of tablestream.ClaimKey, by target
 	Classes  []*plugins.ConnectorClass
 
-	HasOlderRules bool     // the topics may have records from before an edit of the rules, see [HasOlderRules]
-	FormerNames   []string // see [FormerNames]
-	Namespace     string   // with several servers, see [NamespaceOf]
+	HasOlderRules bool        // the topics may have records from before an edit of the rules, see [HasOlderRules]
+	FormerNames   FormerNames // see [FindFormerNames]
+	Namespace     string      // with several servers, see [NamespaceOf]
 
 	// These are of the pipeline that the file replaces, if there is one.
 	StoredFile api.Pipeline
@@ -132,7 +132,7 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 	maps.Copy(fixed, map[string]string{
 		can.Changes.TopicPrefix.Settings()[0]:   ServerPrefix(in.File.Name, in.ID, source.Name),
 		tablestream.SecretKey:                   cmp.Or(in.File.MaskSecret, in.Secret),
-		tablestream.RulesKey:                    encodeRules(in.File.Tables),
+		tablestream.RulesKey:                    encodeRules(in.File),
 		tablestream.DocumentsKey:                "",
 		tablestream.HidingIDKey:                 "",
 		features.DebeziumTopicsKey:              "",
@@ -179,15 +179,19 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 
 func shapesColumns(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 }
 
-func encodeRules(rules []api.TableRule) string {
-	if len(rules) == 0 {
+// encodeRules returns the value of tablestream.RulesKey.
+func encodeRules(file api.Pipeline) string {
+	var converted []tablestream.Rule
+	for _, rule := range file.Tables {
+		converted = append(converted, sourceRule(rule))
+	}
+	if len(file.Exclude)+len(file.Mask) > 0 {
+		converted = append(converted, tablestream.Rule{IsCommon: true, Exclude: file.Exclude, Mask: file.Mask})
+	}
+	if converted == nil {
 		return ""
 	}
 
-	converted := make([]tablestream.Rule, len(rules))
-	for i, rule := range rules {
-		converted[i] = sourceRule(rule)
-	}
 	encoded, _ := json.Marshal(converted) // texts always can be
 	return string(encoded)
 }
@@ -233,6 +237,7 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	addAccess(fixed, target.SSH, target.Auth)
 	addOptions(fixed, target)
 	in.addWaitingRules(fixed, sink)
+	in.addPastValues(fixed, sink)
 	in.addLayouts(fixed, sink)
 	in.addFreshness(fixed, sink)
 	if sink.Can().IsSearchIndex && sink.HasSetting(tablestream.LeaveOutKey) && features.ResolveFile(in.File).Require(features.Verify) == nil {

@@ -18,7 +18,7 @@ func TestLayoutsGoToSinksByTheNamesThatThoseKnow(t *testing.T) {
 		{Match: "*"},
 	}
 
-	ofSinks, ofSource := encodeLayouts(rules), encodeRules(rules)
+	ofSinks, ofSource := encodeLayouts(rules), encodeRules(api.Pipeline{Tables: rules})
 
 	const want = `[{"match":"all","partition_by":["month(at)"]},{"match":"all"},{"match":"a*","sort_by":["x"]},{"match":"*"}]`
 	if ofSinks != want || strings.Contains(ofSource, "_by") || encodeLayouts(rules[3:]) != "" {

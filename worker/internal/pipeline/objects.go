@@ -95,7 +95,7 @@ func MayHide(file api.Pipeline, target string) bool {
 	hides := func(r api.TableRule) bool { return r.Where != "" || sourceRule(r).HidesColumns() }
 	matchesAll := func(r api.TableRule) bool { return r.Match == "*" || r.Match == "*.*" }
 	hasAllTables := slices.ContainsFunc(file.Tables, matchesAll) || len(file.Tables)+len(file.Documents) == 0
-	return !hasAllTables || slices.ContainsFunc(file.Tables, hides) || len(file.Targets[target].Tables) > 0
+	return !hasAllTables || slices.ContainsFunc(pipelinefile.HidingRules(file), hides) || len(file.Targets[target].Tables) > 0
 }
 
 // plannedNames returns the names under which the plan of a source may list an object.

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -117,6 +118,12 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 
 		SlowLoad:  t.SlowLoad,
 		Prefilter: t.Prefilter,
+
+		WaitingColumns: describeWaiting(t.Waiting),
+	}
+	if len(t.Waiting) > 0 && f.File.Copy.Step != "" && described.Problem == "" { // nobody can approve a column of a copy
+		described.Problem = fmt.Sprintf("column %s may have hidden values, since %s. Name it in allow, mask or exclude of the "+
+			"table's rule", t.Waiting[0].Name, t.Waiting[0].Reason)
 	}
 	if !slices.Equal(t.Sources, []string{described.Name}) {
 		described.Sources = t.Sources

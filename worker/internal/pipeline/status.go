@@ -22,6 +22,7 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 		table.Server = f.ServerOf(topic)
 		if source, isListed := f.Source.Tables[topic]; isListed {
 			table.Source = new(describe(source))
+			table.WaitingColumns = describeWaiting(tablestream.DecodeColumnReport(source.Columns).Waiting)
 		}
 
 		for _, target := range f.Targets {
@@ -105,6 +106,13 @@ func describe(t connectapi.TableStatus) api.TableState {
 		Files:                describeFiles(t.Files),
 		WaitingDocuments:     t.WaitingDocuments,
 	}
+}
+
+func describeWaiting(columns []tablestream.WaitingColumn) (described []api.WaitingColumn) {
+	for _, c := range columns {
+		described = append(described, api.WaitingColumn(c))
+	}
+	return described
 }
 
 func describeFiles(f connectapi.TableFiles) *api.TableFiles {

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
@@ -22,25 +24,27 @@ const MaxSkips = 1000
 
 // hidingOf returns what the rules of a file hide, or nil if they hide nothing.
 func hidingOf(file api.Pipeline) *tablestream.Hiding {
-	if !slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return sourceRule(r).HidesColumns() }) {
+	rules := pipelinefile.HidingRules(file)
+	if !slices.ContainsFunc(rules, func(r api.TableRule) bool { return sourceRule(r).HidesColumns() }) {
 		return nil
 	}
 
 	h := &tablestream.Hiding{Documents: slices.Sorted(maps.Keys(file.Documents))}
-	for _, r := range file.Tables {
-		h.Rules = append(h.Rules, tablestream.Rule{
+	for _, r := range rules {
+		rule := tablestream.Rule{
 			Match: r.Match, To: r.To, Exclude: r.Exclude, Mask: r.Mask, Columns: r.Columns, Extract: sourceRule(r).Extract,
-		})
+		}
+		if rule.HidesColumns() { // a former expression may have revealed a hidden column
+			rule.Add = r.Add
+		}
+		h.Rules = append(h.Rules, rule)
 	}
 	encoded, _ := json.Marshal(h.Rules) // texts always can be
 	sum := sha256.Sum256(encoded)
 	h.ID = hex.EncodeToString(sum[:6])
 
-	for i, r := range file.Tables { // an edit of these hides nothing, so they are no part of the ID
-		h.Rules[i].Rename = r.Rename
-		if len(r.Columns) > 0 {
-			h.Rules[i].Add = r.Add
-		}
+	for i, r := range rules { // an edit of these hides nothing, so they are no part of the ID
+		h.Rules[i].Rename, h.Rules[i].Allow = r.Rename, r.Allow
 	}
 	if slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Columns)+len(r.Extract) > 0 }) {
 		h.Tables = map[string]string{}
@@ -74,13 +78,23 @@ func (in Input) hiding() *tablestream.Hiding {
 	}
 
 	h := hidingOf(in.File)
-	h.FormerNames, h.Rules = in.FormerNames, withNamespace(h.Rules, in.Namespace)
+	h.FormerNames, h.FormerColumns = in.FormerNames.Streams, in.FormerNames.Columns
+	h.Rules = withNamespace(h.Rules, in.Namespace)
 	return h
 }
 
-// FormerNames returns the names that the earlier files of a pipeline have given to streams, and that its next file does not give.
-// configs has the present configurations of its connectors.
-func FormerNames(before, after api.Pipeline, configs map[string]map[string]string) []string {
+// FormerNames has the names that waiting changes may have, and that the present rules do not know.
+type FormerNames struct {
+	Streams []string            // see tablestream.Hiding.FormerNames
+	Columns map[string][]string // see tablestream.Hiding.FormerColumns
+}
+
+// FindFormerNames returns the names that the earlier files of a pipeline have given to streams, and that its next file does not
+// give. If that file hides anything new, it adds the names that the source has renamed so far. configs has the present
+// configurations of the connectors, and reported the tables of the source.
+func FindFormerNames(
+	before, after api.Pipeline, configs map[string]map[string]string, reported map[string]connectapi.TableStatus,
+) FormerNames {
 	namesIn := func(file api.Pipeline) []string {
 		names := slices.Collect(maps.Keys(file.Documents))
 		for _, r := range file.Tables {
@@ -89,16 +103,47 @@ func FormerNames(before, after api.Pipeline, configs map[string]map[string]strin
 		return names
 	}
 
-	names, present := namesIn(before), namesIn(after)
+	found := FormerNames{Streams: namesIn(before), Columns: map[string][]string{}}
 	for _, config := range configs {
 		var h tablestream.Hiding
 		_ = json.Unmarshal([]byte(config[tablestream.HidingKey]), &h) // it may be empty
-		names = append(names, h.FormerNames...)
+		found.Streams = append(found.Streams, h.FormerNames...)
+		maps.Copy(found.Columns, h.FormerColumns)
 	}
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+	if HasOlderRules(before, after, nil) {
+		for _, table := range reported {
+			found.addRenames(tablestream.DecodeColumnReport(table.Columns), hidingOf(after))
+		}
+	}
+
+	present := namesIn(after)
+	slices.Sort(found.Streams)
+	found.Streams = slices.DeleteFunc(slices.Compact(found.Streams), func(name string) bool {
 		return name == "" || slices.Contains(present, name)
 	})
+	return found
+}
+
+// addRenames adds the former name of a table, and those of its columns that a rule may hide.
+func (n *FormerNames) addRenames(report tablestream.ColumnReport, h *tablestream.Hiding) {
+	n.Streams = append(n.Streams, report.FormerName.String())
+	for present, formerNames := range report.Renamed {
+		if !slices.ContainsFunc(h.Rules, func(r tablestream.Rule) bool { return r.HidesName(present) }) {
+			continue
+		}
+		for _, former := range formerNames {
+			n.Columns[former] = slices.Compact(slices.Sorted(slices.Values(append(n.Columns[former], present))))
+		}
+	}
+}
+
+// addPastValues adds what a user has decided about the clear values that a target keeps of hidden columns. To hash those, its sink
+// needs the secret.
+func (in Input) addPastValues(fixed map[string]string, sink *features.Part) {
+	fixed[tablestream.PastValuesKey], fixed[tablestream.SecretKey] = sink.Target.PastValues, ""
+	if sink.Target.PastValues == tablestream.ErasePastValues {
+		fixed[tablestream.SecretKey] = cmp.Or(in.File.MaskSecret, in.Secret)
+	}
 }
 
 // addWaitingRules adds what a user has decided about waiting changes to the settings of a target's sink, if that has
@@ -118,7 +163,7 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 // Approvals returns the next value of a sink's ApprovedKey. An edit of the rules approves those, so that a table does not take them
 // for the outdated rules of a backup.
 func Approvals(before, after api.Pipeline, stored string, now time.Time) string {
-	if encodeRules(before.Tables) == encodeRules(after.Tables) {
+	if encodeRules(before) == encodeRules(after) {
 		return stored
 	}
 

@@ -240,7 +240,7 @@ func (r *restoreTool) report(out io.Writer, restored broker.Restored, prepared p
 		fmt.Fprintln(out, "These were running, and are stopped now. Start the server, and then those that you want:")
 	}
 	for _, name := range quotedForShell(stopped.Pipelines) {
-		fmt.Fprintln(out, "  penstock pipeline resume", name)
+		fmt.Fprintln(out, "  penstock pipeline apply -f FILE && penstock pipeline resume", name)
 	}
 	if len(stopped.Connectors) > 0 {
 		fmt.Fprintln(out, "  penstock connector resume", strings.Join(quotedForShell(stopped.Connectors), " "))

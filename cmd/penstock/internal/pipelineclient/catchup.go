@@ -238,6 +238,7 @@ func (g *CatchUpGoal) Check(status api.PipelineStatus, now time.Time) (isOver bo
 	for _, table := range status.Tables {
 		isListed = isListed || table.Source != nil
 		isAnswerDue := !hasAnswered && canCarryBarrier(table.Source)
+		problems = append(problems, table.DescribeWaitingColumns(status.Name)...)
 		for _, target := range status.Targets {
 			state, isKept := table.Targets[target.Name]
 			if !isKept || isGivenUp[target.Name] {

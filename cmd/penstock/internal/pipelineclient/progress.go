@@ -166,6 +166,9 @@ func WarningsOf(status api.PipelineStatus) (warnings []string) {
 			}
 		}
 	}
+	for _, table := range status.Tables {
+		warnings = append(warnings, table.DescribeWaitingColumns(status.Name)...)
+	}
 	return warnings
 }
 

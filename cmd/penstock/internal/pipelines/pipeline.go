@@ -28,6 +28,7 @@ func (s *session) pipelineCommand() *cobra.Command {
 				return s.printPipelineResult(s.Worker.PausePipeline(ctx, args[0]))
 			}),
 		s.pipelineResumeCommand(),
+		s.pipelineApproveCommand(),
 		s.pipelineResyncCommand(),
 		s.pipelineAcknowledgeCommand(),
 		s.pipelineVerifyCommand(),
@@ -239,7 +240,7 @@ func (s *session) pipelineResumeCommand() *cobra.Command {
 		Short: "Resume a pipeline or its paused tables, and approve their schema changes",
 		Long: `Resumes a paused pipeline, and the paused tables that are named. That approves their schema changes,
 and ends their pauses in the source. Without tables it resumes all, unless the pipeline itself was paused: then only
-that pause ends.`,
+that pause ends. It approves no waiting column.`,
 		Example: "  penstock pipeline resume shop\n  penstock pipeline resume shop orders",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -247,11 +248,27 @@ that pause ends.`,
 	command.Flags().StringSliceVar(&request.Targets, "target", nil, "approve changes only in these targets")
 	command.Flags().BoolVar(&request.AcceptsReplacedSource, "accept-replaced-source", false,
 		"go on with a source that looks restored or replaced, and replace the tables of all targets by its own")
+	command.Flags().BoolVar(&request.AcceptsRestoredRules, "accept-restored-rules", false,
+		"go on with the rules of a restored backup, instead of applying the present file first")
 	command.Flags().BoolVar(&request.Adopts, "adopt", false, "only take back the tables that another pipeline has adopted")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
 		request.Tables = args[1:]
 		return s.changeTables(ctx, args[0], request, s.Worker.ResumePipeline)
+	})
+}
+
+func (s *session) pipelineApproveCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "approve NAME TABLE COLUMN...",
+		Short: "Let the targets get columns that wait for an approval",
+		Long: `A column waits if it may have the values of a masked or excluded one. Check that it has none, and then approve it.
+Its table is resynced. TABLE may be a pattern.`,
+		Example: "  penstock pipeline approve shop customers nickname\n  penstock pipeline approve shop '*' name",
+		Args:    cobra.MinimumNArgs(3),
+	}
+	return s.forPipelines(command, func(ctx context.Context, args []string) error {
+		return s.changeTables(ctx, args[0], api.PipelineRequest{Tables: args[1:2], Columns: args[2:]}, s.Worker.ApproveColumns)
 	})
 }
 

@@ -152,6 +152,7 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 		}
 		section(title, []string{strings.TrimSuffix(columns.String(), "\n")})
 	}
+	section("Columns that wait", describeWaitingColumns(plan))
 	section("Layouts", describeLayouts(plan))
 	section("Paid writes while all tables change", describeWrites(plan))
 	section("Values that a target can't hold", describeLosses(plan))
@@ -317,6 +318,23 @@ func plannedColumns(plan api.PipelinePlan, listsAll bool) *client.Table {
 		}
 	}
 	return t
+}
+
+// describeWaitingColumns returns a line for each reason why columns would wait for an approval, and then the ways on.
+func describeWaitingColumns(plan api.PipelinePlan) []string {
+	columns := pipelineclient.GroupedNames{}
+	for _, table := range plan.Tables {
+		for _, c := range table.WaitingColumns {
+			columns.Add(c.Reason, table.Name+"."+c.Name)
+		}
+	}
+	if len(columns) == 0 {
+		return nil
+	}
+
+	return append(columns.Lines(pipelineclient.NamesFirst),
+		"To send such a column, name it under allow in its table's rule, or run penstock pipeline approve.",
+		"To hide it, name it under mask or exclude: in that rule, or at the top of the file for all tables.")
 }
 
 func describeLosses(plan api.PipelinePlan) []string {

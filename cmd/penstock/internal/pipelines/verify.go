@@ -61,7 +61,10 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 		if err != nil {
 			return err
 		}
-		if *path != "" && !pipelinefile.Equal(api.Pipeline{Tables: file.Tables}, api.Pipeline{Tables: stored.Tables}) {
+		rulesOf := func(p api.Pipeline) api.Pipeline {
+			return api.Pipeline{Tables: p.Tables, Exclude: p.Exclude, Mask: p.Mask}
+		}
+		if *path != "" && !pipelinefile.Equal(rulesOf(file), rulesOf(stored)) {
 			return exit.UsageErrorf("the file has other rules than pipeline %s runs with: apply them with penstock sync first", stored.Name)
 		}
 

@@ -54,7 +54,7 @@ func (t *Target) Customize(d *tablestream.Definition) []tablestream.Column {
 		columns[i].Schema.Schema = schema
 	}
 
-	if slices.Equal(columns, d.Columns) {
+	if slices.EqualFunc(columns, d.Columns, func(a, b tablestream.Column) bool { return a.Schema == b.Schema }) {
 		return nil
 	}
 	return columns

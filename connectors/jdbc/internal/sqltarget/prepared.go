@@ -34,6 +34,19 @@ func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	return found, r.Explain(err)
 }
 
+// HasValues implements abilities.ColumnEmptier.
+func (r *Target) HasValues(ctx context.Context, name replica.Name, column string) (bool, error) {
+	hasValues, err := sqldb.HasRows(ctx, r.DB, "FROM "+r.QuoteTable(r.SQLName(name))+" WHERE "+r.Quote(column)+" IS NOT NULL")
+	return hasValues, r.Explain(err)
+}
+
+// EmptyColumn implements abilities.ColumnEmptier.
+func (r *Target) EmptyColumn(ctx context.Context, name replica.Name, column string) error {
+	_, err := r.DB.ExecContext(ctx,
+		fmt.Sprintf("UPDATE %s SET %s = NULL WHERE %[2]s IS NOT NULL", r.QuoteTable(r.SQLName(name)), r.Quote(column)))
+	return r.Explain(err)
+}
+
 // BeginDirectLoad implements abilities.DirectLoader.
 func (r *Target) BeginDirectLoad(ctx context.Context, s *replica.Step) error {
 	if err := r.ReadServer(ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -161,6 +162,10 @@ func describeColumn(column *schema.Column, columnSchema *connectapi.Schema) cdc.
 		Length:   column.Length,
 		Scale:    column.Scale,
 		IsText:   columnSchema.Type() == connectapi.TypeString,
+		Inputs:   column.Inputs,
+	}
+	if column.LacksInputs() {
+		described.Inputs = []string{tablestream.UnknownInputs}
 	}
 
 	if columnSchema.Doc() == column.Comment { // with include.schema.comments

@@ -158,7 +158,7 @@ func (p *parser) columnAttribute(c *columnSpec) {
 		c.IsRowEnd = p.next().is("END")
 	case p.accept("AS"):
 		start := p.peek(0).start
-		p.skip()
+		c.Inputs = p.skipExpression()
 		c.IsGenerated, c.ReadsDefaults = true, callsDefault.MatchString(p.lexer.sql[start:max(start, p.peek(0).start)])
 	case p.accept("WITH SYSTEM VERSIONING"):
 		c.isVersioned = true

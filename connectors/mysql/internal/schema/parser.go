@@ -131,6 +131,30 @@ func (p *parser) skip() {
 	}
 }
 
+// skipExpression is like skip, and returns the names within the brackets that are not those of functions. If there are none, it
+// returns the empty name.
+func (p *parser) skipExpression() (names []string) {
+	for depth := 0; p.err == nil; {
+		switch t := p.next(); {
+		case t.is("("), t.is("{"):
+			depth++
+		case t.is(")"), t.is("}"):
+			depth--
+		case (t.kind == wordToken || t.kind == nameToken) && !p.isAt("(") && !slices.Contains(names, t.text):
+			names = append(names, t.text)
+		}
+
+		if depth <= 0 {
+			break
+		}
+	}
+
+	if names == nil {
+		return []string{""}
+	}
+	return names
+}
+
 // skipUntil stops before the first of the phrases that is not within brackets, or at the end.
 func (p *parser) skipUntil(phrases ...string) {
 	for !p.isAtEnd() && !p.isAt(phrases...) {

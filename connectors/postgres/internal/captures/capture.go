@@ -209,6 +209,7 @@ func (c *Factory) columnOf(sh shapes.Shape, index int, details *server.Column) v
 
 	if details != nil {
 		column.IsNullable, column.Default = details.IsNullable, details.Default
+		column.Inputs = sh.Definition.InputNamesOf(details)
 		if c.settings.SendsComments {
 			column.Comment = details.Comment
 		}

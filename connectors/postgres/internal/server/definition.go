@@ -190,3 +190,13 @@ func (d *Definition) Relation(t *Table, p *Publication) *pgoutput.Relation {
 	}
 	return r
 }
+
+// InputNamesOf returns the names of the columns that a generated one is made of.
+func (d *Definition) InputNamesOf(generated *Column) (names []string) {
+	for _, c := range d.Columns {
+		if slices.Contains(generated.Inputs, c.Number) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}

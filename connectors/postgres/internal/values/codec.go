@@ -45,6 +45,8 @@ type Column struct {
 	Default    string // as pg_get_expr prints it; empty if none
 	Comment    string // becomes the schema's documentation
 
+	Inputs []string // the names of the columns that a generated one is made of
+
 	IsJSONArray bool // it is an array that is sent as JSON
 }
 

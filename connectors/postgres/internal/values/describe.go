@@ -28,6 +28,7 @@ func describe(c Column, schema *connectapi.Schema) cdc.Column {
 		TypeName: strings.ToUpper(c.Type.Name),
 		Comment:  c.Comment,
 		IsText:   isText(t),
+		Inputs:   c.Inputs,
 	}
 
 	// PostGIS has the type of the shapes in the bits 2 to 7 of the modifier.

@@ -28,6 +28,7 @@ type Target struct {
 	Adopter            contract.Adopter
 	Appender           Appender
 	Auditor            contract.Auditor
+	ColumnEmptier      ColumnEmptier
 	ColumnMatcher      ColumnMatcher
 	ComparisonChecker  ComparisonChecker
 	DatabaseIdentifier contract.DatabaseIdentifier
@@ -79,6 +80,7 @@ func Of(target contract.Target) *Target {
 	t.Adopter, _ = target.(contract.Adopter)
 	t.Appender, _ = target.(Appender)
 	t.Auditor, _ = target.(contract.Auditor)
+	t.ColumnEmptier, _ = target.(ColumnEmptier)
 	t.ColumnMatcher, _ = target.(ColumnMatcher)
 	t.ComparisonChecker, _ = target.(ComparisonChecker)
 	t.DatabaseIdentifier, _ = target.(contract.DatabaseIdentifier)
@@ -112,6 +114,15 @@ func Of(target contract.Target) *Target {
 	t.SwapPreparer, _ = target.(SwapPreparer)
 	t.Tidier, _ = target.(contract.Tidier)
 	return t
+}
+
+// ColumnEmptier is a [contract.Adopter] whose prepared tables keep the values of the columns that the source does not send.
+type ColumnEmptier interface {
+	// HasValues reports whether a row has a value in a column that [contract.Adopter.Survey] has named.
+	HasValues(ctx context.Context, name contract.Name, column string) (bool, error)
+
+	// EmptyColumn sets such a column to null in all rows.
+	EmptyColumn(ctx context.Context, name contract.Name, column string) error
 }
 
 // ObjectKeeper is a [contract.Finisher] that also knows the objects beside its tables.

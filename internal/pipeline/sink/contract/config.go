@@ -1,6 +1,9 @@
 package contract
 
-import "github.com/penstockio/penstock/connect-api/tablestream"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
 
 // The modes.
 const (
@@ -31,9 +34,12 @@ type Config struct {
 	Approved      []string `connect:"replica.approved,default=,group=Replica,importance=low" doc:"Schema changes that are approved, as the status of a paused table names them."`
 	Skipped       string   `connect:"replica.skipped,default=,group=Replica,importance=low" doc:"JSON object with the records that a user has given up, by topic. Pipelines set it."`
 	Hiding        string   `connect:"replica.hiding,default=,group=Replica,importance=low" doc:"JSON object with the columns that the rules hide, which older records may still have. Pipelines set it."`
+	PastValues    string   `connect:"replica.past.values,default=,suggest=erase|keep,group=Replica,importance=low" doc:"Whether the clear values that a table keeps of a hidden column are erased or kept; default: the table pauses."`
 	Servers       []string `connect:"replica.servers,default=,group=Replica,importance=low" doc:"Names of the sources whose tables are merged. Pipelines set it."`
 	LeavesOutRows bool     `connect:"replica.leave.out.rows,default=false,group=Replica,importance=low" doc:"Whether a mirror leaves out the rows that a search index refuses. Pipelines set it."`
 	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`
+
+	Secret connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash, with which past values are erased. Pipelines set it."`
 
 	WritesPerMinute int32  `connect:"replica.writes.per.minute,default=0,min=0,group=Replica,importance=low" doc:"Paid writes to an object store that each task aims at, by committing less often; 0: no limit. Pipelines set it."`
 	FreshnessRules  string `connect:"replica.freshness.rules,default=,group=Replica,importance=low" doc:"JSON array with the commit intervals of single tables. Pipelines set it."`

@@ -78,3 +78,13 @@ func (p *part) viewOf(whole *shapes.Shape) *shapes.Shape {
 	}
 	return &view
 }
+
+// HasFormerServers reports whether the table of a part has the rows of a server that the pipeline no longer reads. g may be nil.
+func (g *Target) HasFormerServers(name contract.Name) bool {
+	if g == nil {
+		return false
+	}
+
+	t, _ := g.tableOf(name)
+	return slices.ContainsFunc(t.stored.Load().servers(), func(server string) bool { return !slices.Contains(g.cfg.Servers, server) })
+}

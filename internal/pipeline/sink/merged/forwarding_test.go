@@ -29,6 +29,7 @@ type declined interface {
 	contract.Auditor
 	contract.Furnisher
 	contract.Rebuilder
+	abilities.ColumnEmptier
 	abilities.ComparisonChecker
 	abilities.DirectLoader
 	abilities.InPlaceStager

@@ -89,6 +89,12 @@ func (ds *Designer) FirstShape(former *Shape, d *tablestream.Definition) *Shape 
 	for i, c := range s.SourceColumns() {
 		s.Columns[i].Name = ds.nameIn(former, c)
 	}
+	for _, c := range cmp.Or(former, &Shape{}).Columns {
+		if c.Role == "" && c.waitsIn(d) {
+			c.ID, c.IsKept, c.IsKey = 0, true, false
+			ds.addColumn(s, c)
+		}
+	}
 	ds.nameByRanks(s.Columns, d)
 	return s
 }
@@ -126,7 +132,10 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 		if !c.IsKept && ds.findsRowsByHash(d) {
 			e.needLoad("column %s was dropped from a table without a key", c.Source)
 		}
-		if ds.cfg.Mode != contract.Mirror || ds.cfg.SchemaChanges == contract.KeepColumns {
+
+		// In the same epoch, a waiting column with the name of this one is another column.
+		isWaiting := (c.IsKept || old.Epoch != d.Epoch) && c.waitsIn(d)
+		if ds.cfg.Mode != contract.Mirror || ds.cfg.SchemaChanges == contract.KeepColumns || isWaiting {
 			c.IsKept, c.IsKey = true, false
 			e.Next.Columns = append(e.Next.Columns, c)
 		}

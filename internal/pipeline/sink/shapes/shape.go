@@ -50,6 +50,8 @@ type Column struct {
 	Conversion contract.Conversion `json:"conversion,omitzero"`
 	Lineage    contract.Lineage    `json:"lineage,omitzero"` // if the conversion depends on it
 	CastTo     tablestream.Schema  `json:"cast_to,omitzero"` // what the target sees, if the engine makes the conversion
+
+	Replaces Replacement `json:"replaces,omitzero"` // see hidden.go
 }
 
 // NameInRules is like [tablestream.Column.NameInRules].

@@ -11,7 +11,7 @@ import (
 
 // These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
-const FirstVersion, loadsVersion, gapsVersion, stampsVersion, scopesVersion, latestVersion = 1, 2, 3, 4, 5, 6
+const FirstVersion, loadsVersion, gapsVersion, stampsVersion, scopesVersion, leftOutVersion, latestVersion = 1, 2, 3, 4, 5, 6, 7
 
 // These are the versions of a table that several servers share. Its state has further members, see package merged.
 const SharedVersion, SharedRangesVersion = 4, 5
@@ -53,6 +53,8 @@ type State struct {
 
 	// Blanked has the source's ids of the excluded columns whose values were left out of waiting changes, until they are dropped.
 	Blanked []string `json:"blanked,omitempty"`
+
+	Past *Past `json:"past,omitempty"` // nil until the table has met a definition with hidden columns
 
 	Clock Clock `json:"clock,omitzero"`
 
@@ -152,8 +154,10 @@ func Encode(s State) ([]byte, error) {
 	s.NeedsLoad = s.NeedsLoad || s.IsComparing
 
 	switch {
-	case !s.LeftOut.IsZero():
+	case s.Past != nil:
 		s.Version = latestVersion
+	case !s.LeftOut.IsZero():
+		s.Version = leftOutVersion
 	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():
 		s.Version = scopesVersion
 	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():

@@ -137,7 +137,8 @@ func TestJoinsUseHiddenColumnsAndCollations(t *testing.T) {
 	m.tables[0].IgnoresCase = []string{"id"}
 	m.rows["people"] = [][]string{{"a", "Ada"}, {"b", "Bo"}, {"c", "Cy"}}
 	m.rows["links"] = [][]string{{"1", "A", "b", "1"}, {"2", "a", "C", "2"}, {"3", "b", "a", "3"}}
-	p, err := m.plan(`[{"match": "people", "mask": {"id": "hash"}}]`, `{"root": "people", "embed": {"friends":
+	p, err := m.plan(`[{"match": "people", "mask": {"id": "hash"}}, {"match": "links", "allow": ["id"]}]`,
+		`{"root": "people", "embed": {"friends":
 		{"table": "people", "through": "links", "on": {"id": "person"}, "columns": ["name"], "order_by": ["rank desc"]}}}`)
 	must(t, err)
 

@@ -118,6 +118,21 @@ func (p *planner) embeddedTables() (tables []*rules.Table) {
 	return tables
 }
 
+// hiddenColumns returns the Hidden of the definition. A hidden column of an embedded table is a field within a column.
+func (p *planner) hiddenColumns() (hidden []tablestream.HiddenColumn) {
+	for _, n := range p.nodes {
+		for _, h := range p.replicated[n.index].Definition.Hidden {
+			if n.parent != nil {
+				h.Names, h.Fields = strings.Split(n.path, ".")[1:2], h.Names
+			}
+			if n.parent == nil && p.Spec.Embed[h.Names[0]] == nil || n.parent != nil && !n.isThrough {
+				hidden = append(hidden, h)
+			}
+		}
+	}
+	return hidden
+}
+
 // noteMasked notes the field of the root that a path leads through.
 func (p *planner) noteMasked(path string) {
 	if field := strings.Split(path, ".")[1]; !slices.Contains(p.Masked, field) {
@@ -311,6 +326,7 @@ func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan,
 	name := tablestream.Name{Namespace: root.table.Name.Namespace, Table: spec.Name}
 	p.Definition = &tablestream.Definition{Name: name, Epoch: rules.Digest(spec, p.identity), Columns: columns}
 	p.Definition.Lists = p.rules.ListsOfDocument(&root.table.Table, p.embeddedTables())
+	p.Definition.Hidden = p.hiddenColumns()
 	for _, part := range p.replicated {
 		p.Definition.SecretID = cmp.Or(p.Definition.SecretID, part.Definition.SecretID)
 	}

@@ -178,3 +178,23 @@ func (s *Spec) Uses(table tablestream.Name) bool {
 func isNamed(table tablestream.Name, text string) bool {
 	return text == table.Table || len(text) == len(table.Namespace)+1+len(table.Table) && text == table.String()
 }
+
+// Takes reports whether the documents would have a column of a table, or a value that is made of it.
+func (s *Spec) Takes(table tablestream.Name, column string) bool {
+	return isNamed(table, s.Root) && s.lists(column) || s.embeds(table, column)
+}
+
+func (c *Content) lists(column string) bool {
+	return len(c.Columns) == 0 || slices.Contains(c.Columns, column)
+}
+
+func (c *Content) embeds(table tablestream.Name, column string) bool {
+	for _, e := range c.Embed {
+		function, input := e.aggregate()
+		takes := function == "" && e.lists(column) || function != "" && input == column
+		if isNamed(table, e.Table) && takes || e.embeds(table, column) {
+			return true
+		}
+	}
+	return false
+}

@@ -35,6 +35,22 @@ func (s *Set) Unmatched(tables []*Table) (problems []error) {
 			}
 		}
 	}
+	return append(problems, s.unmatchedCommon(tables)...)
+}
+
+// unmatchedCommon returns an error for each column of the common rule that no table has or had, and that no rule extracts.
+func (s *Set) unmatchedCommon(tables []*Table) (problems []error) {
+	if s.common == nil || len(tables) == 0 {
+		return nil
+	}
+
+	for _, column := range s.common.hiddenNames() {
+		isExtracted := slices.ContainsFunc(s.rules, func(r *rule) bool { return r.extracts(column) })
+		if !isExtracted && !s.common.mayFind(column, tables) {
+			problems = append(problems,
+				fmt.Errorf("%s names the column %s, which no table has%s", s.titleOf(s.common), column, listHint(column)))
+		}
+	}
 	return problems
 }
 
@@ -83,13 +99,6 @@ func (s *Set) Warnings(tables []*Table) []error {
 		case len(r.Key) > 0 && !slices.ContainsFunc(matched, mayUseKey):
 			problems = append(problems, fmt.Errorf("the key of rule %d (match: %q) has no effect, since table %s has the key %s",
 				i+1, r.Match, matched[0].Name, strings.Join(matched[0].Key, ", ")))
-		}
-
-		for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
-			if from := r.Extract[name].From; r.hidingOf(name) == excluded && r.hidingOf(from) == shown && r.listsName(from) {
-				problems = append(problems, fmt.Errorf("rule %d (match: %q) excludes %s, but %s still has its value. To hide "+
-					"the value, exclude %[4]s too", i+1, r.Match, name, from))
-			}
 		}
 	}
 	return problems

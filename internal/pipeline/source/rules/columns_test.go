@@ -100,7 +100,7 @@ func TestRulesChooseRenameAndExtractColumns(t *testing.T) {
 		onlyID + city + `, "add": {"up": "row.city + '!'"}, "exclude": ["city"]`:    "[id=1 up=Bonn!]",
 
 		onlyID + city + `, "mask": {"doc": "hash"}`:        "Mask it too",
-		city + `, "mask": {"city": "hash"}`:                "doc still has its clear value",
+		city + `, "mask": {"city": "hash"}`:                "[id=1 a=x b=y city=HASH]",
 		city + `, "mask": {"doc": "null"}`:                 "Mask it too",
 		city + `, "mask": {"doc": "hash", "city": "null"}`: "[id=1 a=x b=y doc=HASH city=]",
 
@@ -224,7 +224,7 @@ func TestAListOutlastsTheNameOfItsTable(t *testing.T) {
 	renamed, copied, row := newOrders(), newOrders(), rowOf("1", "x", "y", "z")
 	set.Rename(renamed, tablestream.Name{Table: "old"})
 	copied.Name.Table, copied.MayBeCopy = "backup", true
-	set.NoteOriginal(copied, renamed)
+	set.NoteOriginals(copied, []*Table{renamed})
 
 	for source, want := range map[*Table]string{renamed: "[id=1 a=x]", copied: "may be a copy"} {
 		if got := describeRow(t, set.ApplyAlone(source), row); !strings.Contains(got, want) {
@@ -256,7 +256,7 @@ func TestRandomSchemaChangesRevealNoColumn(t *testing.T) {
 
 		set.Alter(source, columns, false)
 		if set.ApplyAlone(source).Problem != nil {
-			set.Approve(source)
+			set.Resume(source)
 			clear(wasUnlisted)
 			pauses++
 		}
@@ -294,7 +294,7 @@ func TestAnUnseenRenameOfAnUnlistedColumnPausesItsTable(t *testing.T) {
 
 	for _, source := range []*Table{polled, swapped, successor} {
 		expectPause(t, set, source, "unlisted column")
-		set.Approve(source)
+		set.Resume(source)
 		expectPause(t, set, source, "<nil>")
 	}
 }
@@ -303,7 +303,7 @@ func TestANewTableIsACopyIfItHasAnUnlistedColumn(t *testing.T) {
 	set, _ := parseRule(`"columns": ["id", "a"]`)
 	for columns, want := range map[string]string{"id b": "may be a copy", "id a other": "<nil>"} {
 		added := &Table{Name: tablestream.Name{Table: "new"}, Columns: textColumns(strings.Fields(columns)...), MayBeCopy: true}
-		set.NoteOriginal(added, newOrders())
+		set.NoteOriginals(added, []*Table{newOrders()})
 		expectPause(t, set, added, want)
 	}
 }
@@ -323,9 +323,7 @@ func TestAHiddenExtractionIsNotShownElsewhereUnnoticed(t *testing.T) {
 	expectPause(t, set, source, "all still has its clear value")
 
 	set, _ = parseRule(city + `, "exclude": ["city"]`)
-	if got := fmt.Sprint(set.Warnings([]*Table{source})); !strings.Contains(got, "exclude doc too") {
-		t.Errorf("the warnings are %s", got)
-	}
+	expectWaiting(t, set, source, "body")
 }
 
 func TestANewTableInheritsNoListFromAPausedOne(t *testing.T) {
@@ -334,9 +332,9 @@ func TestANewTableInheritsNoListFromAPausedOne(t *testing.T) {
 	set.Alter(polled, textColumns("id", "a"), true)
 	added := &Table{Name: tablestream.Name{Table: "new"}, Columns: textColumns("id", "a", "own"), MayBeCopy: true}
 
-	set.NoteOriginal(added, polled)
+	set.NoteOriginals(added, []*Table{polled})
 	expectPause(t, set, added, "may be a copy")
-	set.Approve(added)
+	set.Resume(added)
 
 	if got := describeRow(t, set.ApplyAlone(added), rowOf("1", "x", "y")); got != "[id=1 a=x own=y]" {
 		t.Errorf("the new table gives %s", got)
@@ -350,7 +348,7 @@ func TestACopyOfAPausedTablePausesUnderARuleOfItsOwn(t *testing.T) {
 	set.Alter(polled, textColumns("id", "contact"), true)
 	copied.MayBeCopy = true
 
-	set.NoteOriginal(copied, polled)
+	set.NoteOriginals(copied, []*Table{polled})
 
 	expectPause(t, set, copied, "email")
 }

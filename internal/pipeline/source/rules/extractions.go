@@ -57,6 +57,7 @@ func (r *rule) compileExtractions() (err error) {
 func (h hiding) isMask() bool { return h == hashed || h == nulled }
 
 // checkExtractedMasks returns an error if the targets would get the same value both masked and in the clear.
+// The column with the JSON of a masked field is no such case, since it waits for an approval.
 func (r *rule) checkExtractedMasks(isSameColumn func(a, b string) bool, hidingOf func(name string) hiding) error {
 	names := slices.Sorted(maps.Keys(r.Extract))
 	for _, name := range names {
@@ -66,8 +67,6 @@ func (r *rule) checkExtractedMasks(isSameColumn func(a, b string) bool, hidingOf
 			return fmt.Errorf("extract: column %s comes from the masked column %s. Mask it too, or exclude %[2]s instead", name, from)
 		case !own.isMask():
 			continue
-		case hidingOf(from) == shown:
-			return fmt.Errorf("extract: column %s has a mask, but %s still has its clear value. Exclude or mask %[2]s", name, from)
 		}
 
 		for _, other := range names {
@@ -186,7 +185,7 @@ func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable 
 		if r.extracts(name) {
 			return s.hidingOf(t, columnNamed(name))
 		} else if i := t.Find(name); i >= 0 {
-			return cmp.Or(s.hidingOf(t, &t.Columns[i]), s.hidingAt(t, i)) // a mask counts even if it is unlisted
+			return cmp.Or(s.hidingOf(t, &t.Columns[i]), s.hidingByRules(t, i)) // a mask counts even if it is unlisted
 		}
 		return excluded
 	}

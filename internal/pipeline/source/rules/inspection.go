@@ -2,24 +2,35 @@ package rules
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// RuleOf returns the rule for a table as the user has written it, or the zero value if none matches.
-func (s *Set) RuleOf(name tablestream.Name) tablestream.Rule { return s.ruleFor(name).Rule }
+// RuleOf returns the rule for a table as the user has written it, or the zero value if none matches. Its Exclude and Mask
+// include those for all tables.
+func (s *Set) RuleOf(name tablestream.Name) tablestream.Rule {
+	r := s.ruleFor(name).Rule
+	if s.common != nil {
+		masks := map[string]string{}
+		maps.Copy(masks, s.common.Mask)
+		maps.Copy(masks, r.Mask)
+		r.Exclude, r.Mask = slices.Concat(r.Exclude, s.common.Exclude), masks
+	}
+	return r
+}
 
-// HidesName reports whether the rule for a table masks or excludes a column, which need not exist.
+// HidesName reports whether the rules for a table mask or exclude a column, which need not exist.
 func (s *Set) HidesName(name tablestream.Name, column string) bool {
-	r := s.ruleFor(name)
-	return r.hidingOf(column) != shown || !r.listsName(column)
+	hides := func(r *rule) bool { return r.hidingOf(column) != shown || !r.listsName(column) }
+	return slices.ContainsFunc(s.withCommon(s.ruleFor(name)), hides)
 }
 
 // HidesColumns reports whether any rule masks or excludes a column.
 func (s *Set) HidesColumns() bool {
-	return slices.ContainsFunc(s.rules, (*rule).HidesColumns)
+	return slices.ContainsFunc(s.withCommon(s.rules...), (*rule).HidesColumns)
 }
 
 // HidesRows reports whether any rule has a filter.
@@ -30,6 +41,9 @@ func (s *Set) HidesRows() bool {
 // PlanColumn says what the rules do to a column of a table. It leaves the type to the caller.
 func (s *Set) PlanColumn(t *Table, column int) tablescan.PlannedColumn {
 	planned := tablescan.PlannedColumn{Name: t.Columns[column].Name, Rule: s.MaskOf(t, column)}
+	if s.waits(t, column) {
+		planned.Rule = tablestream.Waiting
+	}
 	if to := s.NameInStream(t, column); to != planned.Name && s.hidingAt(t, column) != excluded {
 		planned.To = to
 	}
@@ -41,5 +55,5 @@ func (s *Set) PlanNewColumn(t *Table, c tablestream.Column) tablescan.PlannedCol
 	if c.ExtractedFrom == "" {
 		return tablescan.PlannedColumn{Name: c.Name, Rule: "add"}
 	}
-	return tablescan.PlannedColumn{Name: c.Name, Rule: cmp.Or(s.ruleFor(t.Name).Mask[c.Name], "add")}
+	return tablescan.PlannedColumn{Name: c.Name, Rule: cmp.Or(s.RuleOf(t.Name).Mask[c.Name], "add")}
 }

@@ -46,7 +46,7 @@ func (s *Set) listsAll(t *Table, name string) bool {
 
 // entriesFor returns the names under which the lists of a table have a column.
 func (s *Set) entriesFor(t *Table, column int) []string {
-	if s.describeLists(t) == nil || !s.isListed(t, column) {
+	if !s.hasList(t) || !s.isListed(t, column) {
 		return nil
 	}
 	return slices.DeleteFunc(t.Columns[column].names(), func(name string) bool { return !s.listsAll(t, name) })
@@ -63,12 +63,28 @@ func (s *Set) firstUnlistedNameOf(t *Table, column int) []string {
 	return nil
 }
 
-// hidingAt returns what the rules do to the column with an index.
-func (s *Set) hidingAt(t *Table, column int) hiding {
+// hidingByRules returns what lists, exclude and mask do to the column with an index.
+func (s *Set) hidingByRules(t *Table, column int) hiding {
 	if !s.isListed(t, column) {
 		return excluded
 	}
 	return s.hidingOf(t, &t.Columns[column])
+}
+
+// hidingAt is like hidingByRules, but also knows what becomes of a waiting column.
+func (s *Set) hidingAt(t *Table, column int) hiding {
+	switch {
+	case !s.waits(t, column):
+		return s.hidingByRules(t, column)
+	case t.Columns[column].WasSent:
+		return nulled
+	}
+	return excluded
+}
+
+// hasList reports whether a rule for a table has the key columns.
+func (s *Set) hasList(t *Table) bool {
+	return slices.ContainsFunc(s.rulesOf(t), func(r *rule) bool { return len(r.Columns) > 0 })
 }
 
 // describeLists returns what the epoch of a table has of its lists. An unlisted column may come and go without a resync.
@@ -95,7 +111,7 @@ func (s *Set) Ignores(name tablestream.Name, column string) bool {
 // noteNewlyListed sets WasUnlisted in the next columns of a table. If their IDs are guessed, a new column may be any
 // that has vanished.
 func (s *Set) noteNewlyListed(t *Table, columns []Column, isGuessed bool) {
-	if s.describeLists(t) == nil {
+	if !s.hasList(t) {
 		return
 	}
 
@@ -120,7 +136,7 @@ func (s *Set) noteUnlistedOf(t, original *Table) {
 	isGone := func(name string) bool { return original.Find(name) < 0 }
 	mayHaveLost := slices.ContainsFunc(original.Lost, isGone) && t.hasColumnsOf(original)
 	for i, c := range original.Columns {
-		if t.Find(c.Name) >= 0 && (mayHaveLost || c.WasUnlisted || len(c.MayReplace) > 0 || !s.isListed(original, i)) {
+		if t.Find(c.Name) >= 0 && (mayHaveLost || c.WasUnlisted || !s.isListed(original, i)) {
 			t.UnlistedElsewhere = addTo(t.UnlistedElsewhere, c.Name)
 		}
 	}
@@ -129,7 +145,7 @@ func (s *Set) noteUnlistedOf(t, original *Table) {
 // checkLists returns an error if a table may show values that a list has excluded.
 func (s *Set) checkLists(t *Table) error {
 	for i, c := range t.Columns {
-		if c.WasUnlisted && s.hidingAt(t, i) != excluded && s.describeLists(t) != nil {
+		if c.WasUnlisted && s.hidingAt(t, i) != excluded && s.hasList(t) {
 			return fmt.Errorf("table %s may have the values of an unlisted column in %s, which its rule lists in columns",
 				t.Name, c.Name)
 		}

@@ -39,7 +39,7 @@ func newMigratedTable(keys string, isGuessed bool) *migratedTable {
 	for _, name := range []string{"id", "name", "email", "note"} {
 		m.run("add " + name)
 	}
-	m.columns[2].value = "secret"
+	m.columns[2].value = "the secret"
 	m.look()
 	return m
 }
@@ -60,16 +60,21 @@ func (m *migratedTable) run(statement string) {
 		m.columns[m.indexOf(words[1])].name = words[2]
 	case "copy":
 		m.columns[m.indexOf(words[2])].value = strings.ToUpper(m.columns[m.indexOf(words[1])].value)
+	case "convert":
+		m.columns[m.indexOf(words[2])].value = strings.ReplaceAll(m.columns[m.indexOf(words[1])].value, " ", "")
+	case "move":
+		from := &m.columns[m.indexOf(words[1])]
+		m.columns[m.indexOf(words[2])].value, from.value = from.value, ""
 	case "look":
 		m.look()
 	}
 }
 
-// look passes the columns to the rules, and then the row as a change.
+// look passes the columns to the rules.
 func (m *migratedTable) look() {
-	var names, values []string
+	var names []string
 	for _, c := range m.columns {
-		if values = append(values, c.value); m.isGuessed {
+		if m.isGuessed {
 			names = append(names, c.name)
 		} else {
 			names = append(names, c.id+":"+c.name)
@@ -77,8 +82,15 @@ func (m *migratedTable) look() {
 	}
 
 	m.set.Alter(m.known, textColumns(names...), m.isGuessed)
-	if result := m.set.ApplyAlone(m.known); result.Problem == nil {
-		m.set.NoteCopy(m.known, result.Projections[0], nil, rowOf(values...))
+	m.set.NoteWaits(m.known)
+	if m.set.ApplyAlone(m.known).Problem == nil {
+		m.set.NoteSent(m.known)
+	}
+}
+
+func (m *migratedTable) runAll(statements string) {
+	for statement := range strings.SplitSeq(statements+", look", ", ") {
+		m.run(statement)
 	}
 }
 
@@ -92,33 +104,25 @@ func (m *migratedTable) sent(t *testing.T) string {
 }
 
 func TestATablePausesIfAHiddenOrListedColumnMayBeReplaced(t *testing.T) {
-	const hiddenInContact, lacksName = "hidden column email in contact", "lacks the listed column name"
-	const lacksEmail = "lacks the column email, which a rule hides, and may have its values in contact"
-	const unseen = "rename email old, add email, copy old email, "
+	const hasMoved, lacksName = "column email of table t has another place", "lacks the listed column name"
 
 	for _, c := range []struct {
 		keys, statements string
 		isGuessed        bool
 		want             string
 	}{
-		{maskRule, unseen + "drop old, rename email contact", false, lacksEmail},
-		{maskRule, unseen + "rename email contact", false, hiddenInContact},
-		{maskRule, unseen + "look, drop old, rename email contact", false, "contact=hash"},
-		{excludeRule, "drop email, look, add contact", false, lacksEmail},
-		{excludeRule, "add contact, look, drop email", false, lacksEmail},
-		{excludeRule, "add contact, drop email, add email", false, hiddenInContact},
-		{maskRule, "add contact, copy email contact", false, hiddenInContact},
+		{maskRule, "rename email old, add email, copy old email, look, drop old, rename email contact", false, "contact=hash"},
 		{maskRule, "add new, copy email new, look, drop email, rename new email", false, "email=hash"},
-		{maskRule, "rename email contact, add email", true, "hidden column email in name or contact or note"},
-		{maskRule, "rename email x, rename note email, rename x note", true, "hidden column email in name or note"},
+		{maskRule, "rename email contact, add email", true, hasMoved},
+		{maskRule, "rename email x, rename note email, rename x note", true, hasMoved},
+		{maskRule, "drop note, rename email note", true, "lacks the column email"},
 
 		{listRule, "rename name full_name", true, lacksName},
 		{listRule, "add full_name, look, drop name", false, lacksName},
-		{listRule, "rename name x, rename email name, add email", true, "unlisted column email in name"},
-		{listRule, "drop name, rename email name, add email", true, "unlisted column email in name"},
+		{listRule, "rename name x, rename email name, add email", true, hasMoved},
+		{listRule, "drop name, rename email name, add email", true, hasMoved},
 		{listRule, "drop name, drop email, add name", false, "lacks the unlisted column email"},
 
-		{maskRule, "add other", true, "other=plain 5"},
 		{maskRule, "drop name", true, "email=hash"},
 		{maskRule, "add other, look, rename email contact", false, "contact=hash"},
 		{excludeRule, "drop email", false, "[id=plain 1 name=plain 2 note=plain 4]"},
@@ -127,88 +131,25 @@ func TestATablePausesIfAHiddenOrListedColumnMayBeReplaced(t *testing.T) {
 	} {
 		m := newMigratedTable(c.keys, c.isGuessed)
 
-		for statement := range strings.SplitSeq(c.statements+", look", ", ") {
-			m.run(statement)
-		}
+		m.runAll(c.statements)
 
 		if got := m.sent(t); !strings.Contains(got, c.want) {
 			t.Errorf("with %s, %s gives %s, want %s", c.keys, c.statements, got, c.want)
 		}
-		m.set.Approve(m.known)
+		m.set.Resume(m.known)
 		m.look()
 		expectPause(t, m.set, m.known, "<nil>")
 	}
 }
 
-func TestACorrectedRuleEndsThePauseOfAReplacedColumn(t *testing.T) {
-	for _, c := range []struct{ keys, corrected string }{
-		{maskRule, `"mask": {"contact": "hash"}`},
-		{maskRule, `"mask": {"email": "hash", "contact": "null"}`},
-		{listRule, `"columns": ["id", "full_name"]`},
-	} {
-		m := newMigratedTable(c.keys, false)
-		for _, statement := range []string{"drop email", "drop name", "add contact", "add full_name", "look"} {
-			if c.keys == listRule || statement != "add full_name" {
-				m.run(statement)
-			}
-		}
-		expectPause(t, m.set, m.known, "resume the table")
+func TestACorrectedListEndsThePauseOfAReplacedColumn(t *testing.T) {
+	m := newMigratedTable(listRule, false)
+	m.runAll("drop name, add full_name")
+	expectPause(t, m.set, m.known, "resume the table")
 
-		corrected, _ := parseRule(c.corrected)
+	corrected, _ := parseRule(`"columns": ["id", "full_name"]`)
 
-		expectPause(t, corrected, m.known, "<nil>")
-	}
-}
-
-func TestTheCopyAndTheSuccessorOfATableInDoubtPauseToo(t *testing.T) {
-	m := newMigratedTable(maskRule, false)
-	for _, statement := range []string{"drop email", "add contact", "look"} {
-		m.run(statement)
-	}
-	copied, successor, undefined := tableWith("backup", "id", "contact"), tableWith("t", "id", "contact"), tableWith("t")
-	copied.MayBeCopy = true
-
-	m.set.NoteOriginal(copied, m.known)
-	m.set.Succeed(successor, m.known)
-	m.set.Succeed(undefined, m.known)
-	m.set.Alter(undefined, textColumns("id", "contact"), false)
-
-	expectPause(t, m.set, copied, "may be a copy")
-	expectPause(t, m.set, successor, "may have its values in contact")
-	expectPause(t, m.set, undefined, "lacks the column email")
-}
-
-func TestAChangeThatMovesOrWrapsAHiddenValuePausesItsTable(t *testing.T) {
-	const email = "ann@example.com"
-	for _, c := range []struct {
-		before, after, added string
-		isCopy               bool
-	}{
-		{email, "", email, true},
-		{email, email, `{"email": "` + email + `"}`, true},
-		{email, "bob@example.com", "cat@example.com", false},
-		{"Ann", "Ann", "Announcement", false},
-	} {
-		m := newMigratedTable(maskRule, false)
-		m.run("add contact")
-		m.look()
-		before, after := rowOf("1", "Ann", c.before, "", ""), rowOf("1", "Ann", c.after, "", c.added)
-
-		if got := m.set.NoteCopy(m.known, m.set.ApplyAlone(m.known).Projections[0], before, after); got != c.isCopy {
-			t.Errorf("%+v counts as a copy: %t", c, got)
-		}
-	}
-}
-
-func TestASuccessorWithAnotherColumnPauses(t *testing.T) {
-	m := newMigratedTable(maskRule, false)
-	same, wider := tableWith("t", "id", "email", "name"), tableWith("t", "id", "name", "email", "note", "mail")
-
-	m.set.Succeed(same, m.known)
-	m.set.Succeed(wider, m.known)
-
-	expectPause(t, m.set, same, "<nil>")
-	expectPause(t, m.set, wider, "hidden column email in mail")
+	expectPause(t, corrected, m.known, "<nil>")
 }
 
 func TestARenameInOneTableChangesNothingInTheSuccessorOfAnother(t *testing.T) {
@@ -220,13 +161,15 @@ func TestARenameInOneTableChangesNothingInTheSuccessorOfAnother(t *testing.T) {
 
 	earlier := tableWith("n", "id", "login") // an earlier migration has used the same name for its copy
 	earlier.MayBeCopy = true
-	m.set.NoteOriginal(earlier, m.known)
+	m.set.NoteOriginals(earlier, []*Table{m.known})
 
 	for _, successor := range []*Table{same, renamed} {
 		successor.MayBeCopy = true
 		m.set.Succeed(successor, earlier)
-		m.set.NoteOriginal(successor, m.known)
-		expectPause(t, m.set, successor, "its column login may have the values of a hidden column email")
+		m.set.NoteOriginals(successor, []*Table{m.known})
+		if !m.set.Hides(successor, 1) {
+			t.Error("login is sent in a table that may be a copy")
+		}
 		m.set.Rename(successor, staff.Name)
 		m.set.Succeed(successor, staff)
 	}
@@ -243,7 +186,7 @@ func TestACopyThatWasSentWithAMaskKeepsItWhenItReplacesAnotherTable(t *testing.T
 	m.run("rename email login")
 	m.look()
 	copied := tableWith("t", "id", "login")
-	m.set.NoteOriginal(copied, m.known)
+	m.set.NoteOriginals(copied, []*Table{m.known})
 
 	m.set.Succeed(copied, tableWith("t", "id", "login"))
 
@@ -252,50 +195,28 @@ func TestACopyThatWasSentWithAMaskKeepsItWhenItReplacesAnotherTable(t *testing.T
 	}
 }
 
-func TestANewTableOfAPatternPausesIfItHasAnotherColumnForAHiddenOne(t *testing.T) {
-	for _, c := range []struct{ rule, columns, want string }{
-		{`"match": "a_*", "to": "a"`, "id name mobile", "lacks the column phone, which a rule hides, and may have its values in mobile"},
-		{`"match": "a_*"`, "id name mobile", "may have its values in mobile"},
-		{`"match": "*", "to": "a"`, "id name mobile", "may have its values in mobile"},
-		{`"match": "a_*"`, "id name phone other", "<nil>"},
-		{`"match": "a_*"`, "id name", "<nil>"},
-		{`"match": "a_*"`, "id title", "<nil>"},
-		{`"match": "*"`, "id name title", "<nil>"},
-	} {
-		set, _ := Parse(`[{`+c.rule+`, "mask": {"phone": "hash"}}]`, "secret")
-		added := tableWith("a_2", strings.Fields(c.columns)...)
-
-		set.NoteOriginal(added, tableWith("a_1", "id", "name", "phone"))
-
-		expectPause(t, set, added, c.want)
-	}
-}
-
 func TestANewTableOfAnotherRuleKeepsAColumnThatOnlySharesTheNameOfARenamedOne(t *testing.T) {
 	set, _ := Parse(`[{"match": "t", "exclude": ["email"]}, {"match": "a_*", "exclude": ["email"]}]`, "secret")
 	original, added := tableWith("t", "id", "email"), tableWith("a_2", "id", "login", "email")
 	set.Alter(original, textColumns("id", "email:login"), false)
 
-	set.NoteOriginal(added, original)
+	set.NoteOriginals(added, []*Table{original})
 
 	if set.Hides(added, 1) || !set.Hides(added, 2) {
 		t.Errorf("the new table has the columns %+v", added.Columns)
 	}
 }
 
-func TestANewColumnMayReplaceOneThatItsRowsLack(t *testing.T) {
+func TestANewColumnMayReplaceAListedOneThatItsRowsLack(t *testing.T) {
 	for _, c := range []struct{ keys, absent, want string }{
-		{maskRule, "email", "hidden column email in new"},
-		{listRule, "name", "listed column name in new"},
-		{maskRule, "name", "<nil>"},
+		{listRule, "name", "lacks the listed column name"},
 		{listRule, "email", "<nil>"},
+		{maskRule, "name", "<nil>"},
 	} {
-		m, columns := newMigratedTable(c.keys, true), textColumns("id", "name", "email", "note", "new")
-		for i := range columns {
-			columns[i].MayReplace = []string{c.absent}
-		}
+		m := newMigratedTable(c.keys, true)
 
-		m.set.Alter(m.known, columns, true)
+		m.set.Alter(m.known, textColumns("id", "name", "email", "note", "new"), true)
+		m.set.NoteAbsent(m.known, []string{c.absent})
 
 		expectPause(t, m.set, m.known, c.want)
 	}
@@ -317,6 +238,9 @@ func TestRandomMigrationsRevealNoValue(t *testing.T) {
 			}
 
 			m.look()
+			if keys != listRule && !isGuessed && random.IntN(3) == 0 { // a resume approves no column
+				m.set.Resume(m.known)
+			}
 			if story = append(story, "look"); strings.Contains(m.sent(t), "secret") {
 				t.Fatalf("with %s (by names: %t), %s gives %s", keys, isGuessed, strings.Join(story, ", "), m.sent(t))
 			}

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"encoding/hex"
 	"fmt"
 	"regexp"
 
@@ -15,6 +14,10 @@ import (
 func outputWithMask(t *Table, column int, hidden hiding) output {
 	o := output{Column: t.Columns[column].Column, source: column}
 	o.from, o.NeedsOriginals = table.TypeOf(o.Schema.Schema), o.NeedsOriginals && hidden == shown
+
+	if hidden != shown {
+		o.Inputs = nil
+	}
 
 	switch hidden {
 	case nulled:
@@ -40,14 +43,10 @@ func (p *Projection) IsMasked(column int) bool {
 	return column < len(p.outputs) && (p.outputs[column].isHashed || p.outputs[column].isNulled)
 }
 
-// appendHashMask appends the masked form of the value in p.text: its HMAC-SHA256 under the pipeline's secret, in hexadecimal digits.
-// Equal values get equal hashes, so a masked column can still be a key or be joined.
+// appendHashMask appends the masked form of the value in p.text.
 func (p *Projection) appendHashMask(dst []byte) []byte {
-	p.mac.Reset()
-	p.mac.Write(p.text)
-	sum := p.mac.Sum(p.text[:0])
-	p.text = hex.AppendEncode(sum, sum)
-	return connectapi.AppendBytes(dst, p.text[len(sum):])
+	p.text = tablestream.AppendHash(p.text[:0], p.mac, p.text)
+	return connectapi.AppendBytes(dst, p.text)
 }
 
 // minSecretBytes is the shortest secret that [CheckSecret] allows. Whoever reads a target can try guesses against its hashes.

@@ -47,7 +47,7 @@ func (s *Set) CheckUnusedRules(t *Table, all []*Table) error {
 // describeShown returns what a table shows and a rule would hide, or "".
 func (s *Set) describeShown(r *rule, t *Table) string {
 	for _, name := range r.hiddenNames() {
-		if i := t.Find(name); i >= 0 && !s.Hides(t, i) {
+		if i := t.Find(name); i >= 0 && s.hidingByRules(t, i) == shown {
 			return "the column " + name
 		}
 	}
@@ -67,10 +67,18 @@ func (s *Set) describeShown(r *rule, t *Table) string {
 // email. If none of some tables has the hidden column, a similar name is enough. A rule without a pattern then pauses the
 // table anyway, and so does a column that the table has lost.
 func (s *Set) CheckSpelling(t *Table, all []*Table) error {
-	r := s.ruleFor(t.Name)
+	for _, r := range s.withCommon(s.ruleFor(t.Name)) {
+		if err := s.checkSpellingOf(r, t, all); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Set) checkSpellingOf(r *rule, t *Table, all []*Table) error {
 	for _, name := range r.hiddenNames() {
 		for i, c := range t.Columns {
-			if lettersOf(c.Name) == lettersOf(name) && !s.Hides(t, i) {
+			if lettersOf(c.Name) == lettersOf(name) && !s.Hides(t, i) && !containsFold(s.ruleFor(t.Name).Allow, c.Name) {
 				return fmt.Errorf("table %s has the column %s, and its rule (match: %q) hides only %s. Add that spelling to the rule",
 					t.Name, c.Name, r.Match, name)
 			}

@@ -46,8 +46,6 @@ type Projection struct {
 	mac     hash.Hash
 	text    []byte // reused
 
-	pairs []columnPair // see [Set.NoteCopy]
-
 	sendsOriginals bool
 	isKeyEnforced  bool // the source keeps the key unique, which it does not for a key that a rule names
 

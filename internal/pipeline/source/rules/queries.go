@@ -1,14 +1,12 @@
 package rules
 
 import (
-	"slices"
-
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // Restricts reports whether any rule hides a column or filters rows.
 func (s *Set) Restricts() bool {
-	return slices.ContainsFunc(s.rules, func(r *rule) bool { return r.where != nil || r.HidesColumns() })
+	return s.HidesColumns() || s.HidesRows()
 }
 
 // AddQuery has the result of a query replicated, even if no rule matches its name. Its key counts like one that a rule names.
@@ -21,9 +19,6 @@ func (s *Set) AddQuery(name tablestream.Name, key []string) {
 	}
 	s.queryKeys[name] = key
 }
-
-// Clear removes all rules, so that no table is replicated.
-func (s *Set) Clear() { s.rules = nil }
 
 // NamedKey returns the key that a query or a rule gives a table, or nil.
 func (s *Set) NamedKey(name tablestream.Name) []string {

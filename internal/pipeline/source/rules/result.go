@@ -55,7 +55,7 @@ func (s *Set) DigestFor(tables []*Table) string {
 	}
 
 	var used []*rule
-	for _, r := range s.rules {
+	for _, r := range s.withCommon(s.rules...) {
 		if isUsed[r] {
 			used = append(used, r)
 		}
@@ -67,7 +67,7 @@ func (s *Set) DigestFor(tables []*Table) string {
 }
 
 // DigestForDocuments is like [Set.DigestFor] for joined documents, which may embed any table.
-func (s *Set) DigestForDocuments() string { return digestWithMatches(s.rules) }
+func (s *Set) DigestForDocuments() string { return digestWithMatches(s.withCommon(s.rules...)) }
 
 func (r *rule) hasEffect() bool {
 	return r.HidesColumns() || r.Where != "" || len(r.Add)+len(r.Extract) > 0
@@ -142,7 +142,7 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 	for _, o := range first.outputs {
 		p.Definition.Columns = append(p.Definition.Columns, o.Column)
 	}
-	p.Definition.Lists = lists
+	p.Definition.Lists, p.Definition.Hidden = lists, s.hiddenColumnsOf(tables)
 	s.addMapping(p, tables)
 	return p
 }
@@ -161,7 +161,7 @@ func (s *Set) HiddenInDocuments(d *tablestream.Definition) string {
 	for _, c := range d.Columns {
 		hidings = append(hidings, c.Name)
 	}
-	for _, r := range s.rules {
+	for _, r := range s.withCommon(s.rules...) {
 		if len(r.Mask)+len(r.Exclude)+len(r.Columns) > 0 {
 			hidings = append(hidings, r.Match, r.Mask, r.Exclude, r.Columns)
 		}
@@ -207,8 +207,8 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	p.hidings = append(p.hidings, s.describeLists(t)...)
 
 	key, err := s.keyOf(t)
-	p.note(cmp.Or(err, r.checkNewNames(t), s.checkMasks(t)))
-	projection.key, projection.pairs = make([]int, len(key)), s.pairsOf(t)
+	p.note(cmp.Or(err, r.checkNewNames(t), s.checkMasks(t), s.checkWaits(t, key)))
+	projection.key = make([]int, len(key))
 	projection.isKeyEnforced = len(t.Key) > 0
 	for i := range t.Columns {
 		hidden := s.hidingOf(t, &t.Columns[i])
@@ -224,11 +224,20 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 			continue
 		}
 
+		if s.waits(t, i) && !slices.Contains(key, i) {
+			if hidden = s.hidingAt(t, i); hidden == excluded {
+				continue
+			}
+			if len(key) == 0 { // targets find such rows by all their values
+				p.identity = append(p.identity, t.Columns[i].ID, hidden)
+			}
+		}
+
 		o := outputWithMask(t, i, hidden)
 		p.noteHash(projection, o)
 
 		// Such a new column needs a load, and a hidden value must not be sent.
-		if hidden != shown || t.Columns[i].WasUnlisted || len(t.Columns[i].MayReplace) > 0 || slices.Contains(key, i) {
+		if hidden != shown || t.Columns[i].WasUnlisted || slices.Contains(key, i) {
 			o.Fill = ""
 		}
 		if inKey := slices.Index(key, i); inKey >= 0 {
@@ -272,8 +281,17 @@ func (p *Result) addComputed(projection *Projection, r *rule, t extendedTable) {
 
 		o := output{computed: p.bind(projection, r.added[name], t, name)}
 		o.ID, o.Name, o.IsBackfilled, o.Schema.Schema = "+"+name, name, true, o.computed.resultSchema()
+		o.Inputs, o.Expression = r.added[name].inputNames(), tablestream.ExpressionID(r.Add[name])
 		projection.outputs = append(projection.outputs, o)
 	}
+}
+
+// inputNames returns the Inputs of the column that an expression computes.
+func (e *expression) inputNames() []string {
+	if e.usesWholeRow {
+		return []string{tablestream.UnknownInputs}
+	}
+	return slices.Sorted(slices.Values(e.columns))
 }
 
 // bind returns the evaluator of an expression for a table. column is the one that it computes, or empty for the filter.

@@ -24,7 +24,12 @@ const (
 	excluded
 )
 
-var maskKinds = map[string]hiding{"hash": hashed, "null": nulled}
+var maskKinds = map[string]hiding{tablestream.Hashed: hashed, tablestream.Nulled: nulled}
+
+// String returns the word for a hiding in package tablestream, or "" for shown.
+func (h hiding) String() string {
+	return [...]string{hashed: tablestream.Hashed, nulled: tablestream.Nulled, excluded: tablestream.Excluded}[h]
+}
 
 // Set is the rules of a connector, in their order.
 type Set struct {
@@ -38,7 +43,12 @@ type Set struct {
 	// Lists reports whether NAMESPACE.TABLE passes table.include.list and table.exclude.list. It may be nil.
 	Lists func(name string) bool
 
-	rules  []*rule
+	rules      []*rule
+	common     *rule // see tablestream.Rule.IsCommon; may be nil
+	isImplicit bool  // no rule was given, so all tables are taken
+
+	hiders map[string]*rule // the first rule that hides a name, by that name in lower case
+
 	secret []byte
 	models map[string]tablestream.Model
 
@@ -65,20 +75,52 @@ func Parse(text, secret string) (*Set, error) {
 	if decoder.More() {
 		return nil, errors.New("reading the rules: there is more text after their array")
 	}
-	if len(given) == 0 {
-		given = []tablestream.Rule{{Match: "*"}}
+
+	s := &Set{secret: []byte(secret), hiders: map[string]*rule{}}
+	if s.isImplicit = !slices.ContainsFunc(given, func(r tablestream.Rule) bool { return !r.IsCommon }); s.isImplicit {
+		given = append(given, tablestream.Rule{Match: "*"})
 	}
 
-	s := &Set{secret: []byte(secret)}
 	var problems []error
-	for i, r := range given {
+	for _, r := range given {
 		compiled := &rule{Rule: r, added: map[string]*expression{}}
-		if err := compiled.compile(secret != ""); err != nil {
-			problems = append(problems, fmt.Errorf("rule %d (match: %q): %w", i+1, r.Match, err))
+		if r.IsCommon {
+			compiled.Match, s.common = "*", compiled
+		} else {
+			s.rules = append(s.rules, compiled)
 		}
-		s.rules = append(s.rules, compiled)
+
+		if err := compiled.compile(secret != ""); err != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", s.titleOf(compiled), err))
+		}
+		for _, name := range compiled.hiddenNames() {
+			s.hiders[strings.ToLower(name)] = cmp.Or(s.hiders[strings.ToLower(name)], compiled)
+		}
 	}
 	return s, errors.Join(problems...)
+}
+
+// titleOf returns what a message calls a rule.
+func (s *Set) titleOf(r *rule) string {
+	if r.IsCommon {
+		return "the mask or exclude for all tables"
+	}
+	return fmt.Sprintf("rule %d (match: %q)", slices.Index(s.rules, r)+1, r.Match)
+}
+
+// withCommon returns some rules, followed by the common one if there is one.
+func (s *Set) withCommon(rules ...*rule) []*rule {
+	if s.common == nil {
+		return rules
+	}
+	return append(slices.Clip(rules), s.common)
+}
+
+// SelectOnlyByRules makes a set for which no rule was given select no table. Its common rule still applies.
+func (s *Set) SelectOnlyByRules() {
+	if s.isImplicit {
+		s.rules = nil
+	}
 }
 
 func (r *rule) compile(hasSecret bool) (err error) {
@@ -89,6 +131,8 @@ func (r *rule) compile(hasSecret bool) (err error) {
 		return fmt.Errorf("to is %q, but must be the name of one table", r.To)
 	case len(slices.Compact(slices.Sorted(slices.Values(r.Key)))) < len(r.Key):
 		return errors.New("key has a column twice")
+	case r.NewColumns != "" && r.NewColumns != tablestream.WaitForNewColumns && r.NewColumns != tablestream.AllowNewColumns:
+		return fmt.Errorf(`new_columns is %q, but must be "wait" or "allow"`, r.NewColumns)
 	}
 
 	for _, column := range slices.Sorted(maps.Keys(r.Mask)) {
@@ -98,6 +142,12 @@ func (r *rule) compile(hasSecret bool) (err error) {
 		case kind == hashed && !hasSecret:
 			return fmt.Errorf("the mask of column %s needs a key for its hash: set %s",
 				column, settingname.Of(tablestream.SecretKey))
+		}
+	}
+
+	for _, column := range r.Allow {
+		if r.hidingOf(column) != shown {
+			return fmt.Errorf("it both allows and hides the column %s. Remove one of the two", column)
 		}
 	}
 

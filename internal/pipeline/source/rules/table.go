@@ -23,9 +23,13 @@ type Table struct {
 	Dropped []string `json:"dropped,omitempty"`
 	Lost    []string `json:"lost,omitempty"`
 
-	// These are explained in maskrenames.go. Vacated has the hidden names that columns have given up since the last approval.
-	Vacated    []string `json:"vacated,omitempty"`
-	LostListed []string `json:"lost_listed,omitempty"`
+	// These are explained in maskrenames.go. They pause the table until a user resumes it.
+	Moved        []string `json:"moved,omitempty"`
+	LostListed   []string `json:"lost_listed,omitempty"`
+	AbsentListed []string `json:"absent_listed,omitempty"`
+
+	// FormerColumns has the columns of the table that had its name before, for as long as its own are not known.
+	FormerColumns []Column `json:"former_columns,omitempty"`
 
 	MayBeCopy bool `json:"may_be_copy,omitempty"` // it is newer than the connector, and none of its rows was sent yet
 
@@ -40,8 +44,11 @@ type Column struct {
 	CopiedNames []string `json:"copied_names,omitempty"` // those former names that only a column of another table has had
 	WasUnlisted bool     `json:"was_unlisted,omitempty"` // see lists.go
 
-	// These are explained in maskrenames.go.
-	IsAdded    bool     `json:"added,omitempty"`
+	IsAdded bool `json:"added,omitempty"` // to a table with a list, since a user last resumed it; see maskrenames.go
+
+	Review // see approvals.go
+
+	// MayReplace is only read from stored tables, see [Set.Upgrade].
 	MayReplace []string `json:"may_replace,omitempty"`
 }
 
@@ -88,16 +95,16 @@ func without(set []string, removed ...string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return slices.Contains(removed, name) })
 }
 
-// rulesOf returns the rule for a table's name, and then those for its former names.
+// rulesOf returns the rule for a table's name, then those for its former names, and last the common rule.
 func (s *Set) rulesOf(t *Table) []*rule {
 	found := []*rule{s.ruleFor(t.Name)}
 	for _, name := range t.FormerNames {
 		found = addTo(found, s.ruleFor(name))
 	}
-	return found
+	return s.withCommon(found...)
 }
 
-// hidingOf returns what exclude and mask do to a column. hidingAt also knows the lists of columns.
+// hidingOf returns what exclude and mask do to a column. hidingAt also knows lists and waiting columns.
 func (s *Set) hidingOf(t *Table, c *Column) (most hiding) {
 	for _, r := range s.rulesOf(t) {
 		for _, name := range c.names() {
@@ -107,7 +114,7 @@ func (s *Set) hidingOf(t *Table, c *Column) (most hiding) {
 	return most
 }
 
-// Hides reports whether a column is masked or excluded.
+// Hides reports whether a column is masked or excluded, or waits for an approval.
 func (s *Set) Hides(t *Table, column int) bool {
 	return s.hidingAt(t, column) != shown
 }
@@ -119,7 +126,7 @@ func (s *Set) HidesByName(t *Table, column int) bool {
 
 // MaskOf returns what the rules do to a column: "exclude", "hash", "null", or "" if they leave it as it is.
 func (s *Set) MaskOf(t *Table, column int) string {
-	return map[hiding]string{excluded: "exclude", hashed: "hash", nulled: "null"}[s.hidingAt(t, column)]
+	return s.hidingAt(t, column).String()
 }
 
 // Withholds reports whether a column is excluded or set to null, so that no target has anything of its values.
@@ -134,7 +141,7 @@ func (s *Set) hiddenNamesOf(t *Table, c *Column) []string {
 
 // lostNamesOf returns what a table notes in Lost when a column vanishes that may have been renamed.
 func (s *Set) lostNamesOf(t *Table, column int) []string {
-	names := addTo(s.hiddenNamesOf(t, &t.Columns[column]), t.Columns[column].MayReplace...)
+	names := s.hiddenNamesOf(t, &t.Columns[column])
 	if !s.isListed(t, column) {
 		return addTo(names, t.Columns[column].Name)
 	}
@@ -150,7 +157,7 @@ func (s *Set) Rename(t *Table, to tablestream.Name) {
 }
 
 // Alter gives a table other columns. One with a known ID is the same column as before. isGuessed says that the IDs come from
-// the names, so that a column which seems to be dropped may have been renamed. MayReplace is kept only in a new column.
+// the names, so that a column which seems to be dropped may have been renamed.
 func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 	isReshaped := false
 	for i := range columns {
@@ -167,6 +174,8 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 		default:
 			columns[i].IsBackfilled, columns[i].FormerNames = old.IsBackfilled, old.FormerNames
 			columns[i].CopiedNames = without(old.CopiedNames, old.Name)
+			columns[i].IsAdded, columns[i].Review = old.IsAdded, old.Review
+			columns[i].Inputs = inputsAfter(old.Inputs, columns[i].Inputs)
 			if columns[i].Fill = ""; old.Fill != "" && columns[i].Schema.Equal(old.Schema.Schema) {
 				columns[i].Fill = old.Fill
 			}
@@ -178,11 +187,26 @@ func (s *Set) Alter(t *Table, columns []Column, isGuessed bool) {
 	}
 
 	s.noteNewlyListed(t, columns, isGuessed)
+	s.noteNewColumns(t, columns)
 	s.noteReplacements(t, columns, isGuessed)
 	rankNames(columns, t, func(c Column) int { return t.indexOfID(c.ID) })
 	if t.Columns = columns; isReshaped {
 		t.Reshapes++
 	}
+
+	if former := t.FormerColumns; former != nil {
+		t.FormerColumns = nil
+		s.inheritReviews(t, former)
+	}
+}
+
+// inputsAfter returns the inputs of a column that was altered. A column that is no longer generated keeps its values, and so its
+// inputs.
+func inputsAfter(old, next []string) []string {
+	if len(old) > 0 && (len(next) == 0 || next[0] == tablestream.UnknownInputs) {
+		return old
+	}
+	return next
 }
 
 // Succeed lets a table take over the masks of the one that had its name before.
@@ -191,13 +215,12 @@ func (s *Set) Succeed(t, predecessor *Table) {
 	t.Dropped, t.Lost = addTo(t.Dropped, predecessor.Dropped...), addTo(t.Lost, predecessor.Lost...)
 	isUnsent := t.MayBeCopy
 	t.MayBeCopy = t.MayBeCopy && predecessor.MayBeCopy
-	t.Vacated, t.LostListed = addTo(t.Vacated, predecessor.Vacated...), addTo(t.LostListed, predecessor.LostListed...)
+	t.Moved, t.LostListed = addTo(t.Moved, predecessor.Moved...), addTo(t.LostListed, predecessor.LostListed...)
 
 	t.Columns = slices.Clone(t.Columns)
-	isWatched := len(predecessor.Columns) > 0 && s.hasHidingRule(t)
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		c.IsAdded = isWatched
+		c.IsAdded = len(predecessor.Columns) > 0 && s.hasList(t)
 
 		// A migration's copy has rather got a column from its predecessor than from another table that has the same name for one.
 		if isUnsent && predecessor.hasName(c.Name) {
@@ -215,66 +238,29 @@ func (s *Set) Succeed(t, predecessor *Table) {
 
 		c := &t.Columns[i]
 		c.CopiedNames = addTo(c.CopiedNames, without(old.CopiedNames, c.FormerNames...)...)
-		c.FormerNames, c.MayReplace = addTo(c.FormerNames, old.FormerNames...), addTo(c.MayReplace, old.MayReplace...)
+		c.FormerNames = addTo(c.FormerNames, old.FormerNames...)
 		c.WasUnlisted, c.IsAdded = old.WasUnlisted, old.IsAdded
 	}
-	s.noteSuccessor(t, predecessor)
+	if len(predecessor.Columns) > 0 {
+		s.inheritReviews(t, predecessor.Columns)
+	} else {
+		s.inheritReviews(t, predecessor.FormerColumns)
+	}
 	rankNames(t.Columns, predecessor, func(c Column) int {
 		return slices.IndexFunc(predecessor.Columns, func(old Column) bool { return old.Name == c.Name })
 	})
 }
 
-// NoteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
-// If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules. A list would
-// exclude the table's own columns for good, so a table that pauses as a possible copy anyway gets no rules with a list.
-func (s *Set) NoteOriginal(t, original *Table) {
-	hasList := s.describeLists(original) != nil
-	if hasList {
-		s.noteUnlistedOf(t, original)
-	}
-
-	pausesAsCopy := hasList && t.MayBeCopy && s.ruleFor(t.Name).isCatchAll()
-	if len(original.Lost) > 0 && t.hasColumnsOf(original) && !pausesAsCopy {
-		t.FormerNames = addTo(addTo(t.FormerNames, original.Name), original.FormerNames...)
-		t.Lost = addTo(t.Lost, original.Lost...)
-	}
-
-	isOfSameRule := s.ruleFor(t.Name) == s.ruleFor(original.Name)
-	if isOfSameRule && s.HasSiblings(original) {
-		s.noteSibling(t, original)
-	}
-
-	// A table of another rule that has both the old and the new name of a column is no copy of this one.
-	isOwn := func(name string) bool { return !isOfSameRule && t.hasName(name) && !original.hasName(name) }
-	for i := range original.Columns {
-		old := &original.Columns[i]
-		if len(old.FormerNames)+len(old.MayReplace) == 0 {
-			continue
-		}
-		if j := t.Find(old.Name); j >= 0 {
-			c := &t.Columns[j]
-			copied := without(s.hiddenNamesOf(original, old), c.FormerNames...)
-			copied = slices.DeleteFunc(copied, func(name string) bool { return name != c.Name && isOwn(name) })
-			c.FormerNames, c.CopiedNames = addTo(c.FormerNames, copied...), addTo(c.CopiedNames, copied...)
-			c.MayReplace = addTo(c.MayReplace, old.MayReplace...)
-		}
-	}
-}
-
-// hasColumnsOf reports whether the columns of another table are known, and the table has them all.
-func (t *Table) hasColumnsOf(other *Table) bool {
-	return len(other.Columns) > 0 && !slices.ContainsFunc(other.Columns, func(c Column) bool { return t.Find(c.Name) < 0 })
-}
-
-// Approve notes that a user has looked at a table, and wants it sent with the masks that it has.
-func (s *Set) Approve(t *Table) {
+// Resume notes that a user has looked at a paused table, and wants it sent with the masks that it has. Its waiting columns
+// keep waiting.
+func (s *Set) Resume(t *Table) {
 	t.Dropped, t.Lost, t.MayBeCopy = addTo(t.Dropped, s.missingHidden(t)...), nil, false
-	t.UnlistedElsewhere, t.Vacated, t.LostListed = nil, nil, nil
+	t.UnlistedElsewhere, t.Moved, t.LostListed, t.AbsentListed = nil, nil, nil, nil
 
 	t.Columns = slices.Clone(t.Columns)
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		c.WasUnlisted, c.IsAdded, c.MayReplace = false, false, nil
+		c.WasUnlisted, c.IsAdded = false, false
 	}
 }
 
@@ -291,39 +277,18 @@ func (s *Set) missingHidden(t *Table) (missing []string) {
 	return missing
 }
 
+const resumeAdvice = "Correct the rules, or if nothing has to be hidden, resume the table"
+
 // checkMasks returns an error if a table may have hidden values in a column that no rule hides.
 func (s *Set) checkMasks(t *Table) error {
-	const advice = "Correct the rules, or if nothing has to be hidden, resume the table"
 	if missing := s.missingHidden(t); len(missing) > 0 {
 		return fmt.Errorf("table %s lacks the column %s, which a rule hides, and may have its values under another name. %s",
-			t.Name, missing[0], advice)
+			t.Name, missing[0], resumeAdvice)
 	}
 	if err := s.checkLists(t); err != nil {
-		return fmt.Errorf("%w. %s", err, advice)
+		return fmt.Errorf("%w. %s", err, resumeAdvice)
 	}
-	if err := s.checkReplacements(t); err != nil {
-		return err
-	}
-	if !t.MayBeCopy || !s.ruleFor(t.Name).isCatchAll() {
-		return nil
-	}
-
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		for _, name := range addTo(c.names(), c.MayReplace...) {
-			j := slices.IndexFunc(s.rules, func(r *rule) bool { return containsFold(r.hiddenNames(), name) })
-			switch {
-			case j < 0 || s.Hides(t, i):
-			case name == c.Name:
-				return fmt.Errorf("the new table %s may be a copy, since it has the column %s, which the rule for %q hides. %s",
-					t.Name, name, s.rules[j].Match, advice)
-			default:
-				return fmt.Errorf("the new table %s may be a copy, since its column %s may have the values of a hidden "+
-					"column %s. %s", t.Name, c.Name, name, advice)
-			}
-		}
-	}
-	return nil
+	return s.checkReplacements(t)
 }
 
 // keyOf returns the indexes of the columns in a table's key. After an error it returns none.

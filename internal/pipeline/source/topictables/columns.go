@@ -240,7 +240,8 @@ func (t *Table) grow(e *Event, v connectapi.Value, canRebuild func() bool) (isCh
 		return false, err
 	}
 
-	if t.Columns = g.columns; g.isChanged {
+	t.settings.rules.Grow(&t.Table, g.columns)
+	if g.isChanged {
 		t.forgetLayouts()
 	}
 	for _, c := range g.conditions {
@@ -392,11 +393,10 @@ func (t *Table) warnf(code, column, format string, args ...any) {
 }
 
 // checkHidden returns an obstacle if a hidden or listed column may have been renamed. Plain JSON often leaves members out, and so
-// may the old row of an event. There, a hidden column only counts as missing if the message also brings a new one.
+// may the old row of an event. A missing member says nothing there, and a new one waits for an approval anyway.
 func (g *growth) checkHidden(row *connectapi.Schema) error {
 	t, e := g.Table, g.event
-	mayOmit := e.isInferred && (!t.HasEvents || e.op == table.Delete || row != e.row.Schema())
-	if mayOmit && len(g.columns) == len(t.Columns) {
+	if mayOmit := e.isInferred && (!t.HasEvents || e.op == table.Delete || row != e.row.Schema()); mayOmit {
 		return nil
 	}
 
@@ -412,13 +412,13 @@ func (g *growth) checkHidden(row *connectapi.Schema) error {
 	accept := func() { t.FieldSets = append(t.FieldSets[max(len(t.FieldSets)+1-maxFieldSets, 0):], digest) }
 	for i := t.firstField(); i < len(t.Columns); i++ {
 		field := fieldOf(&t.Columns[i])
-		isWatched := t.settings.rules.HidesByName(&t.Table, i) || t.HasEvents && !mayOmit && t.settings.rules.Hides(&t.Table, i)
+		isWatched := t.settings.rules.HidesByName(&t.Table, i) || t.HasEvents && t.settings.rules.Hides(&t.Table, i)
 		if isWatched && !slices.Contains(names, field) {
 			return obstaclef(accept, "it lacks the column %s, which a rule hides, and may have its values under another name. "+
 				"Add that name to the rule if so, and resume the table", field)
 		}
 	}
-	if t.HasEvents && !mayOmit {
+	if t.HasEvents && len(t.rule.Columns) > 0 {
 		if problem := g.checkNewFields(names); problem != nil {
 			return &Obstacle{problem, accept}
 		}
@@ -427,25 +427,19 @@ func (g *growth) checkHidden(row *connectapi.Schema) error {
 	return nil
 }
 
-// checkNewFields returns an error if a new field of an event may be a listed column that the event lacks. It may also be a
-// hidden column that follows it, since a renamed column keeps its place, and a new one with its name is added at the end.
+// checkNewFields returns an error if a new field of an event may be a listed column that the event lacks.
 func (g *growth) checkNewFields(names []string) error {
 	t, set := g.Table, g.settings.rules
-	for place, name := range names {
-		if len(t.columnsOf(t.Columns, name)) > 0 || len(t.columnsOf(g.columns, name)) == 0 {
+	for _, name := range names {
+		isNew := len(t.columnsOf(t.Columns, name)) == 0 && len(t.columnsOf(g.columns, name)) > 0
+		if !isNew || !set.HidesName(t.Name, name) {
 			continue
 		}
 
-		isShown := !set.HidesName(t.Name, name)
 		for i := range t.Columns {
-			field := fieldOf(&t.Columns[i])
-			switch at := slices.Index(names, field); {
-			case at < 0 && len(t.rule.Columns) > 0 && !isShown && !set.Withholds(&t.Table, i):
+			if field := fieldOf(&t.Columns[i]); !slices.Contains(names, field) && !set.Withholds(&t.Table, i) {
 				return fmt.Errorf("it lacks the listed column %s, and may have its values in %s. Correct the list in columns, "+
 					"or resume the table to go on without those values", field, name)
-			case at > place && isShown && !g.event.isInferred && set.HidesByName(&t.Table, i):
-				return fmt.Errorf("it may have the values of the hidden column %s in %s. Hide that column too, or if nothing has "+
-					"to be hidden, resume the table", field, name)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 	case result.Problem != nil:
 		return "", &Obstacle{result.Problem, func() {
 			for _, t := range s.Tables {
-				settings.rules.Approve(&t.Table)
+				settings.rules.Resume(&t.Table)
 			}
 		}}
 	}
@@ -73,8 +73,33 @@ func (s *Stream) Define(settings *Settings, whyPartial string) (whyLoad string, 
 	s.Definition, s.RuleIDs = d, ruleIDs
 	for i, t := range s.Tables {
 		t.useProjection(result.Projections[i])
+		settings.rules.NoteSent(&t.Table)
 	}
 	return whyLoad, nil
+}
+
+// Approve ends the wait of the columns with some names, and reports whether one of them has waited.
+func (s *Stream) Approve(settings *Settings, columns []string) (isChanged bool) {
+	for _, t := range s.Tables {
+		isChanged = settings.rules.Approve(&t.Table, columns) || isChanged
+	}
+	return isChanged
+}
+
+// Upgrade is called for a stream that was stored before columns could wait for an approval.
+func (s *Stream) Upgrade(settings *Settings) {
+	for _, t := range s.Tables {
+		t.MayBeCopy = t.MayBeCopy || s.Definition == nil
+		settings.rules.Upgrade(&t.Table)
+	}
+}
+
+// Report returns what the status says about the columns of the stream.
+func (s *Stream) Report(settings *Settings) (report tablestream.ColumnReport) {
+	for _, t := range s.Tables {
+		settings.rules.AddToReport(&report, &t.Table)
+	}
+	return report
 }
 
 // digestOf returns a text that changes when an edit of a rule gives its table other rows. A key that the rule lacks does
@@ -130,7 +155,7 @@ func whyRebuild(old, d *tablestream.Definition) string {
 
 // Plan describes the stream for the plan of a pipeline.
 func (s *Stream) Plan(settings *Settings) tablescan.PlannedTable {
-	planned := tablescan.PlannedTable{Name: s.Name}
+	planned := tablescan.PlannedTable{Name: s.Name, Waiting: s.Report(settings).Waiting}
 	add := func(c tablestream.Column, column tablescan.PlannedColumn) {
 		if !slices.ContainsFunc(planned.Columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.NameInRules() }) {
 			column.Type = table.TypeOf(c.Schema.Schema).String()

@@ -31,7 +31,7 @@ func TestRandomMigrationsRevealNoHiddenValueInAnyTarget(t *testing.T) {
 	}
 }
 
-func TestAFileThatMayRenameAHiddenOrListedColumnPausesItsTable(t *testing.T) {
+func TestAFileThatMayRenameAHiddenOrListedColumnRevealsAndLosesNothing(t *testing.T) {
 	tier.In(t, tier.Full)
 	copied := newTarget(t, sqlite)
 	p := newPipelineOf(t, "", "files", copied)
@@ -44,8 +44,9 @@ func TestAFileThatMayRenameAHiddenOrListedColumnPausesItsTable(t *testing.T) {
 	const renamed = "id,contact\n2,bob@example.com\n"
 	p.writeFiles("in/hidden/2.csv", renamed, "in/listed/2.csv", renamed, "in/wider/2.csv", "id,email,city\n2,bob@example.com,Oslo\n")
 
-	p.expectFailure("hidden column email in contact", "listed column email in contact")
+	p.expectFailure("column contact of table", "lacks the listed column email", "column city of table")
 	expectNowhere(t, filepath.Dir(copied.folder()), "bob@example.com")
+	p.expectOf("approve shop wider city", 1, "approved")
 	expectRows(t, openTarget(t, copied), "SELECT city FROM wider ORDER BY id", "NULL Oslo")
 }
 
@@ -67,7 +68,7 @@ func runMaskModel(t *testing.T, seed uint64, kind string, targets ...string) {
 		file += fmt.Sprintf("  - {match: t%d, %s}\n", i, rule)
 		migrations[i] = migrationtest.RandomMigration(m.Rand, i%count, rule == listRule)
 		db.exec(fmt.Sprintf("CREATE TABLE t%d (id INT PRIMARY KEY, name TEXT, email TEXT, note TEXT)", i),
-			fmt.Sprintf("INSERT INTO t%d VALUES (1, 'Ann', 'Secret1', 'plain'), (2, 'Bob', 'secret2', 'plain')", i))
+			fmt.Sprintf("INSERT INTO t%d VALUES (1, 'Ann', 'a Secret', 'plain'), (2, 'Bob', 'the secret', 'plain')", i))
 	}
 	db.exec("CREATE TABLE untouched (id INT PRIMARY KEY)")
 	p.useFile(db, file+"  - {match: untouched}\n")
@@ -126,10 +127,12 @@ func newMaskedShop(t *testing.T, kind string, targets []string) (db *database, p
 func (m *model) migrate(table, statement string) {
 	words := strings.Fields(statement)
 	text := map[string]string{
-		"add":    "ALTER TABLE @ ADD $1 TEXT",
-		"drop":   "ALTER TABLE @ DROP COLUMN $1",
-		"rename": "ALTER TABLE @ RENAME COLUMN $1 TO $2",
-		"copy":   "UPDATE @ SET $2 = lower($1)",
+		"add":     "ALTER TABLE @ ADD $1 TEXT",
+		"drop":    "ALTER TABLE @ DROP COLUMN $1",
+		"rename":  "ALTER TABLE @ RENAME COLUMN $1 TO $2",
+		"copy":    "UPDATE @ SET $2 = lower($1)",
+		"convert": "UPDATE @ SET $2 = replace($1, ' ', '')",
+		"move":    "UPDATE @ SET $2 = $1, $1 = NULL",
 	}[words[0]]
 
 	text = strings.NewReplacer("@", table, "$1", words[1], "$2", words[len(words)-1]).Replace(text)

@@ -116,6 +116,8 @@ func restoreOnlineBackup(t *testing.T, source, target string) {
 	r.update(5, 6)
 	must(t, os.RemoveAll(r.pathOf("state")))
 	r.expect(0, []string{"restore", filepath.Join(backups, "night")})
+	r.expect(1, []string{"pipeline", "resume", "shop"}, "Apply your present file first")
+	r.expect(0, []string{"pipeline", "apply", "-f", r.args[1]})
 	r.expect(0, []string{"pipeline", "resume", "shop"})
 	r.update(7)
 	r.once()

@@ -36,8 +36,8 @@ func TestARuleThatFindsNothingPausesTheTableThatItWasMeantFor(t *testing.T) {
 func TestARuleThatWaitsForItsTableHoldsUpNoOther(t *testing.T) {
 	for _, rules := range []string{
 		`[{"match":"people","exclude":["phone"]},{"match":"*"}]`,
-		`[{"match":"people","exclude":["email"]},{"match":"orders"}]`,
-		`[{"match":"orders"},{"match":"*","exclude":["email"]}]`,
+		`[{"match":"people","exclude":["email"]},{"match":"orders","allow":["email"]}]`,
+		`[{"match":"orders","allow":["email"]},{"match":"*","exclude":["email"]}]`,
 		`[{"match":"*","exclude":["password"]}]`,
 	} {
 		t.Run(rules, func(t *testing.T) {
@@ -57,7 +57,10 @@ func TestAPausedTableGoesOnWhenTheRuleHasFoundItsOwn(t *testing.T) {
 	_, err := w.adm.CreateTopic(t.Context(), 1, 1, nil, "shop.people")
 	must(t, err)
 	must(t, w.writer.ProduceSync(t.Context(), &kgo.Record{Topic: "shop.people", Value: []byte(`{"email":"b"}`)}).FirstErr())
+	w.expect()
+	w.expectStatus(`the rule for "people" hides a column of this name`)
 
+	w.catchUp(w.approval("email"))
 	w.expect("email:a id:1")
 }
 
@@ -81,7 +84,7 @@ func TestATopicThatLeavesAMergedTableIsNamedAndKeepsItsRows(t *testing.T) {
 			w.restart()
 			w.put(0, "", `{"id":3,"pin":7}`)
 			w.catchUp()
-			w.catchUp(resume) // the topic that has left has another rule now
+			w.catchUp(w.approval("pin"), resume) // the topic that has left has another rule now
 			w.catchUp(tablestream.Signal{Action: tablestream.ActionLoad, Reason: topicspec.UserReason})
 
 			w.expect("id:1", "id:2", "id:3")

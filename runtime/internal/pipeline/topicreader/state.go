@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	stateVersion = 1
+	stateVersion = 2      // in version 1, no column waited for an approval
 	taskKey      = "task" // of the taskState. The state of a stream has the stream's topic as its key
 )
 
@@ -109,13 +109,17 @@ func (k *Task) restoreStream(value []byte) error {
 	if err := json.Unmarshal(value, &state); err != nil {
 		return err
 	}
-	if state.Version != stateVersion || len(state.Checkpoints) == 0 || slices.Contains(state.Tables, nil) {
+	if state.Version < 1 || state.Version > stateVersion || len(state.Checkpoints) == 0 || slices.Contains(state.Tables, nil) {
 		return fmt.Errorf("it has version %d, or is damaged. Upgrade this worker", state.Version)
 	}
 	if state.Definition != nil {
 		if err := state.Definition.Seal(); err != nil {
 			return err
 		}
+	}
+
+	if state.Version == 1 {
+		state.Upgrade(k.Settings)
 	}
 
 	s := k.newStream(state)

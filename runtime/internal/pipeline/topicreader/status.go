@@ -131,6 +131,7 @@ func (s *stream) describe() connectapi.TableStatus {
 		status.State, status.Cause = connectapi.TableDropped, "the pipeline no longer reads a topic into it"
 	case s.obstacle != nil:
 		status.State, status.Cause = connectapi.TablePaused, fmt.Sprintf("%.1000s", s.obstacle)
+		status.Columns = s.Report(s.task.Settings).Encode()
 	case s.needsLoad():
 		if status.State, status.Cause = connectapi.TableResyncing, s.Load.Reason; s.loaded == 0 {
 			status.State = connectapi.TableLoading

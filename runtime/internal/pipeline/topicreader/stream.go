@@ -111,6 +111,14 @@ func (s *stream) resume() {
 	s.define()
 }
 
+// approve ends the wait of some columns, and tries again. It approves nothing else.
+func (s *stream) approve(columns []string) {
+	if s.Approve(s.task.Settings, columns) {
+		s.obstacle, s.task.consumer.isOutdated = nil, true
+		s.define()
+	}
+}
+
 // advance takes the messages that wait, and sends the records of loads and barriers that are due.
 func (s *stream) advance(ctx context.Context) error {
 	if s.followDenials(); s.obstacle != nil || s.Definition == nil {

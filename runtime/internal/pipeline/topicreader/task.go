@@ -204,6 +204,8 @@ func (k *Task) obey(s signal) {
 			stream.resync(s.Targets, s.Reason)
 		case s.Action == tablestream.ActionResume:
 			stream.resume()
+		case s.Action == tablestream.ActionApprove && len(s.Topics) > 0:
+			stream.approve(s.Columns)
 		}
 	}
 	if s.Action == tablestream.ActionResume {

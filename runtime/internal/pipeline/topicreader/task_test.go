@@ -293,6 +293,10 @@ func TestAHiddenColumnThatMayBeRenamedPausesItsTable(t *testing.T) {
 	w.expectStatus("lacks the column email")
 
 	w.catchUp(resume)
+	w.expect("id:1")
+	w.expectStatus("column mail of table shop.orders waits")
+
+	w.catchUp(w.approval("mail"))
 	w.expect("id:1 mail:a")
 }
 
@@ -300,13 +304,14 @@ func TestANewFieldThatMayBeAHiddenOrListedColumnPausesItsTable(t *testing.T) {
 	const email, mail = `{"field":"email","type":"string"}`, `{"field":"mail","type":"string"}`
 	for _, c := range []struct{ rule, fields, row, want string }{
 		{`"columns":["id","email"]`, mail, `{"id":1,"mail":"b"}`, "lacks the listed column email"},
-		{`"exclude":["email"]`, mail + "," + email, `{"id":1,"mail":"a","email":"b"}`, "hidden column email in mail"},
+		{`"exclude":["email"]`, mail + "," + email, `{"id":1,"mail":"a","email":"b"}`, "column mail of table shop.orders waits"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			w := newWorld(t, 1, `[{"match":"*",`+c.rule+`}]`)
 
-			w.put(0, `{"id":1}`, withSchema(email, eventOf("mysql", "c", "null", `{"id":1,"email":"a"}`)),
-				withSchema(c.fields, eventOf("mysql", "u", "null", c.row)))
+			w.put(0, `{"id":1}`, withSchema(email, eventOf("mysql", "c", "null", `{"id":1,"email":"a"}`)))
+			w.catchUp()
+			w.put(0, `{"id":1}`, withSchema(c.fields, eventOf("mysql", "u", "null", c.row)))
 			w.catchUp()
 
 			w.expectStatus(c.want)
@@ -369,23 +374,26 @@ func TestAPatternLeavesOutInternalTopicsAndTheOwnOutput(t *testing.T) {
 	w.expectStatus("lacks the ACL read")
 }
 
-func TestTheStateOfVersion1IsRead(t *testing.T) {
-	w := newWorld(t, 1, "")
-	w.put(0, `{"id":1}`, event(1, "t", "null", "null"), event(2, "c", "null", `{"id":1}`))
-	if golden.IsUpdating() {
-		w.catchUp()
-		golden.Compare(t, "state-v1.json", w.store.stateOf(w.streams[0]).Value)
-		return
-	}
-	stored, err := os.ReadFile("testdata/state-v1.json")
-	must(t, err)
+func TestEachVersionOfTheStateIsRead(t *testing.T) {
+	for _, name := range []string{"state-v1.json", "state-v2.json"} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 1, "")
+			stored, err := os.ReadFile("testdata/" + name)
+			must(t, err)
 
-	must(t, w.restoreStream(stored))
+			must(t, w.restoreStream(stored))
 
-	var old struct{ Era uint64 }
-	must(t, json.Unmarshal(stored, &old))
-	w.streams[0].Era = old.Era
-	if again, _ := json.Marshal(&w.streams[0].streamState); string(again) != string(stored) {
-		t.Errorf("it has become %s", again)
+			var old struct{ Era uint64 }
+			must(t, json.Unmarshal(stored, &old))
+			w.streams[0].Era = old.Era
+			again, err := json.Marshal(&w.streams[0].streamState)
+			must(t, err)
+			golden.Compare(t, "state-v2.json", again)
+		})
 	}
+}
+
+// approval returns the signal that approves some columns of the first stream.
+func (w *world) approval(columns ...string) tablestream.Signal {
+	return tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{w.streams[0].topic}, Columns: columns}
 }

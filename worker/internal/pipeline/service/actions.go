@@ -65,8 +65,14 @@ func (e *editor) ResumePipeline(ctx context.Context, name string, request api.Pi
 
 	result := api.PipelineResult{Name: name, Result: "resumed"}
 	err := e.alter(ctx, name, func(before topics.Pipeline) error {
+		if before.AwaitsFile && !request.AcceptsRestoredRules {
+			return errs.Errorf(errs.Invalid, "Pipeline %s comes from a backup, whose rules may show what you have hidden since. "+
+				"Apply your present file first. If the backup's rules are the present ones, add --accept-restored-rules "+
+				`("accept_restored_rules": true)`, name)
+		}
+
 		after := before
-		after.IsPaused = false
+		after.IsPaused, after.AwaitsFile = false, false
 		if before.IsPaused && len(request.Tables) == 0 && !request.AcceptsReplacedSource {
 			return e.storeAndFollow(ctx, before, after)
 		}

@@ -175,7 +175,9 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 	case !exists:
 		result.Result = "created"
 	case reflect.DeepEqual(before.Connectors, after.Connectors) && pipelinefile.Equal(before.File, after.File):
-		result.Result = "unchanged"
+		if result.Result = "unchanged"; before.AwaitsFile {
+			return result, e.store(ctx, before, after)
+		}
 		return result, nil
 	default:
 		result.Result = "updated"
@@ -300,7 +302,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	}
 
 	after := before
-	after.ID, after.Connectors = in.ID, map[string]map[string]string{}
+	after.ID, after.Connectors, after.AwaitsFile = in.ID, map[string]map[string]string{}, false
 	after.File = pipelinefile.Masked(file, func(name string) *connectapi.ConfigDef {
 		if follower := configs[pipelinefile.FollowerName(name)]; follower != nil {
 			_, _ = e.runtime.Plugins().Find(waitCtx, plugins.SelectorOf(follower)) // the validation says if it is missing
@@ -364,7 +366,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	}
 	source := sourcesOf(before)[0]
 	in.HasOlderRules = pipeline.HasOlderRules(before.File, file, before.Connectors[source])
-	in.FormerNames = pipeline.FormerNames(before.File, file, before.Connectors)
+	in.FormerNames = pipeline.FindFormerNames(before.File, file, before.Connectors, e.flows.observe(e.flows.membersOf(before)).Source.Tables)
 	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
 	plain, err := e.secrets.Keyring.Unseal(source, sealed)
 	if err != nil {

@@ -36,7 +36,7 @@ func (e *editor) checkRemoteState(p topics.Pipeline) error {
 // that has hashes gets one there.
 func (e *editor) newSecretFor(file api.Pipeline) string {
 	hashes := func(rule api.TableRule) bool { return slices.Contains(slices.Collect(maps.Values(rule.Mask)), "hash") }
-	if e.hasRemoteState && !slices.ContainsFunc(file.Tables, hashes) {
+	if e.hasRemoteState && !slices.ContainsFunc(pipelinefile.HidingRules(file), hashes) {
 		return ""
 	}
 	return pipeline.NewSecret()

@@ -55,7 +55,11 @@ export const chinese = {
   'An offset': '指定偏移量',
   'Apply to the form': '应用到表单',
   Approve: '批准',
+  'Approve columns': '批准列',
   Approved: '已批准',
+  'Choose at least one column.': '请至少选择一列。',
+  'These columns may have hidden values. All targets get those that you choose, and the table is resynced.':
+    '这些列可能含有隐藏的值。所有目标都会收到您选择的列，该表将重新同步。',
   Approving: '执行中',
   'As database.table or schema.table, with commas between them. Regular expressions work, too.':
     '格式为 database.table 或 schema.table，用逗号分隔，也可以使用正则表达式。',

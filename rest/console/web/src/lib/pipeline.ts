@@ -71,6 +71,7 @@ export interface TableInTarget extends Progress {
   compared?: boolean;
   why_loaded?: string;
   needs_approval?: boolean;
+  waiting_columns?: { name: string; reason: string }[];
   retry?: 'due' | 'none';
   visible_rows?: 'complete' | 'incomplete';
   remedy?: 'resume' | 'resync' | 'skip_waiting';

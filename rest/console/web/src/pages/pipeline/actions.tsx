@@ -91,6 +91,34 @@ export function askToResume(name: string, table: TableInTarget) {
   );
 }
 
+export const askToApproveColumns = (name: string, table: TableInTarget) =>
+  open(<ApproveColumnsDialog name={name} table={table} />);
+
+function ApproveColumnsDialog({ name, table }: { name: string; table: TableInTarget }) {
+  const [columns, setColumns] = useState<string[]>([]);
+  const choose = (column: string, isChosen: boolean) =>
+    setColumns(isChosen ? [...columns, column] : columns.filter((other) => other !== column));
+
+  async function approve() {
+    if (columns.length === 0) throw new Error(t('Choose at least one column.'));
+    await change('POST', path`/pipelines/${name}/approve`, t('Done.'), { tables: [table.name], columns });
+  }
+
+  return (
+    <Dialog title={table.name} action={t('Approve')} onSubmit={approve}>
+      <p>{t('These columns may have hidden values. All targets get those that you choose, and the table is resynced.')}</p>
+      {table.waiting_columns?.map((column) => (
+        <Check
+          key={column.name}
+          label={`${column.name}: ${column.reason}`}
+          value={columns.includes(column.name)}
+          onChange={(isChosen) => choose(column.name, isChosen)}
+        />
+      ))}
+    </Dialog>
+  );
+}
+
 export function askToAccept(name: string) {
   open(
     <Dialog

@@ -5,7 +5,7 @@ import { parameter, setParameters } from '../../lib/route';
 import { Action, Card, Choice, Filter, Pager } from '../../parts/basics';
 import { type Health, lagOf, StateBadge, VerdictBadge } from '../../parts/pipeline';
 import { Table } from '../../parts/table';
-import { askToRepair, askToResume, askToResync, askToSkip, verify } from './actions';
+import { askToApproveColumns, askToRepair, askToResume, askToResync, askToSkip, verify } from './actions';
 import { LoadProgress } from './loads';
 import { isInNotices } from './problems';
 
@@ -103,6 +103,7 @@ function remedyFor(name: string, table: TableInTarget) {
 
 function actionsOn(name: string, table: TableInTarget) {
   if (table.state === 'dropped' || table.starting) return null;
+  if (table.waiting_columns) return <Action onClick={() => askToApproveColumns(name, table)}>{t('Approve columns')}</Action>;
   if (table.state === 'paused' || table.state === 'failed') return remedyFor(name, table);
 
   const check = table.verified?.wrong ? (

@@ -1,0 +1,181 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// A column's clear values are erased by dropping it, which a lake follows by rewriting its files. A column that is set to null
+// comes back with the next definition. A hashed one is first copied into a column with its hashes, which takes its place
+// (shapes/hidden.go). No step changes a value in place, so each can be repeated without hashing a hash.
+//
+// The earlier versions of a lake's table still have the values then, as they have after the resync of a mirror. They are purged
+// last.
+
+// patchBytes is the size of one write of hashes.
+const patchBytes = 8 << 20
+
+// whyNotErased returns why the clear values of a column can't be erased, or "" if they can.
+func (p pastTable) whyNotErased(h tablestream.HiddenColumn, column int) string {
+	live := p.state.Live
+	switch {
+	case p.catalog.shared != nil:
+		return "the table has the rows of several servers"
+	case p.target.Scanner == nil || !p.traits.ErasesColumns:
+		return "this kind of target can't rewrite its rows"
+	case p.state.IsPrepared:
+		return "the table is a prepared one"
+	case len(h.Fields) > 0:
+		return "they are fields within joined documents"
+	case h.Shards != "":
+		return "only some of its merged tables hide the column"
+	case slices.Contains(live.Key(), column), h.How != tablestream.Hashed && slices.Contains(live.SourceKey, column):
+		return "the column is in the key of its rows"
+	}
+	return ""
+}
+
+// erase removes the clear values of a column. The table's buffer must be empty.
+func (p pastTable) erase(ctx context.Context, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+	if err := p.useShape(); err != nil {
+		return err
+	}
+
+	if h.How != tablestream.Hashed {
+		p.noteClearVersions(true)
+		return p.reshape(ctx, p.state, p.state.Live.Without(c.Index))
+	}
+
+	if p.state.Live.ReplacementOf(c.Index) < 0 {
+		if err := p.reshape(ctx, p.state, p.designer.WithReplacementOf(p.state.Live, c.Index)); err != nil {
+			return err
+		}
+	}
+	if err := p.writeHashes(ctx, c); err != nil {
+		return err
+	}
+
+	p.noteClearVersions(true)
+	next := p.state
+	next.Past = next.Past.WithHashesIn(h)
+	return p.reshape(ctx, next, p.state.Live.WithReplaced(c.Index, p.definition.SecretID))
+}
+
+func (p pastTable) writeHashes(ctx context.Context, c erasure.ClearColumn) error {
+	var hashes *erasure.Hashes
+	err := p.scanForErasure(ctx, func(ctx context.Context, table *erasure.Table) (err error) {
+		hashes, err = table.ReadHashes(ctx, c, table.Shape.ReplacementOf(c.Index), []byte(p.cfg.Secret))
+		return err
+	})
+	if hashes != nil {
+		defer hashes.Close()
+	}
+
+	for err == nil {
+		var batch *contract.Batch
+		if batch, err = hashes.Next(patchBytes); batch == nil {
+			break
+		}
+		write := func(ctx context.Context, s *contract.Step) error {
+			return p.target.Write(ctx, s, []*contract.Batch{batch})
+		}
+		err = p.store(ctx, p.state, contract.Step{Table: p.encoder.Table}, p.asLongStep(write))
+	}
+	return err
+}
+
+// finishErasure gives the columns with hashes their names. It also purges the versions of an archive, which gets no record for that.
+func (p pastTable) finishErasure(ctx context.Context) error {
+	if named := p.state.Live.WithFinalNames(); named != nil {
+		if err := p.useShape(); err != nil {
+			return err
+		}
+		if err := p.reshape(ctx, p.state, named); err != nil {
+			return err
+		}
+	}
+
+	if p.state.Topic != "" || !p.state.Past.HasClearVersions {
+		return nil
+	}
+	if err := errors.Join(p.useShape(), p.purgeVersions(ctx)); err != nil {
+		return err
+	}
+	return p.store(ctx, p.state, contract.Step{Table: p.encoder.Table}, func(ctx context.Context, s *contract.Step) error {
+		return p.target.Write(ctx, s, nil)
+	})
+}
+
+// reshape alters the table in place. The target leaves no value of a dropped column behind.
+func (t *storedTable) reshape(ctx context.Context, next tablestate.State, shape *shapes.Shape) error {
+	old := t.state.Live
+	if err := t.guard(ctx); err != nil {
+		return err
+	}
+
+	next.Live = shape
+	return t.define(ctx, next, old, t.asLongStep(func(ctx context.Context, s *contract.Step) error {
+		s.Erases = len(shape.Columns) < len(old.Columns)
+		return t.target.Alter(ctx, s)
+	}))
+}
+
+// inBackground runs a call of the target that stores no state, and may take long. The other tables go on meanwhile.
+func (t *storedTable) inBackground(ctx context.Context, call func(context.Context) error) error {
+	return t.asLongStep(func(ctx context.Context, _ *contract.Step) error { return call(ctx) })(ctx, nil)
+}
+
+func (t *storedTable) scanForErasure(ctx context.Context, scan func(context.Context, *erasure.Table) error) error {
+	table, err := t.forErasure(ctx, t.state.Topic == "")
+	if err != nil {
+		return err
+	}
+	return t.inBackground(ctx, func(ctx context.Context) error { return scan(ctx, table) })
+}
+
+// noteClearVersions is called with whether the table is about to lose clear values, which a lake keeps in its earlier versions.
+func (t *storedTable) noteClearVersions(losesValues bool) {
+	if losesValues && t.target.Rewriter != nil {
+		t.state.Past = t.state.Past.WithClearVersions(true)
+	}
+}
+
+// purgeClearVersions is called when a table has followed a record. Once the table itself has no clear values, it purges the
+// versions that have some. It precedes the record's barrier, so no command reports success before.
+func (t *replica) purgeClearVersions(ctx context.Context, r *tablestream.Record) error {
+	s := &t.table.state
+	if s.Past == nil || !s.Past.HasClearVersions || r.Kind != tablestream.Describe && r.Kind != tablestream.Drop {
+		return nil
+	}
+
+	isResynced := s.IsCurrent() && !s.IsComparing && s.Live != nil && s.Live.Epoch == r.Definition.Epoch
+	if s.Live == nil || s.HasLoad() || !isResynced && !s.IsDropped {
+		return nil
+	}
+	if err := t.writer.flushRows(ctx); err != nil {
+		return err
+	}
+	return t.table.purgeVersions(ctx)
+}
+
+func (t *storedTable) purgeVersions(ctx context.Context) error {
+	err := t.scanForErasure(ctx, func(ctx context.Context, table *erasure.Table) error { return table.PurgeVersions(ctx) })
+	switch {
+	case err == nil:
+		t.state.Past = t.state.Past.WithClearVersions(false)
+	case ctx.Err() == nil && !errclass.Is(err, errclass.Away):
+		return &contract.BlockedError{Err: fmt.Errorf("the earlier versions of table %s have clear values that a rule now hides, "+
+			"and can't be removed: %w. To keep those versions, set targets.%s.past_values to keep in the pipeline file",
+			t.name, err, t.cfg.TargetName)}
+	}
+	return err
+}

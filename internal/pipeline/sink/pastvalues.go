@@ -1,0 +1,243 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
+	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+)
+
+// When a rule begins to hide a column, a resync replaces the values of a mirror. But no resync reaches past rows, the rows of a
+// dropped table, or the columns of a prepared table that the source does not send. Those values may exist nowhere else, so the
+// user decides whether they are erased or kept, and the table pauses until then.
+//
+// A table looks for such values before it takes a record with a hidden column that its state does not list as clean. The search
+// goes by the rows, so it also finds what an earlier release has left. It lists the column once nothing is found. pasterasure.go
+// has the erasure itself.
+
+// reviewPast is called before a table takes a record. It returns an error while the table has clear values that the record's
+// definition hides, and the user has not chosen to keep them.
+func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
+	d, s := r.Definition, &t.table.state
+	if d == t.reviewed && r.Kind != tablestream.Drop || d.IsProvisional || len(d.Hidden) == 0 && s.Past == nil {
+		return nil
+	}
+
+	switch {
+	case !t.table.exists && !t.table.isContinued:
+		s.Past = s.Past.Settled(d.Hidden)
+	case t.cfg.PastValues == tablestream.KeepPastValues:
+		s.Past = s.Past.Following(d.Hidden).WithClearVersions(false)
+	case !t.waiting.isOfPresentRules(r): // the user may have taken the mask back
+		s.Past = s.Past.Following(d.Hidden)
+	default:
+		if err := t.settlePast(ctx, r); err != nil {
+			return err
+		}
+		s.Past = s.Past.Settled(d.Hidden)
+	}
+	t.reviewed = d
+	return nil
+}
+
+// settlePast erases the clear values that a table and its archives have of the hidden columns of a record.
+func (t *replica) settlePast(ctx context.Context, r *tablestream.Record) error {
+	d, s := r.Definition, &t.table.state
+	hidden := s.Past.Unsettled(d.Hidden)
+	if len(hidden) == 0 {
+		return nil
+	}
+	if err := t.writer.flushRows(ctx); err != nil {
+		return err
+	}
+
+	// A table without a past was written by a release that kept none. If it is in the definition's epoch, it has followed these
+	// rules, and only its rows can tell whether it had other rules before.
+	mayBeClean := s.Past == nil && s.Live != nil && s.Live.Epoch == d.Epoch && !d.IsOnlyCopy
+	if s.Past == nil {
+		s.Past = guessPast(s, hidden)
+	}
+	if err := t.settlePrepared(ctx, hidden); err != nil {
+		return err
+	}
+
+	if !t.keepsOldRows(r) {
+		former := cmp.Or(s.Live, t.table.formerShape)
+		hasColumn := func(h tablestream.HiddenColumn) bool { return former.ColumnsOf(h) != nil }
+		t.table.noteClearVersions(!mayBeClean && slices.ContainsFunc(hidden, hasColumn))
+		return nil
+	}
+
+	archives, err := t.findArchives(ctx)
+	if err != nil {
+		return err
+	}
+	for _, table := range append(archives, t.table) {
+		if err := t.settleRows(ctx, pastTable{table, d, mayBeClean}, hidden); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// guessPast returns the past of a table that has none in its state. Its hashed columns show in their types.
+func guessPast(s *tablestate.State, hidden []tablestream.HiddenColumn) *tablestate.Past {
+	past := &tablestate.Past{}
+	for _, h := range hidden {
+		if slices.ContainsFunc(s.Live.ColumnsOf(h), func(id int) bool { return s.Live.LooksHashed(s.Live.IndexOf(id)) }) {
+			past = past.WithHashesIn(h)
+		}
+	}
+	return past
+}
+
+// keepsOldRows reports whether the table has rows that no resync will replace after a record.
+func (t *replica) keepsOldRows(r *tablestream.Record) bool {
+	s, d := &t.table.state, r.Definition
+	isDropped := r.Kind == tablestream.Drop && r.MovedTo == ""
+	isNotLoaded := d.IsOnlyCopy && s.Live != nil && s.Live.Epoch == d.Epoch
+	return s.Mode != contract.Mirror || isDropped || isNotLoaded || t.catalog.shared.HasFormerServers(t.table.name)
+}
+
+func (t *replica) findArchives(ctx context.Context) ([]*storedTable, error) {
+	if t.catalog.shared != nil { // one server's part of a merged table is never archived
+		return nil, nil
+	}
+
+	archives, err := t.catalog.findArchives(ctx, t.table)
+	for _, archived := range archives {
+		archived.topic = t.table.topic
+	}
+	return archives, err
+}
+
+// pastTable is a table or an archive whose rows no resync replaces.
+type pastTable struct {
+	*storedTable
+	definition *tablestream.Definition
+	mayBeClean bool // see settlePast
+}
+
+// settleRows erases the clear values in the rows of one table.
+func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestream.HiddenColumn) error {
+	if !p.exists || p.state.Live == nil {
+		return nil
+	}
+	if p.state.Past == nil {
+		p.state.Past = guessPast(&p.state, hidden)
+	}
+
+	for _, h := range hidden {
+		for _, id := range p.state.Live.ColumnsOf(h) {
+			c := erasure.ClearColumn{Index: p.state.Live.IndexOf(id), HasHashes: p.state.Past.HasHashesIn(h)}
+			isClear, err := p.hasClearValues(ctx, h, c)
+			if isClear && err == nil {
+				err = t.eraseIfChosen(ctx, p, h, c)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return p.finishErasure(ctx)
+}
+
+// hasClearValues reports whether a column may have clear values. If its rows can't tell, it has some unless the table is as
+// old as its rules.
+func (p pastTable) hasClearValues(ctx context.Context, h tablestream.HiddenColumn, c erasure.ClearColumn) (isClear bool, _ error) {
+	if p.target.Scanner == nil || p.catalog.shared != nil || h.IsPartial() {
+		return !p.mayBeClean || p.state.Live.Columns[c.Index].IsKept, nil
+	}
+
+	err := p.scanForErasure(ctx, func(ctx context.Context, table *erasure.Table) (err error) {
+		isClear, err = table.HasClearValue(ctx, c)
+		return err
+	})
+	return isClear, err
+}
+
+func (t *replica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+	column := p.state.Live.Columns[c.Index].Name
+	if why := p.whyNotErased(h, c.Index); why != "" {
+		return p.cannotErase(column, why)
+	}
+	if t.cfg.PastValues != tablestream.ErasePastValues {
+		return p.askForChoice(column)
+	}
+
+	if err := t.writer.abandonRanges("the past values of a hidden column are erased"); err != nil {
+		return err
+	}
+	err := p.erase(ctx, h, c)
+	if errclass.Is(err, errclass.Refused) {
+		return p.cannotErase(column, fmt.Sprintf("the target has refused that (%.300s)", err))
+	}
+	return err
+}
+
+// settlePrepared empties the excluded columns of a prepared table. A target without that ability replaces whole rows in the
+// resync that follows.
+func (t *replica) settlePrepared(ctx context.Context, hidden []tablestream.HiddenColumn) error {
+	if !t.table.state.IsPrepared || t.target.Adopter == nil {
+		return nil
+	}
+	found, err := t.target.Adopter.Survey(ctx, t.table.name)
+	if err != nil || !found.HasRows {
+		return err
+	}
+
+	for _, column := range found.Columns {
+		becomesIt := func(name string) bool { return strings.EqualFold(t.designer.ColumnName(name), column) }
+		at := slices.IndexFunc(hidden, func(h tablestream.HiddenColumn) bool { return slices.ContainsFunc(h.Names, becomesIt) })
+		if at < 0 {
+			continue
+		}
+
+		t.table.noteClearVersions(t.table.state.Live == nil)
+		if hidden[at].How == tablestream.Excluded && t.target.ColumnEmptier != nil {
+			if err := t.emptyIfChosen(ctx, column); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (t *replica) emptyIfChosen(ctx context.Context, column string) error {
+	emptier, name, hasValues := t.target.ColumnEmptier, t.table.name, false
+	err := t.table.inBackground(ctx, func(ctx context.Context) (err error) {
+		hasValues, err = emptier.HasValues(ctx, name, column)
+		return err
+	})
+	switch {
+	case err != nil || !hasValues:
+		return err
+	case t.cfg.PastValues != tablestream.ErasePastValues:
+		return t.table.askForChoice(column)
+	}
+
+	err = t.table.inBackground(ctx, func(ctx context.Context) error { return emptier.EmptyColumn(ctx, name, column) })
+	if err != nil && ctx.Err() == nil && !errclass.Is(err, errclass.Away) {
+		return t.table.cannotErase(column, fmt.Sprintf("the target has refused that (%.300s)", err))
+	}
+	return err
+}
+
+func (t *storedTable) askForChoice(column string) error {
+	return &contract.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its column %s, which a rule now hides. Set "+
+		"targets.%s.past_values in the pipeline file: erase masks that column in the rows, and keep leaves them as they are",
+		t.name, column, t.cfg.TargetName)}
+}
+
+func (t *storedTable) cannotErase(column, why string) error {
+	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its "+
+		"column %s, which a rule now hides. They can't be erased, since %s. Remove them yourself or drop the table, or set "+
+		"targets.%s.past_values to keep in the pipeline file", t.name, column, why, t.cfg.TargetName)})
+}

@@ -1,0 +1,175 @@
+package pipelines
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+const laterRule = `{match: users, mask: {email: hash, phone: hash, note: "null"}, exclude: [ssn]}`
+
+// newShopWithAPast returns a pipeline whose targets have the rows 1 and 2 of users, of which the source has deleted the second.
+// Both have the same values. The file then gets laterRule.
+func newShopWithAPast(t *testing.T, targets ...string) (*database, *pipeline) {
+	db, p, file := newMaskedShop(t, postgres, targets)
+	db.exec("CREATE TABLE users (id INT PRIMARY KEY, name TEXT, email VARCHAR(20), phone BIGINT, note TEXT, ssn TEXT)",
+		"INSERT INTO users SELECT n, 'Ann', 'secret@example.com', 495550101, 'secret note', 'secret-ssn' FROM generate_series(1, 2) n")
+	p.useFile(db, file+"  - {match: users}\n")
+	p.once()
+	db.exec("DELETE FROM users WHERE id = 2")
+	p.once()
+
+	p.editFile("{match: users}", laterRule)
+	return db, p
+}
+
+func (p *pipeline) choosePast(choice string) {
+	for i := range p.targets {
+		p.editFile(fmt.Sprintf("'%s'", p.targets[i].url), fmt.Sprintf("'%s', past_values: %s", p.targets[i].url, choice))
+	}
+}
+
+func usersIn(db *database, g *target) (columns []string, rows []row) {
+	return g.read(sourceTable{db.namespace, "users", []column{{"id", "int", true}}})
+}
+
+func TestALaterMaskErasesThePastOnRequest(t *testing.T) {
+	tier.In(t, tier.Full)
+	expectErasedPast(t, sqlite, postgres, iceberg)
+}
+
+func TestALaterMaskErasesThePastInTheOtherTargets(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	expectErasedPast(t, mariaDB, clickHouse, delta, hudi, mongoDB)
+}
+
+func expectErasedPast(t *testing.T, kinds ...string) {
+	var targets []string
+	for _, kind := range kinds {
+		targets = append(targets, kind+", mode: history", kind+", mode: soft_delete")
+	}
+	db, p := newShopWithAPast(t, targets...)
+	p.expectFailure("keeps clear values of its column email", "targets.t0.past_values", "targets.t1.past_values")
+
+	p.choosePast("erase")
+	p.once()
+
+	for i, g := range p.targets {
+		columns, rows := usersIn(db, g)
+		if text := fmt.Sprint(columns, rows); strings.Contains(text, "secret") || strings.Contains(text, "5550101") || strings.Contains(text, "ssn") {
+			t.Errorf("%s has %s", targets[i], text)
+		}
+
+		hashes, ids := map[string]bool{}, map[string]bool{}
+		for _, r := range rows {
+			if r["name"] == "Ann" {
+				hashes[r["email"]+r["phone"]], ids[r["id"]] = true, true
+			}
+		}
+		for hash := range hashes {
+			if len(hashes) != 1 || len(hash) != 128 || len(ids) != 2 {
+				t.Errorf("in %s the past rows are gone, or lack the hashes of the present row: %v", targets[i], rows)
+			}
+		}
+		if g.kind == iceberg || g.kind == delta {
+			expectNoValueInParquet(t, g.folder(), "secret")
+		}
+	}
+	p.expectVerified()
+}
+
+// expectNoValueInParquet reads all Parquet files below a folder, whether or not a version has them.
+func expectNoValueInParquet(t *testing.T, folder, text string) {
+	t.Helper()
+	_, rows := readDuckDB(t, sourceTable{}, "SELECT f::VARCHAR AS text FROM read_parquet('"+folder+"/**/*.parquet', union_by_name = true) f")
+	if len(rows) == 0 || strings.Contains(fmt.Sprint(rows), text) {
+		t.Errorf("the files in %s have %v", folder, rows)
+	}
+}
+
+func TestPastValuesThatWereKeptCanBeErasedLater(t *testing.T) {
+	tier.In(t, tier.Full)
+	_, p := newShopWithAPast(t, sqlite+", mode: soft_delete")
+	copied := openTarget(t, p.targets[0])
+
+	p.choosePast("keep")
+	p.once()
+	expectRows(t, copied, "SELECT length(email), ssn FROM users ORDER BY id", "64,NULL 18,secret-ssn")
+
+	p.editFile("past_values: keep", "past_values: erase")
+	p.once()
+	expectRows(t, copied, "SELECT count(*), count(DISTINCT email), min(length(email)) FROM users", "2,1,64")
+}
+
+func TestATableGoesOnIfItsLaterMaskIsTakenBack(t *testing.T) {
+	tier.In(t, tier.Full)
+	_, p := newShopWithAPast(t, sqlite+", mode: history")
+	p.expectFailure("past_values")
+
+	p.editFile(laterRule, "{match: users}")
+
+	p.once()
+	p.expectVerified()
+}
+
+func TestATargetThatCannotEraseItsPastPausesAndSaysSo(t *testing.T) {
+	tier.In(t, tier.Full)
+	_, p := newShopWithAPast(t, parquet)
+
+	p.choosePast("erase")
+	p.expectFailure("They can't be erased", "past_values to keep")
+	p.editFile("past_values: erase", "past_values: keep")
+
+	p.once()
+}
+
+func TestALaterMaskRemovesTheEarlierVersionsOfALakesMirror(t *testing.T) {
+	tier.In(t, tier.Full)
+	_, p := newShopWithAPast(t, iceberg, delta)
+
+	p.once()
+
+	for _, g := range p.targets {
+		expectNoValueInParquet(t, g.folder(), "secret")
+	}
+	p.expectVerified()
+}
+
+func TestALaterMaskReachesADroppedTableAndAnArchive(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, mariaDB, []string{sqlite, sqlite + ", mode: soft_delete"})
+	db.exec("CREATE TABLE gone (id INT PRIMARY KEY, email TEXT)", "INSERT INTO gone VALUES (1, 'secret1')",
+		"CREATE TABLE users (id INT PRIMARY KEY, n INT NOT NULL, email TEXT)", "INSERT INTO users VALUES (1, 1, 'secret2')")
+	p.useFile(db, file+"  - {match: '*'}\n")
+	p.once()
+	db.exec("DROP TABLE gone", "ALTER TABLE users DROP PRIMARY KEY, ADD PRIMARY KEY (n)")
+	p.once()
+
+	p.editFile("tables:", "mask: {email: hash}\ntables:")
+	p.expectFailure("table gone keeps clear values", "table users_archived_1 keeps clear values")
+	p.choosePast("erase")
+	p.once()
+
+	for _, g := range p.targets {
+		expectRows(t, openTarget(t, g), "SELECT length(email) FROM gone", "64")
+	}
+	expectRows(t, openTarget(t, p.targets[1]), "SELECT count(*) FROM users JOIN users_archived_1 USING (email)", "1")
+}
+
+func TestAnAdoptedTableKeepsAnExcludedColumnOnlyOnRequest(t *testing.T) {
+	tier.In(t, tier.Full)
+	const table = "CREATE TABLE users (id INT PRIMARY KEY, name TEXT, ssn TEXT); INSERT INTO users VALUES (1, 'Ann', 'secret')"
+	db, p, file := newMaskedShop(t, mariaDB, []string{sqlite + ", adopt: true"})
+	db.exec(table)
+	p.targets[0].exec(table)
+	p.useFile(db, file+"  - {match: users, exclude: [ssn]}\n")
+	p.expectFailure("keeps clear values of its column ssn")
+
+	p.choosePast("erase")
+	p.once()
+
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT name, ssn FROM users", "Ann,NULL")
+	p.expectVerified()
+}

@@ -1,0 +1,52 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// ApproveColumns lets the targets get some columns that wait for an approval. That reveals values as an edit of the rules does, so
+// it needs the same permission. Each column must be waiting in one of the tables, so that nobody approves a later one unseen.
+func (e *editor) ApproveColumns(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+	result := api.PipelineResult{Name: name, Result: "approved"}
+	if len(request.Tables) == 0 || len(request.Columns) == 0 || len(request.Targets) > 0 {
+		return result, errs.Errorf(errs.Invalid, "An approval needs tables and columns, and counts for all targets")
+	}
+
+	return result, e.alter(ctx, name, func(p topics.Pipeline) error {
+		if err := e.require(ctx, access.AlterConfigs, access.Connector, connectorsOf(p)...); err != nil {
+			return err
+		}
+		tables, _, err := selectIn(e.flows.observe(e.flows.membersOf(p)), request)
+		if err != nil {
+			return err
+		}
+
+		var signals []tablestream.Signal
+		unknown := slices.Clone(request.Columns)
+		for _, table := range tables {
+			signal := tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{table.Topic}}
+			for _, c := range tablestream.DecodeColumnReport(table.Columns).Waiting {
+				if slices.Contains(request.Columns, c.Name) {
+					signal.Columns = append(signal.Columns, c.Name)
+					unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == c.Name })
+				}
+			}
+			if len(signal.Columns) > 0 {
+				signals = append(signals, signal)
+			}
+		}
+
+		if len(unknown) > 0 {
+			return errs.Errorf(errs.Invalid, "No column %.100q waits for an approval there. "+
+				"penstock pipeline status %s names the columns that do", unknown[0], name)
+		}
+		return e.flows.signal(ctx, p, signals...)
+	})
+}
