@@ -22,6 +22,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/runtime/internal/pipeline/eventwriter"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/sink"
 )
 
 // WritesEvents reports whether a sink turns table streams into change events. The worker runs its task, and not its plugin.
@@ -29,6 +30,19 @@ func WritesEvents(cfg map[string]string) bool { return IsReplica(cfg) && cfg[eve
 
 // followsEvents reports whether a sink reads the queues of such a sink.
 func followsEvents(cfg map[string]string) bool { return cfg[eventspec.FollowerKey] != "" }
+
+// newScreen returns what hides columns in the queued events of a follower. Other sinks have none.
+func (b *taskBuilder) newScreen() (screen sink.Screen, _ error) {
+	if !followsEvents(b.connectorConfig) {
+		return screen, nil
+	}
+
+	var hiding *tablestream.Hiding
+	if err := json.Unmarshal([]byte(cmp.Or(b.connectorConfig[tablestream.HidingKey], "null")), &hiding); err != nil {
+		return nil, &permanentError{fmt.Errorf("reading %s: %w", tablestream.HidingKey, err)}
+	}
+	return eventwriter.NewMask(hiding, b.clients(), b.rights.mayRead), nil
+}
 
 // commitIntervalOf returns how often a sink commits. A pipeline waits for the offsets of a follower.
 func (e *environment) commitIntervalOf(cfg map[string]string) time.Duration {

@@ -266,6 +266,11 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 }
 
 func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
+	screen, err := b.newScreen()
+	if err != nil {
+		return nil, err
+	}
+
 	clients := b.clients()
 	deadLetterQueue, err := sink.OpenDeadLetterQueue(ctx, b.connectorConfig, clients, b.connector, b.task.id)
 	if err != nil {
@@ -293,6 +298,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 
 		MayRead:  b.rights.mayRead,
 		Preparer: b.rt.preparerFor(b.connector, b.connectorConfig),
+		Screen:   screen,
 
 		Transforms:      b.transforms,
 		KeyConverter:    b.converters.key,

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/internal/settingname"
@@ -77,7 +78,8 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
-		if IsWorkersReloadKey(name) || name == OwnerKey || name == eventspec.FollowerKey || name == settingname.Key {
+		isOfFollower := name == eventspec.FollowerKey || name == tablestream.HidingKey && followsEvents(cfg)
+		if IsWorkersReloadKey(name) || name == OwnerKey || isOfFollower || name == settingname.Key {
 			continue
 		}
 

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -20,6 +21,14 @@ const (
 	maxRoutes = 1 << 14 // that a task remembers
 	routeSize = 200     // bytes, without its names and schemas
 )
+
+// Screen removes from records what must not leave the task, whether for the plugin, the dead letter queue or the log. It must be
+// safe for concurrent use.
+type Screen interface {
+	// Screen changes a record that was just read. If the record has to be left out, it returns a message about that loss. An error
+	// fails the task, whatever its error policy.
+	Screen(ctx context.Context, r *kgo.Record) (gap string, err error)
+}
 
 // recordConverter is what a task keeps between the records that it converts.
 type recordConverter struct {
@@ -66,6 +75,10 @@ func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record
 		return err
 	}
 
+	if isKept, err := t.screen(ctx, r); err != nil || !isKept {
+		return err
+	}
+
 	err := t.tryConvert(ctx, batch, r)
 	if !convert.IsRegistryUnavailable(err) {
 		return err
@@ -78,6 +91,19 @@ func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record
 		defer t.endTurn()
 		return t.tryConvert(ctx, batch, r)
 	})
+}
+
+// screen passes a record through the task's [Screen], and reports whether it stays.
+func (t *Task) screen(ctx context.Context, r *kgo.Record) (isKept bool, _ error) {
+	if t.cfg.Screen == nil {
+		return true, nil
+	}
+
+	gap, err := t.cfg.Screen.Screen(ctx, r)
+	if gap != "" {
+		t.noteMissedRecords(tablestream.CodeChangesMissing, r.Topic, connectapi.ActionResync, gap)
+	}
+	return gap == "" && err == nil, err
 }
 
 func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) (err error) {

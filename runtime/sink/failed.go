@@ -78,6 +78,9 @@ func (t *Task) readAgain(ctx context.Context, origin connectapi.Origin) (*kgo.Re
 		return t.cfg.Clients.ConsumerCluster("failed-record-fetch", t.cfg.ConsumerOverrides, opts...)
 	}
 	record, err := kafka.ReadRecord(ctx, connect, origin)
+	if err == nil {
+		_, err = t.screen(ctx, record) // it has been kept before
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the failed record of %s again: %w", policy.Location(origin), err)
 	}

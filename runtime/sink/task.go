@@ -53,6 +53,7 @@ type Config struct {
 	NoticesGaps bool
 
 	Preparer Preparer // may be nil
+	Screen   Screen   // may be nil
 
 	Transforms      *transform.Chain
 	KeyConverter    convert.Converter

@@ -97,7 +97,10 @@ func Compile(in Input) (map[string]map[string]string, error) {
 		config, err := in.compileSourceConnector()
 		configs[pipelinefile.SourceConnectorName], problems = config, append(problems, err)
 	}
-	return configs, errors.Join(problems...)
+	if err := errors.Join(problems...); err != nil {
+		return configs, err
+	}
+	return configs, in.checkWaitingChanges(configs)
 }
 
 // compileSources adds the configuration of each server, up to the first that has an error.

@@ -153,11 +153,18 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 		return
 	}
 
-	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], ""
-	if h := in.hiding(); h != nil {
-		encoded, _ := json.Marshal(h) // texts always can be
-		fixed[tablestream.HidingKey] = string(encoded)
+	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], in.encodedHiding()
+}
+
+// encodedHiding returns the value of tablestream.HidingKey.
+func (in Input) encodedHiding() string {
+	h := in.hiding()
+	if h == nil {
+		return ""
 	}
+
+	encoded, _ := json.Marshal(h) // texts always can be
+	return string(encoded)
 }
 
 // Approvals returns the next value of a sink's ApprovedKey. An edit of the rules approves those, so that a table does not take them
@@ -186,26 +193,20 @@ func NeedsValidation(stored, next map[string]string) bool {
 	return !maps.Equal(stored, next)
 }
 
-// UnhiddenWarnings returns a warning for each target that would get newly hidden columns with its waiting changes,
-// since its plugin or that of the source is an old one, or since its events are queued. It has the configurations of
-// the next file by their connectors.
-func UnhiddenWarnings(before, after api.Pipeline, configs map[string]map[string]string) (warnings []string) {
-	if !HasOlderRules(before, after, nil) {
+// checkWaitingChanges returns an error if a target would get newly hidden columns with its waiting changes, since its plugin or
+// that of the source can't leave them out.
+func (in Input) checkWaitingChanges(configs map[string]map[string]string) error {
+	if !HasOlderRules(in.StoredFile, in.File, nil) {
 		return nil
 	}
 
-	for _, name := range pipelinefile.TargetNames(after) {
-		_, isOld := before.Targets[name]
-		if isOld && configs[pipelinefile.ConnectorName(after.Name, name)][tablestream.HidingKey] == "" {
-			warnings = append(warnings, name+": the changes that wait for this target still have the columns that the rules now "+
-				"hide. Upgrade its plugin and that of the source, which then leave such columns out")
-		}
-		if isOld && pipelinefile.HasFollower(after.Targets[name]) {
-			warnings = append(warnings, name+": events that are already queued for this target keep the columns that the rules "+
-				"now hide. To give them up, remove the target, and add it under another name")
+	for _, name := range pipelinefile.TargetNames(in.StoredFile) {
+		if config := configs[name]; config != nil && config[tablestream.HidingKey] == "" {
+			return fmt.Errorf("targets.%s would get the columns that the rules now hide with its waiting changes, since its plugin "+
+				"or that of the source can't leave them out. Upgrade those plugins, or create a new pipeline", name)
 		}
 	}
-	return warnings
+	return nil
 }
 
 // WithSkips returns the configuration of a sink that gives up further records. It keeps the earlier skips that are ahead of the

@@ -4,21 +4,39 @@ import (
 	"strings"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
-func TestHidingAColumnWarnsOfQueuedEvents(t *testing.T) {
-	targets := map[string]api.PipelineTarget{"bus": {URL: "kafka://"}, "hook": {URL: "webhook+https://example.com"}}
-	before := api.Pipeline{Name: "shop", Targets: targets}
-	after := api.Pipeline{Name: "shop", Targets: targets, Tables: []api.TableRule{{Match: "t", Exclude: []string{"email"}}}}
-	config := map[string]string{tablestream.HidingKey: "{}"}
+func TestAFollowerGetsWhatTheRulesNowHide(t *testing.T) {
+	target := api.PipelineTarget{Connector: map[string]string{"connector.class": "any"}}
+	file := api.Pipeline{Name: "shop", Exclude: []string{"email"}, Targets: map[string]api.PipelineTarget{"queue": target}}
+	in := Input{Pipeline: features.ResolveFile(file), ID: "id", HasOlderRules: true}
+	in.Sources[0].Class = &plugins.ConnectorClass{}
+	in.Sources[0].Class.Config, _ = connectapi.NewConfigDef(connectapi.ConfigKey{Name: tablestream.HidingIDKey})
 
-	warnings := UnhiddenWarnings(before, after, map[string]map[string]string{"shop.bus": config, "shop.hook": config})
+	config, err := in.compileFollower(in.Targets[0])
 
-	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "hook: events that are already queued") {
-		t.Errorf("the warnings are %q", warnings)
+	if err != nil || !strings.Contains(config[tablestream.HidingKey], `"exclude":["email"]`) {
+		t.Errorf("the follower has %v: %v", config, err)
+	}
+}
+
+func TestAColumnIsNotHiddenLaterIfAPluginWouldStillDeliverIt(t *testing.T) {
+	before := api.Pipeline{Name: "shop", Targets: map[string]api.PipelineTarget{"lake": {}}}
+	after := before
+	after.Exclude = []string{"email"}
+	in := Input{Pipeline: features.ResolveFile(after), StoredFile: before}
+
+	refusal := in.checkWaitingChanges(map[string]map[string]string{"lake": {}})
+	err := in.checkWaitingChanges(map[string]map[string]string{"lake": {tablestream.HidingKey: "{}"}})
+
+	if refusal == nil || !strings.Contains(refusal.Error(), "Upgrade those plugins") || err != nil {
+		t.Errorf("an old plugin gives %v, and a new one %v", refusal, err)
 	}
 }
 

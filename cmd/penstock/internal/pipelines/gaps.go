@@ -2,12 +2,15 @@ package pipelines
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -29,7 +32,7 @@ The rows that mark the gaps stay in the histories. A warning comes back if the l
 		result := api.PipelineResult{Name: status.Name, Result: "unchanged"}
 		for _, target := range append(status.Targets, status.Source) {
 			for _, gap := range target.Gaps() {
-				if err := s.Worker.AcknowledgeConditions(ctx, target.Connector, gap.Code); err != nil {
+				if err := s.acknowledgeGap(ctx, target.Connector, gap.Code); err != nil {
 					return err
 				}
 				result.Result, result.Warnings = "acknowledged", append(result.Warnings, gap.Messages()...)
@@ -37,6 +40,20 @@ The rows that mark the gaps stay in the histories. A warning comes back if the l
 		}
 		return s.printPipelineResult(result, nil)
 	})
+}
+
+// acknowledgeGap removes a condition of a source or a target. If a sink delivers the target's queued events, either may have it.
+func (s *session) acknowledgeGap(ctx context.Context, connector, code string) error {
+	for _, name := range []string{connector, pipelinefile.FollowerName(connector)} {
+		err := s.Worker.AcknowledgeConditions(ctx, name, code)
+		if e, isOfWorker := errors.AsType[*api.Error](err); isOfWorker && e.ErrorCode == http.StatusNotFound {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // describeBacklog returns a line about the budget for waiting changes, unless they are too few to matter.

@@ -107,6 +107,15 @@ func (s Spec) TopicOf(table tablestream.Name) string {
 // QueuePrefix returns the text with which the topics for the follower begin.
 func (s Spec) QueuePrefix() string { return s.Prefix + ".queue." + s.Target + "." }
 
+// OfQueue returns the Pipeline, the Prefix and the Target of the spec that a queue belongs to. The names of pipelines and targets
+// have no dots.
+func OfQueue(topic string) Spec {
+	pipeline, rest, _ := strings.Cut(topic, ".")
+	id, rest, _ := strings.Cut(rest, ".queue.")
+	target, _, _ := strings.Cut(rest, ".")
+	return Spec{Pipeline: pipeline, Prefix: pipeline + "." + id, Target: target}
+}
+
 // StateTopic returns the topic with the states of the tables.
 func (s Spec) StateTopic() string { return s.Prefix + ".events-state." + s.Target }
 

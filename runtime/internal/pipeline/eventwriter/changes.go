@@ -10,34 +10,49 @@ import (
 
 const hiddenCause = "its rules now hide a column that its waiting changes have"
 
-// hiddenIn returns the columns that the rules hide now, but that a record with the given hiding id still reveals.
-func (k *Task) hiddenIn(d *tablestream.Definition, hidingID string) []int {
-	if k.Hiding == nil || k.Hiding.ID == hidingID {
+// revealedIn returns the columns that the rules hide now, but that a record with the given hiding id still reveals. h may be nil.
+func revealedIn(h *tablestream.Hiding, d *tablestream.Definition, hidingID string) []int {
+	if h == nil || h.ID == hidingID {
 		return nil
 	}
-	return k.Hiding.RevealedIn(d)
+
+	// In a merged table, RevealedIn takes each hash for a clear text. In the key, that would cost the table its events.
+	return slices.DeleteFunc(h.RevealedIn(d), func(i int) bool {
+		return slices.Contains(d.Key, i) && slices.ContainsFunc(d.Hidden, func(c tablestream.HiddenColumn) bool {
+			return c.How == tablestream.Hashed && !c.IsPartial() && c.HasName(d.Columns[i].Name)
+		})
+	})
 }
 
-func (t *table) envelopeOf(d *tablestream.Definition, fields fieldNames) (*envelope, error) {
-	if t.envelope == nil || t.envelope.definition != d {
+func hasKeyAmong(d *tablestream.Definition, columns []int) bool {
+	return slices.ContainsFunc(d.Key, func(i int) bool { return slices.Contains(columns, i) })
+}
+
+// hidesKey reports whether the rules now hide a column of the key that a record with the given hiding id reveals.
+func (k *Task) hidesKey(d *tablestream.Definition, hidingID string) bool {
+	return hasKeyAmong(d, revealedIn(k.Hiding, d, hidingID))
+}
+
+func (t *table) envelopeOf(d *tablestream.Definition, fields fieldNames, hidingID string) (*envelope, error) {
+	if t.envelope == nil || t.envelope.definition != d || t.envelope.hidingID != hidingID {
 		e, err := newEnvelope(&t.task.Spec, d, fields)
 		if err != nil {
 			return nil, err
 		}
-		t.envelope = e
+		e.hidingID, t.envelope = hidingID, e
 	}
 	return t.envelope, nil
 }
 
 // addRecord adds the events for the changes of a record, or for the rows of a block.
 func (t *table) addRecord(r *tablestream.Record) error {
-	s, hidden := &t.state, t.task.hiddenIn(r.Definition, r.HidingID)
+	s, hidden := &t.state, revealedIn(t.task.Hiding, r.Definition, r.HidingID)
 	switch {
 	case len(hidden) == 0:
 	case r.Kind == tablestream.Block:
 		s.abandonLoad()
 		return nil
-	case slices.ContainsFunc(r.Definition.Key, func(i int) bool { return slices.Contains(hidden, i) }):
+	case hasKeyAmong(r.Definition, hidden):
 		t.noteGap("its rules now hide the key of its waiting changes")
 		return nil
 	default:
@@ -82,7 +97,7 @@ func (t *table) advanceTo(at tablestream.Position) bool {
 
 // eventOf returns an event without its sequence.
 func (t *table) eventOf(r *tablestream.Record, c *tablestream.Change) (ev event, err error) {
-	if ev.envelope, err = t.envelopeOf(r.Definition, t.state.Fields); err != nil {
+	if ev.envelope, err = t.envelopeOf(r.Definition, t.state.Fields, r.HidingID); err != nil {
 		return ev, err
 	}
 

@@ -23,8 +23,11 @@ func (t *table) follow(r *tablestream.Record) error {
 		return nil
 	}
 
+	// A hash may have the type of the clear key, but the keys that were sent are not among the hashed ones.
+	becomesHidden := t.task.hidesKey(old, s.HidingID) && !t.task.hidesKey(next, r.HidingID)
+
 	fields := s.Fields.afterChange(&t.task.Spec, old, next)
-	if !keepsKeys(old, next) && s.Sequence != 0 {
+	if (becomesHidden || !keepsKeys(old, next)) && s.Sequence != 0 {
 		// The deletes need the old schemas, which may not have been used yet.
 		if err := t.task.prepareEvents(old, s.Fields); err != nil {
 			return err
@@ -54,7 +57,7 @@ func (t *table) follow(r *tablestream.Record) error {
 	}
 
 	t.warnOfDepartures(old, next)
-	s.Definition, s.Fields = next, fields
+	s.Definition, s.HidingID, s.Fields = next, r.HidingID, fields
 	return nil
 }
 

@@ -64,6 +64,9 @@ type envelope struct {
 	topic           string
 	key, row, value *connectapi.Schema
 
+	hidingID string // of the records that the events are made from
+	layoutID []byte // see queues.go; nil until the layout is stored
+
 	idPrefix string
 	origin   []byte // the fields db, schema and table of the source block
 }

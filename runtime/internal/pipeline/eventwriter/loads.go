@@ -129,7 +129,7 @@ func (t *table) admit(r request) response {
 		return refusal(load.TargetLost, cmp.Or(s.Cause, "it has given the load up"))
 	case s.Load.Phase != copying, s.Load != t.state.Load, s.Generation != t.state.Generation, s.Load.Round < wanted.Round:
 		return refusal(load.TargetBusy, "it sends the changes that have come so far")
-	case len(t.task.hiddenIn(s.Definition, s.Load.HidingID)) > 0:
+	case len(revealedIn(t.task.Hiding, s.Definition, s.Load.HidingID)) > 0:
 		return refusal(load.TargetLost, hiddenCause)
 	case t.task.Pause.IsPaused():
 		return refusal(load.TargetBusy, "it is paused")
@@ -142,7 +142,7 @@ func (t *table) admit(r request) response {
 func (t *table) addRows(ctx context.Context, rows []byte, hasOriginals bool) (count int64, err error) {
 	s := &t.state
 	block := &tablestream.Record{Definition: s.Definition, Data: rows}
-	block.Kind, block.HasOriginals = tablestream.Block, hasOriginals
+	block.Kind, block.HasOriginals, block.HidingID = tablestream.Block, hasOriginals, s.Load.HidingID
 	block.Millis = s.Sequence / 1000 // the start of the round, so that a repeated row has the same time
 
 	for c, err := range block.All() {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -159,7 +160,9 @@ func (k *Task) readStates(ctx context.Context) (err error) {
 
 	values := map[string][]byte{}
 	err = k.readTopic(ctx, k.Spec.StateTopic(), func(r *kgo.Record) error {
-		values[string(r.Key)] = slices.Clone(r.Value)
+		if key := string(r.Key); !strings.HasPrefix(key, layoutPrefix) {
+			values[key] = slices.Clone(r.Value)
+		}
 		return nil
 	})
 	if err != nil {

@@ -37,7 +37,7 @@ func (t *table) send(ctx context.Context) error {
 	return t.produceEvents(ctx)
 }
 
-// storeKeys adds the keys of the pending rows to the store's transaction (I4).
+// storeKeys adds the keys and the layouts of the pending rows to the store's transaction (I4, I8).
 func (t *table) storeKeys(ctx context.Context) error {
 	if len(t.pending) == 0 {
 		return nil
@@ -51,6 +51,9 @@ func (t *table) storeKeys(ctx context.Context) error {
 	now := time.Now()
 	for i := range t.pending {
 		ev := &t.pending[i]
+		if err := k.storeLayout(ctx, ev.envelope); err != nil {
+			return err
+		}
 		if len(ev.key) == 0 {
 			continue
 		}
@@ -204,12 +207,15 @@ func (t *table) produceEvent(ctx context.Context, ev *event, now time.Time, done
 	return len(r.Key) + len(r.Value), nil
 }
 
-// convertKey sets the key of a record, and the headers with the event's id and sequence.
+// convertKey sets the key of a record, and the headers with the event's id, sequence and layout.
 func (k *Task) convertKey(ctx context.Context, r *kgo.Record, ev *event) error {
 	k.scratch = ev.appendID(k.scratch[:0])
 	r.Headers = []kgo.RecordHeader{
 		{Key: idHeader, Value: k.keep(k.scratch)},
 		{Key: sequenceHeader, Value: k.keep(strconv.AppendInt(k.scratch[:0], ev.sequence, 10))},
+	}
+	if id := ev.envelope.layoutID; id != nil {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: layoutHeader, Value: id})
 	}
 	if len(ev.key) == 0 {
 		return nil

@@ -27,6 +27,7 @@ type state struct {
 	Skipped  int64                `json:"skipped,omitempty"`  // the offset of the last skip that was carried out
 
 	Definition     *tablestream.Definition `json:"definition"`
+	HidingID       string                  `json:"hiding,omitempty"`          // of the record that has brought the definition
 	DroppedColumns []string                `json:"dropped_columns,omitempty"` // since the last load
 	KeyLayout      int64                   `json:"key_layout,omitempty"`      // counts the changes of the key's columns
 	Fields         fieldNames              `json:"fields,omitempty"`

@@ -35,6 +35,7 @@ type sweep struct {
 	Millis     int64                   `json:"millis"`
 	KeyLayout  int64                   `json:"key_layout,omitempty"`
 	Definition *tablestream.Definition `json:"definition"`
+	HidingID   string                  `json:"hiding,omitempty"`
 	Fields     fieldNames              `json:"fields,omitempty"`
 	Scope      *tablestream.Scope      `json:"scope,omitempty"` // nil: all keys
 }
@@ -47,6 +48,7 @@ func (t *table) beginSweep(keeps, millis int64) {
 		Millis:     millis,
 		KeyLayout:  s.KeyLayout,
 		Definition: s.Definition,
+		HidingID:   s.HidingID,
 		Fields:     s.Fields,
 	}
 	t.mustSeek = true
@@ -104,7 +106,27 @@ func (t *table) runSweep(ctx context.Context, w *sweep) (err error) {
 	if err != nil {
 		return err
 	}
+	if k.hidesKey(w.Definition, w.HidingID) {
+		return vanished.EachBatch(sweepBatch, t.discardKeys)
+	}
 	return vanished.EachBatch(sweepBatch, func(keys [][]byte) error { return t.deleteKeys(ctx, w, keys) })
+}
+
+// discardKeys removes some keys that the rules now hide from the topic of keys. Their deletes would show them once more, so
+// consumers get none.
+func (t *table) discardKeys(keys [][]byte) error {
+	k := t.task
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	t.reportMissing("lack the deletes for its former keys, since the rules now hide a column of those. " +
+		"Remove the rows with clear keys from the consumers")
+
+	topic := k.Spec.KeysTopic(t.state.Sweep.Definition.Name)
+	for _, key := range keys {
+		k.store.produce(k.work, &kgo.Record{Topic: topic, Key: t.storedKey(key)}, k.store.noteResult)
+	}
+	return k.store.commit(k.work)
 }
 
 // deleteKeys sends the deletes for some keys, as soon as consumers have room for them.
@@ -120,7 +142,7 @@ func (t *table) deleteKeys(ctx context.Context, w *sweep, keys [][]byte) error {
 	}
 	defer k.mu.Unlock()
 
-	e, err := t.envelopeOf(w.Definition, w.Fields)
+	e, err := t.envelopeOf(w.Definition, w.Fields, w.HidingID)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}

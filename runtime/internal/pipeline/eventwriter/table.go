@@ -75,7 +75,7 @@ func (t *table) take(ctx context.Context, offset int64, value []byte) error {
 		t.isIgnored = true
 		return nil
 	case s.Definition == nil:
-		s.Definition, s.Destination = r.Definition, t.task.destinationOf(r.Definition)
+		s.Definition, s.HidingID, s.Destination = r.Definition, r.HidingID, t.task.destinationOf(r.Definition)
 		s.HasLoaded, s.NeedsLoad = t.task.Spec.SkipsInitialLoad, !t.task.Spec.SkipsInitialLoad
 	case s.Load.Phase == copying:
 		t.lookForEndOfRound(offset, r, isJump)
@@ -200,7 +200,7 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 	case r.Partial != "" && s.HasLoaded: // its end would delete the keys that it lacks
 		s.NeedsLoad, s.Cause, s.Gap = false, "", ""
 		return nil
-	case len(t.task.hiddenIn(r.Definition, r.HidingID)) > 0:
+	case len(revealedIn(t.task.Hiding, r.Definition, r.HidingID)) > 0:
 		s.needLoad(hiddenCause)
 		return nil
 	case r.Scope != nil && (s.NeedsLoad || len(r.Definition.Key) == 0): // the copiers find that the load is lost
@@ -267,7 +267,7 @@ func (t *table) removeAllRows(millis int64) error {
 		return nil
 	}
 
-	e, err := t.envelopeOf(s.Definition, s.Fields)
+	e, err := t.envelopeOf(s.Definition, s.Fields, s.HidingID)
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@ type fixture struct {
 	client     *kgo.Client
 	definition *tablestream.Definition
 	position   uint64
+	hidingID   string // of the source's rules
+	hasSchemas bool
 
 	task *Task
 	stop func()
@@ -77,7 +79,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) start() {
-	converter, err := convert.New("Json", convert.Options{}, map[string]string{"schemas.enable": "false"})
+	converter, err := convert.New("Json", convert.Options{}, map[string]string{"schemas.enable": fmt.Sprint(f.hasSchemas)})
 	f.must(err)
 	f.cfg.KeyConverter, f.cfg.ValueConverter = converter, converter
 	task, err := Open(f.Context(), f.cfg)
@@ -92,7 +94,7 @@ func (f *fixture) start() {
 
 func (f *fixture) send(h tablestream.Header, data []byte) {
 	f.position++
-	h.Position = tablestream.Position{f.position}
+	h.Position, h.HidingID = tablestream.Position{f.position}, f.hidingID
 	r := tablestream.Record{Header: h, Definition: f.definition, Data: data}
 	f.must(f.client.ProduceSync(f.Context(), &kgo.Record{Topic: stream, Value: r.Append(nil)}).FirstErr())
 }
@@ -151,7 +153,8 @@ func (f *fixture) expect(want string) {
 	var got []string
 	sequences := map[string]float64{}
 	f.must(f.task.readTopic(f.Context(), "t", func(r *kgo.Record) error {
-		key := strings.Trim(string(r.Key), `{"id:}`)
+		_, key, _ := strings.Cut(string(r.Key), ":")
+		key = strings.Trim(key, `"}`)
 		if r.Value == nil {
 			got = append(got, "-"+key)
 			return nil

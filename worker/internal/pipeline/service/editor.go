@@ -181,7 +181,6 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 		return result, nil
 	default:
 		result.Result = "updated"
-		result.Warnings = append(result.Warnings, pipeline.UnhiddenWarnings(before.File, file, after.Connectors)...)
 	}
 
 	warnings, err := e.checkMappings(ctx, before, after)
