@@ -2391,6 +2391,7 @@ components:
             connector: {type: object, additionalProperties: {type: string}, description: A source connector in the place of url}
             schema_registry: {type: string}
             dead_letter_topic: {type: string}
+            allow_clear_topics: {type: boolean, description: The topics of the connector may have the values that the rules hide}
             changes: {enum: [log, poll]}
             every: {type: string, description: The time between two rounds of polling}
             compare_every: {type: string}

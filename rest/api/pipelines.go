@@ -70,6 +70,9 @@ type PipelineSource struct {
 	Connector       map[string]string `json:"connector,omitempty"` // a source connector that writes them, in the place of URL
 	SchemaRegistry  string            `json:"schema_registry,omitempty"`
 	DeadLetterTopic string            `json:"dead_letter_topic,omitempty"`
+
+	// AllowsClearTopics accepts that the topics of the Connector have the values that the rules hide.
+	AllowsClearTopics bool `json:"allow_clear_topics,omitempty"`
 }
 
 // SSHTunnel is the SSH server through which a source or a target is reached. The files are those of the workers.

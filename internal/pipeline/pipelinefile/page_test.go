@@ -79,6 +79,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"connector":         {"", "The configuration of [any source connector](../sources/topics.md#any-source-connector), in the place of `url`."},
 		"schema_registry":   {"Penstock's own", "Only for `kafka://`: the URL of the schema registry."},
 		"dead_letter_topic": {"", "The topic for [unreadable messages](../sources/topics.md#unreadable-messages), which otherwise pause their table."},
+		"allow_clear_topics": {"`false`", "Only for a connector: its [topics](../sources/topics.md#hidden-columns) in the broker may " +
+			"have the values that the rules hide. Without it, a file that hides a column is refused."},
 		"replica_identity": {"`manual`", "Only for PostgreSQL, which can't report the updates and deletes of a table that has " +
 			"neither a primary key nor a replica identity. With `auto`, Penstock sets `REPLICA IDENTITY FULL` on such a table. " +
 			"With `manual`, the table is paused until you do that."},

@@ -31,6 +31,8 @@ func checkTopics(path string, s api.PipelineSource) error {
 		return fmt.Errorf("%s has both a url and a connector; remove one", path)
 	case hasConnector && s.Connector["connector.class"] == "":
 		return fmt.Errorf("%s.connector needs connector.class", path)
+	case !hasConnector && s.AllowsClearTopics:
+		return fmt.Errorf("%s.allow_clear_topics is only for a connector; remove it", path)
 	case s.DeadLetterTopic == "":
 		return nil
 	}

@@ -48,10 +48,19 @@ func (in Input) addTopics(config, fixed map[string]string, e *features.Part) err
 
 const placeholderKey = "unavailable.value.placeholder"
 
+// errClearTopics refuses rules that come too late. They need the tables that the source makes of the messages in the topics.
+var errClearTopics = errors.New("source.connector writes its messages to topics in the broker before the rules apply, so those " +
+	"topics would have the columns that the rules hide. Hide the columns with the connector's own settings instead, such as " +
+	"column.exclude.list, or set source.allow_clear_topics to true if only the targets must not get them")
+
 // compileSourceConnector returns the configuration of the connector under source.connector. Its topics have one
 // partition, so that its events stay in their order.
 func (in Input) compileSourceConnector() (map[string]string, error) {
 	const rename = "penstockTopic" // the transform that puts the pipeline's prefix before the names of topics
+
+	if hidingOf(in.File) != nil && !in.File.Source.AllowsClearTopics {
+		return nil, errClearTopics
+	}
 
 	given := maps.Clone(in.File.Source.Connector)
 	fixed := map[string]string{

@@ -1,8 +1,12 @@
 package pipeline
 
 import (
+	"errors"
 	"maps"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/pipeline/features"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 )
 
 func TestChangesFromTopicsAreNeverGivenUp(t *testing.T) {
@@ -31,6 +35,28 @@ func TestTheTopicsOfAConnectorCountTowardTheBudget(t *testing.T) {
 
 		if pacing.Usage.Bytes != bytes || pacing.IsThrottled != (bytes > b.Budget.Bytes) || !maps.Equal(deleted, want) {
 			t.Errorf("with %d bytes it deletes %v, with %+v", bytes, deleted, pacing)
+		}
+	}
+}
+
+func TestRulesHideColumnsOfAConnectorOnlyIfItsTopicsMayHaveThem(t *testing.T) {
+	const source = "source: {connector: {connector.class: any}"
+	for text, want := range map[string]error{
+		source + "}":                      nil,
+		source + "}, mask: {email: hash}": errClearTopics,
+		source + "}, tables: [{match: t, exclude: [email]}]":        errClearTopics,
+		source + "}, tables: [{match: t, columns: [id]}]":           errClearTopics,
+		source + ", allow_clear_topics: true}, mask: {email: hash}": nil,
+	} {
+		file, err := pipelinefile.Parse([]byte(`{name: shop, targets: {a: {url: "sql://a"}}, ` + text + "}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, err = Input{Pipeline: features.ResolveFile(file)}.compileSourceConnector()
+
+		if !errors.Is(err, want) {
+			t.Errorf("%s gives %v, want %v", text, err, want)
 		}
 	}
 }

@@ -167,6 +167,7 @@ var keyEntries = []keyEntry{
 func TestEachKeyOfTheFileHasAnEntry(t *testing.T) {
 	// The kinds of sources set these.
 	isSet := map[string]bool{"Pipeline.Sources": true, "PipelineSource.URL": true, "PipelineSource.Connector": true, "Pipeline.Copy": true}
+	isSet["PipelineSource.AllowsClearTopics"] = true
 	for _, e := range keyEntries {
 		noteSetKeys(reflect.ValueOf(e.parse(t, func(text string) string { return text })), isSet)
 	}

@@ -111,7 +111,7 @@ func (s *keySource) openDatabase(kind string) (db *database) {
 
 func (s *keySource) openConnector() {
 	db := s.openDatabase(postgres)
-	s.sources = []api.PipelineSource{{Connector: map[string]string{
+	s.sources = []api.PipelineSource{{AllowsClearTopics: true, Connector: map[string]string{
 		"connector.class": "postgres", "topic.prefix": "db", "slot.name": "NAME", "publication.name": "NAME",
 		"database.hostname": "127.0.0.1", "database.port": strconv.Itoa(portOf(s.t, db.url)), "database.dbname": db.name,
 		"database.user": "postgres", "database.password": "secret", "table.include.list": "public.(people|others|loose)",

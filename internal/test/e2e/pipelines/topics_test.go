@@ -141,6 +141,10 @@ func TestAnyConnectorIsASource(t *testing.T) {
 	}}
 	target := s.addSQLite("copy", "")
 
+	if _, err := s.Client().ApplyPipeline(t.Context(), s.file); !strings.Contains(fmt.Sprint(err), "allow_clear_topics") {
+		t.Fatalf("a rule that hides a column gives %v", err)
+	}
+	s.file.Source.AllowsClearTopics = true
 	if plan, err := s.Client().PlanPipeline(t.Context(), s.file); !strings.Contains(fmt.Sprint(plan.Warnings), "rest in") {
 		t.Fatalf("the plan is %+v: %v", plan, err)
 	}
