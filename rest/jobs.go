@@ -80,6 +80,12 @@ func mayForget(g *guardedCall) error {
 	if err := g.decode(&r); err != nil {
 		return err
 	}
-	g.after = map[string]any{"table": r.Table, "keys": len(r.Keys), "confirmed": r.IsConfirmed, "remove_tags": r.RemovesTags}
+	g.after = map[string]any{
+		"table":             r.Table,
+		"keys":              len(r.Keys),
+		"confirmed":         r.IsConfirmed,
+		"remove_tags":       r.RemovesTags,
+		"accept_unsearched": r.AcceptsUnsearched,
+	}
 	return nil
 }

@@ -3047,6 +3047,7 @@ components:
             tags: {type: array, items: {type: string}}
             missing_keys: {type: array, maxItems: 1000, items: {type: integer}, description: "The positions in the request, from 1, of keys that were found nowhere"}
             missing_key_count: {type: integer}
+            unsearched: {type: array, items: {type: string}, description: The known places that may have the rows and from which nothing is removed}
             out_of_reach: {type: array, items: {type: string}}
             own_stores: {type: array, items: {type: string}}
 
@@ -3059,6 +3060,7 @@ components:
         within: {type: string, default: 10m, description: How long to wait for the targets}
         confirmed: {type: boolean, description: Otherwise the job only reports what it would remove}
         remove_tags: {type: boolean}
+        accept_unsearched: {type: boolean, description: The job succeeds although its report has unsearched places}
 
     Verification:
       type: object

@@ -19,6 +19,9 @@ type ForgetRequest struct {
 
 	IsConfirmed bool `json:"confirmed,omitempty"` // otherwise the job only reports what it would remove
 	RemovesTags bool `json:"remove_tags,omitempty"`
+
+	// AcceptsUnsearched lets the job succeed although its report has [ErasureReport.Unsearched].
+	AcceptsUnsearched bool `json:"accept_unsearched,omitempty"`
 }
 
 // ErasureReport describes which past rows a job has removed. It has no value of any key or row.
@@ -29,6 +32,9 @@ type ErasureReport struct {
 	// MissingKeys has the positions in the request, from 1, of the first keys that no row or file of any target had.
 	MissingKeys     []int `json:"missing_keys,omitempty"`
 	MissingKeyCount int   `json:"missing_key_count,omitempty"`
+
+	// Unsearched has the places that are known to have got rows of the pipeline, and from which the job removes nothing.
+	Unsearched []string `json:"unsearched,omitempty"`
 
 	OutOfReach []string `json:"out_of_reach,omitempty"` // what may have the values, and is never changed
 	OwnStores  []string `json:"own_stores,omitempty"`   // until when Penstock itself may have them

@@ -50,6 +50,9 @@ type Pipeline struct {
 	IsPaused   bool     `json:"paused,omitempty"`
 	IsDeleting bool     `json:"deleting,omitempty"`
 
+	// Removed describes the targets, servers, documents and embedded fields that earlier files had. Their rows may still exist.
+	Removed []string `json:"removed,omitempty"`
+
 	// AwaitsFile is set in a paused pipeline that comes from a backup, until a user applies a file or accepts the stored one. The
 	// rules of the backup may show what the present file hides.
 	AwaitsFile bool `json:"awaits_file,omitempty"`

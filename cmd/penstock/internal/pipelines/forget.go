@@ -25,6 +25,7 @@ func (s *session) pipelineForgetCommand() *cobra.Command {
 		Short: "Remove the past of deleted rows from all targets",
 		Long: `Removes all that the targets still have of rows that the source has deleted: histories, marked rows, archived tables,
 and the old files and snapshots of lakes. Then it reads the targets again, and reports what it can't reach.
+It exits with 1 if it knows of a place that it has not searched, such as a removed target or one for change events.
 Give a key as the source had it, with all its columns. Without --yes it only shows what it would remove.`,
 		Example: `  penstock pipeline forget shop customers id=42 --yes
   penstock pipeline forget shop customers --keys ids.csv --remove-tags --yes`,
@@ -35,6 +36,8 @@ Give a key as the source had it, with all its columns. Without --yes it only sho
 	path := command.Flags().String("keys", "", "CSV `file` with the key's columns in its header, or - for stdin")
 	command.Flags().BoolVarP(&request.IsConfirmed, "yes", "y", false, "remove the rows, which can't be undone")
 	command.Flags().BoolVar(&request.RemovesTags, "remove-tags", false, "also remove the tags whose snapshots have the rows")
+	command.Flags().BoolVar(&request.AcceptsUnsearched, "accept-unsearched", false,
+		"exit with 0 although the report names places that were not searched")
 	mustFind := command.Flags().Bool("must-find", false, "remove nothing, and exit with 3, if a key is found in no target")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) (err error) {
@@ -195,6 +198,7 @@ func erasureTable(report api.ErasureReport, request api.ForgetRequest) *client.T
 	addList("These keys were found nowhere, so they are mistyped or have left no past rows", missingKeysOf(report, request.Keys))
 	addList(aboutVersions, versions)
 	addList(aboutTags, report.Tags)
+	addList("Not searched, so remove the rows there yourself", report.Unsearched)
 	addList("Out of reach", report.OutOfReach)
 	addList("Penstock's own stores", report.OwnStores)
 	if !request.IsConfirmed {

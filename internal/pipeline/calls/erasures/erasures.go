@@ -97,5 +97,8 @@ type Finding struct {
 	Versions string `json:"versions,omitempty"` // of a lake, that go with the rows
 	Unseen   []int  `json:"unseen,omitempty"`   // the ascending numbers, from 1, of the keys that no row or file has
 
+	// SimilarRows counts the rows whose keys differ from the given ones only in letter case or trailing spaces. They stay.
+	SimilarRows int64 `json:"similar_rows,omitempty"`
+
 	IsLoading bool `json:"loading,omitempty"` // that is the problem, so a later expiry will succeed
 }

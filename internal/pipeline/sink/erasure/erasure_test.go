@@ -245,3 +245,17 @@ func TestAnUnavailableColumnIsFoundByItsStyledFormerName(t *testing.T) {
 		t.Errorf("the event lacks the columns %v", surely)
 	}
 }
+
+func TestForgettingCountsRowsWithAnotherSpellingOfTheKey(t *testing.T) {
+	match := erasures.Match{Fields: []erasures.Field{{Name: "id"}}, Keys: []tablescan.Tuple{tablescan.TupleOf([]byte("ada"))}}
+	place := erasures.Place{Matches: []erasures.Match{match}}
+	h := newHistory(true, "r id=Ada", "r id=padded", "r id=adam", "t", "r id=ada", "d id=ada")
+	h.rows[1]["id"] = "ada  "
+
+	err := h.table().Forget(t.Context(), place)
+	left, surveyErr := h.table().Survey(t.Context(), place)
+
+	if err = errors.Join(err, surveyErr); err != nil || h.numbers() != "1234" || left.SimilarRows != 2 {
+		t.Errorf("the rows %s are left; the survey has %+v, %v", h.numbers(), left, err)
+	}
+}

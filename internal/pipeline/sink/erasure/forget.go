@@ -22,7 +22,7 @@ type keySearch struct {
 
 	hasEnded func(*tablescan.Row, relation) bool // reports whether a related row is a past one
 
-	past, current, unknown int64
+	past, current, unknown, similar int64
 }
 
 // Survey returns what the table has of some keys.
@@ -43,6 +43,8 @@ func (t *Table) Survey(ctx context.Context, place erasures.Place) (erasures.Find
 		Tags:    traces.Tags,
 		Problem: s.problem(traces),
 		Unseen:  s.unseenKeys(),
+
+		SimilarRows: s.similar,
 	}
 
 	// While a key has a current row, Forget purges no versions. So the user is only told of them if there is none.
@@ -101,6 +103,8 @@ func (t *Table) search(ctx context.Context, place erasures.Place) (_ *keySearch,
 	return s, t.scan(ctx, func(row *tablescan.Row) {
 		switch r := s.relationOf(row); {
 		case r == unrelated:
+		case r == similar:
+			s.similar++
 		case r == unknown:
 			s.unknown++
 		case s.hasEnded(row, r):
@@ -120,17 +124,18 @@ func (s *keySearch) lookup() (*tablescan.Filter, error) {
 
 	m := s.matchers[0]
 
-	// The key is hashed now, but past rows may be from before that mask. A lookup of the hashes would miss them.
-	if len(m.hashed) > 0 && s.Mode != contract.Mirror {
-		return nil, nil
-	}
-
 	match := &tablescan.Match{Values: slices.Collect(maps.Keys(m.keys))}
 	for _, f := range m.Fields {
 		if len(m.positions[f.Name]) != 1 {
 			return nil, nil
 		}
-		match.Columns = append(match.Columns, s.scanned[m.positions[f.Name][0]].Name)
+
+		// Past rows may have a text in another spelling, or from before a rule hashed it. A lookup would miss them.
+		column := s.scanned[m.positions[f.Name][0]]
+		if (column.Type.Kind == table.String || len(m.hashed) > 0) && s.Mode != contract.Mirror {
+			return nil, nil
+		}
+		match.Columns = append(match.Columns, column.Name)
 	}
 	return new(tablescan.Request).Filter(s.definition(), match)
 }
@@ -242,7 +247,7 @@ func (s *keySearch) isPast(row *tablescan.Row) bool {
 // isTrace reports whether a dead row may have had values of the keys. No reader of the table needs such a row, so a
 // doubt is enough. That would not help a history, whose doubtful rows are not dead.
 func (s *keySearch) isTrace(row *tablescan.Row) bool {
-	return s.relationOf(row) != unrelated || len(s.place.Keyless) > 0 && s.Mode != contract.History
+	return s.relationOf(row) >= unknown || len(s.place.Keyless) > 0 && s.Mode != contract.History
 }
 
 // problem returns why the table may keep values of the keys, or "".

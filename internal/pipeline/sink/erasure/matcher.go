@@ -19,6 +19,7 @@ type relation int
 
 const (
 	unrelated relation = iota
+	similar            // its key differs only in letter case or trailing spaces, which the source may ignore
 	unknown            // it lacks a column of the key, or is from before a rule began to hash that
 	embeds
 	hasKey
@@ -29,6 +30,8 @@ type matcher struct {
 	erasures.Match
 	keys   map[tablescan.Tuple][]int // with their positions in the Match
 	isSeen []bool                    // by those positions
+
+	looseKeys map[string]bool // the result of looseForm for each key
 
 	// positions has the scanned columns for each name in the source. After a change of its type, a column's old values are
 	// in another.
@@ -66,8 +69,10 @@ func (t *Table) newMatcher(match erasures.Match) *matcher {
 		}
 	}
 
+	m.looseKeys = map[string]bool{}
 	for at, key := range m.Keys {
 		texts := key.Texts()
+		m.looseKeys[string(looseForm(texts))] = true
 		for i := range min(len(texts), len(normalizers)) {
 			// The target has given the column another type, so the key is also looked for in the form in which it is stored.
 			if normalizers[i] != nil {
@@ -89,6 +94,14 @@ func (t *Table) columnsOf(f erasures.Field) []int {
 		return columns
 	}
 	return t.columnsWhere(func(c shapes.Column) bool { return c.Source == f.Name })
+}
+
+// looseForm returns the same bytes for all keys that differ only in letter case or trailing spaces.
+func looseForm(texts [][]byte) (form []byte) {
+	for _, text := range texts {
+		form = append(append(form, bytes.ToLower(bytes.TrimRight(text, " "))...), 0)
+	}
+	return form
 }
 
 // isHash reports whether a text has the form that the mask "hash" gives it.
@@ -174,6 +187,9 @@ func (m *matcher) compare(parent, own object) relation {
 
 	found := m.keys[tablescan.TupleOf(texts...)]
 	if len(found) == 0 {
+		if m.looseKeys[string(looseForm(texts))] {
+			return similar
+		}
 		return unrelated
 	}
 	for _, at := range found {

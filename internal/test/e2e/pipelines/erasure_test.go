@@ -101,8 +101,9 @@ func TestAfterForgetNoFileOfALakeHasTheRow(t *testing.T) {
 		t.Errorf("before the erasure, the reader finds the row in no manifest: %s", files)
 	}
 
-	p.expectOf("forget shop customers id=42 --yes --remove-tags", 0, "and checked", "t3: its files are never rewritten",
-		"until", "an earlier key of the row", "that the pipeline no longer has")
+	p.expectOf("forget shop customers id=42 --yes --remove-tags", 1, "and checked", "t3: its files are never rewritten",
+		"until", "an earlier key of the row", "add --accept-unsearched")
+	p.expectOf("forget shop customers id=42 --yes --accept-unsearched", 0, "nothing found", "t3: its files are never rewritten")
 	db.exec("UPDATE customers SET name = 'Lovelace' WHERE id = 1")
 	p.expectOf("tag shop january", 0, "tagged")
 

@@ -335,7 +335,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 		return before, err
 	}
 
-	after.Connectors = e.withLoads(after)
+	after.Connectors, after.Removed = e.withLoads(after), pipeline.FindRemoved(before.Removed, before.File, after.File)
 	after.Retired = slices.DeleteFunc(slices.Concat(before.Retired, connectorsOf(before)), func(connector string) bool {
 		return after.Connectors[connector] != nil
 	})

@@ -31,6 +31,8 @@ type forgetPlan struct {
 	WithinMillis int64            `json:"within_ms"`
 	RemovesTags  bool             `json:"remove_tags,omitempty"`
 
+	AcceptsUnsearched bool `json:"accept_unsearched,omitempty"`
+
 	// numbers has those of the user's keys that each topic may have. It is not stored, since a resumed job would miss the
 	// keys that it has removed itself.
 	numbers map[string][]int
@@ -67,6 +69,7 @@ func (j *job) forget(ctx context.Context, request api.ForgetRequest, within time
 	}
 
 	plan.WithinMillis, plan.RemovesTags = within.Milliseconds(), request.RemovesTags
+	plan.AcceptsUnsearched = request.AcceptsUnsearched || !request.IsConfirmed // a preview claims no success
 	if !request.IsConfirmed {
 		return j.report(ctx, plan, j.survey(ctx, plan))
 	}
@@ -279,9 +282,15 @@ func (j *job) forgetIn(ctx context.Context, p *placeInTarget) error {
 	return nil
 }
 
-// report fills in the report, and returns an error if a table keeps some of the rows.
+// report fills in the report, and returns an error if some of the rows may be left.
 func (j *job) report(ctx context.Context, plan forgetPlan, places []*placeInTarget) error {
-	j.Erasure = api.ErasureReport{Tags: firstOf(tagsIn(places)), OutOfReach: j.outOfReach(), OwnStores: j.ownStores(ctx, plan)}
+	stores, unlimited := j.ownStores(ctx, plan)
+	j.Erasure = api.ErasureReport{
+		Tags:       firstOf(tagsIn(places)),
+		Unsearched: append(j.unsearched(places), unlimited...),
+		OutOfReach: slices.Clone(outOfReach),
+		OwnStores:  stores,
+	}
 
 	var result error
 	for _, p := range places {
@@ -302,6 +311,10 @@ func (j *job) report(ctx context.Context, plan forgetPlan, places []*placeInTarg
 	if result == nil && slices.ContainsFunc(j.Erasure.Tables, hasProblem) {
 		result = errors.New("some tables may keep values of the keys; the report says why")
 	}
+	if result == nil && len(j.Erasure.Unsearched) > 0 && !plan.AcceptsUnsearched {
+		result = errors.New("the report names places that may have the rows, and were not searched. Remove the rows there " +
+			"yourself, and add --accept-unsearched")
+	}
 	return result
 }
 
@@ -321,7 +334,8 @@ func keysFoundNowhere(places []*placeInTarget) []int {
 	return slices.Sorted(maps.Keys(isFound))
 }
 
-func (j *job) outOfReach() (places []string) {
+// unsearched returns the places that the pipeline knows, and from which a job removes nothing.
+func (j *job) unsearched(searched []*placeInTarget) (places []string) {
 	for _, target := range pipelinefile.TargetNames(j.pipeline.File) {
 		if why := j.whyOutOfReach(target); why != "" {
 			places = append(places, "target "+target+": "+why)
@@ -330,10 +344,25 @@ func (j *job) outOfReach() (places []string) {
 	if j.pipeline.File.Topics != "" {
 		places = append(places, "the topics with Debezium's events, and their consumers")
 	}
-	return append(places,
-		"rows under another key: an earlier key of the row, another letter case, or the hash of a mask that was removed",
-		"targets, documents and embedded fields that the pipeline no longer has",
-		"other tables with the rows, such as the copies that a migration or a rename before the last one has left",
-		"backups, including those of Penstock, earlier versions in versioned buckets, and copies that others have made",
-		"the free space, tombstones and logs of databases and search indexes, and the source's binlog or WAL")
+	for _, part := range j.pipeline.Removed {
+		places = append(places, part+": no longer in the pipeline's file")
+	}
+
+	for _, p := range searched {
+		for _, f := range p.findings {
+			if f.SimilarRows > 0 {
+				places = append(places, fmt.Sprintf("%s in %s: %d rows have one of the keys in another letter case or with other "+
+					"trailing spaces. If the source ignores that difference, forget that spelling too", f.Table, p.target, f.SimilarRows))
+			}
+		}
+	}
+	return places
+}
+
+// outOfReach has the kinds of places that a pipeline can't know.
+var outOfReach = []string{
+	"rows under another key: an earlier key of the row, or the hash of a mask that was removed",
+	"other tables with the rows, such as the copies that a migration or a rename before the last one has left",
+	"backups, including those of Penstock, earlier versions in versioned buckets, and copies that others have made",
+	"the free space, tombstones and logs of databases and search indexes, and the source's binlog or WAL",
 }

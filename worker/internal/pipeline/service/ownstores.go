@@ -15,15 +15,21 @@ const brokerErasureTime = 22 * 24 * time.Hour
 
 func dateAfter(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.DateOnly) }
 
-// ownStores says until when Penstock itself may have values of the rows that a job forgets.
-func (j *job) ownStores(ctx context.Context, plan forgetPlan) (stores []string) {
+// ownStores says until when Penstock itself may have values of the rows that a job forgets. unlimited has the topics in
+// which those never expire.
+func (j *job) ownStores(ctx context.Context, plan forgetPlan) (stores, unlimited []string) {
 	if j.runner.hasBundledBroker {
 		stores = append(stores, "topics: until a minute after all targets have stored the changes", fmt.Sprintf(
 			"the broker's files: until %s if it keeps running; longer with tiered storage, or beside other large topics",
 			dateAfter(brokerErasureTime)))
 	} else {
 		for _, place := range plan.Places {
-			stores = append(stores, j.describeRetention(ctx, place.Topic))
+			if retention, isKnown := j.retentionOf(ctx, place.Topic); isKnown {
+				stores = append(stores,
+					fmt.Sprintf("topic %s: until %s, by its retention.ms and segment.ms", place.Topic, dateAfter(retention)))
+			} else {
+				unlimited = append(unlimited, "topic "+place.Topic+": no limit is known. Set its retention.ms and segment.ms")
+			}
 		}
 	}
 
@@ -36,11 +42,11 @@ func (j *job) ownStores(ctx context.Context, plan forgetPlan) (stores []string) 
 	if pipelinefile.KindOf(j.pipeline.File).Polls() {
 		stores = append(stores, "only keys and hashes of rows: the store of polling, until it is compacted")
 	}
-	return append(stores, "only the keys: the status topic and the key indexes of lakes, until they are compacted")
+	return append(stores, "only the keys: the status topic and the key indexes of lakes, until they are compacted"), unlimited
 }
 
-// describeRetention says until when a topic of a Kafka cluster may have today's records. Kafka only deletes whole segments.
-func (j *job) describeRetention(ctx context.Context, topic string) string {
+// retentionOf returns for how long a topic of a Kafka cluster may have today's records. Kafka only deletes whole segments.
+func (j *job) retentionOf(ctx context.Context, topic string) (_ time.Duration, isKnown bool) {
 	const maxMillis = int64(100 * 365 * 24 * time.Hour / time.Millisecond)
 	described, _ := j.runner.admin.DescribeTopicConfigs(ctx, topic) // without it, the limit is not known
 
@@ -55,7 +61,7 @@ func (j *job) describeRetention(ctx context.Context, topic string) string {
 	}
 
 	if len(limits) != 2 {
-		return fmt.Sprintf("topic %s: no limit is known. Set its retention.ms and segment.ms", topic)
+		return 0, false
 	}
-	return fmt.Sprintf("topic %s: until %s, by its retention.ms and segment.ms", topic, dateAfter(limits[0]+limits[1]))
+	return limits[0] + limits[1], true
 }
