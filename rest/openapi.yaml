@@ -2920,6 +2920,7 @@ components:
       properties:
         name: {type: string}
         connector: {type: string}
+        follower: {type: string, description: The connector that delivers the queued events of a target}
         url: {type: string}
         state: {enum: [RUNNING, PAUSED, STOPPED, FAILED, UNASSIGNED, RESTARTING]}
         listed: {type: boolean, description: It has reported its tables with its present configuration}

@@ -272,6 +272,9 @@ type PipelineConnector struct {
 
 	Traffic StoreTraffic `json:"traffic,omitzero"` // of a target in an object store
 
+	// Follower is the connector that delivers the queued events of a target. Conditions includes its conditions.
+	Follower string `json:"follower,omitempty"`
+
 	Conditions []ConditionGroup `json:"conditions,omitempty"`
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -32,7 +31,7 @@ The rows that mark the gaps stay in the histories. A warning comes back if the l
 		result := api.PipelineResult{Name: status.Name, Result: "unchanged"}
 		for _, target := range append(status.Targets, status.Source) {
 			for _, gap := range target.Gaps() {
-				if err := s.acknowledgeGap(ctx, target.Connector, gap.Code); err != nil {
+				if err := s.acknowledgeGap(ctx, target, gap.Code); err != nil {
 					return err
 				}
 				result.Result, result.Warnings = "acknowledged", append(result.Warnings, gap.Messages()...)
@@ -42,10 +41,14 @@ The rows that mark the gaps stay in the histories. A warning comes back if the l
 	})
 }
 
-// acknowledgeGap removes a condition of a source or a target. If a sink delivers the target's queued events, either may have it.
-func (s *session) acknowledgeGap(ctx context.Context, connector, code string) error {
-	for _, name := range []string{connector, pipelinefile.FollowerName(connector)} {
-		err := s.Worker.AcknowledgeConditions(ctx, name, code)
+// acknowledgeGap removes a condition of a source or a target. If a target has a follower, either connector may have it.
+func (s *session) acknowledgeGap(ctx context.Context, side api.PipelineConnector, code string) error {
+	if side.Follower == "" {
+		return s.Worker.AcknowledgeConditions(ctx, side.Connector, code)
+	}
+
+	for _, connector := range []string{side.Connector, side.Follower} {
+		err := s.Worker.AcknowledgeConditions(ctx, connector, code)
 		if e, isOfWorker := errors.AsType[*api.Error](err); isOfWorker && e.ErrorCode == http.StatusNotFound {
 			continue
 		}

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -132,6 +135,46 @@ func TestEventsThatAWebhookRefusesFailOnlyTheirTable(t *testing.T) {
 	hook.refused.Clear()
 	s.awaitBarrier()
 	expectEqual(db, consumerOf("webhook", hook.eventsOf))
+}
+
+func TestQueuedEventsNeverDeliverWhatIsHiddenSince(t *testing.T) {
+	tier.In(t, tier.Full)
+	var isDown atomic.Bool
+	db, hook := newDatabase(t, postgres), startHook(t)
+	db.exec("CREATE TABLE a (id INT PRIMARY KEY, state TEXT, pin TEXT); CREATE TABLE b (email TEXT PRIMARY KEY)")
+	s := startEventServer(db)
+	s.file.Targets["copy"] = hook.withOutages(t, &isDown)
+	s.file.Targets["bus"] = api.PipelineTarget{URL: "kafka://", Topic: "bus.{table}", Encoding: "plain_json"}
+	s.apply()
+	s.awaitBarrier()
+
+	isDown.Store(true)
+	db.exec("INSERT INTO a VALUES (1, 'new', 'hidden'); INSERT INTO b VALUES ('hidden')")
+	topics := kadm.NewClient(s.kafkaClient())
+	testenv.Eventually(t, patience, "the events are queued", func() bool {
+		listed, _ := topics.ListTopics(t.Context())
+		return len(slices.DeleteFunc(listed.Names(), func(topic string) bool {
+			return !strings.Contains(topic, ".queue.") || len(recordsIn(t, s.Broker, topic)) == 0
+		})) == 2
+	})
+	s.file.Exclude, s.file.Mask = []string{"pin"}, map[string]string{"email": "hash"}
+	result, err := s.Client().ApplyPipeline(t.Context(), s.file)
+	if must(t, err); strings.Contains(fmt.Sprint(result.Warnings), "replica.hiding") {
+		t.Errorf("the pipeline warns of its own settings: %q", result.Warnings)
+	}
+	s.await("the follower has the new rules", func(status api.PipelineStatus) bool {
+		return strings.Contains(fmt.Sprint(status.Targets), "now hide the key of its queued events")
+	})
+	isDown.Store(false)
+	s.awaitBarrier()
+
+	if events := summarize(hook.eventsOf("a")); !strings.HasPrefix(events, "c1:>new") {
+		t.Errorf("the queued event is not the first of %s", events)
+	}
+	later := slices.Concat(hook.eventsOf("a"), hook.eventsOf("b"), eventsIn(t, s.Broker, "bus.b")[1:])
+	if len(hook.eventsOf("b")) != 1 || strings.Contains(fmt.Sprint(later), "hidden") {
+		t.Errorf("the events after the new rules are %v", later)
+	}
 }
 
 func TestEventsWithoutAFile(t *testing.T) {

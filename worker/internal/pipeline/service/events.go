@@ -75,6 +75,7 @@ func (e *editor) describeTarget(p topics.Pipeline, side pipeline.Side) api.Pipel
 	observed.Name = side.Name
 	follower := e.describeSide(observed, "")
 
+	described.Follower = name
 	described.Conditions = append(described.Conditions[:len(described.Conditions):len(described.Conditions)],
 		follower.Conditions...)
 	if follower.IsDown() && !described.IsDown() {
