@@ -106,7 +106,9 @@ function ApproveColumnsDialog({ name, table }: { name: string; table: TableInTar
 
   return (
     <Dialog title={table.name} action={t('Approve')} onSubmit={approve}>
-      <p>{t('These columns may have hidden values. All targets get those that you choose, and the table is resynced.')}</p>
+      <p>
+        {t('These columns may have hidden values. All targets get those that you choose, and the table is resynced.')}
+      </p>
       {table.waiting_columns?.map((column) => (
         <Check
           key={column.name}

@@ -103,7 +103,8 @@ function remedyFor(name: string, table: TableInTarget) {
 
 function actionsOn(name: string, table: TableInTarget) {
   if (table.state === 'dropped' || table.starting) return null;
-  if (table.waiting_columns) return <Action onClick={() => askToApproveColumns(name, table)}>{t('Approve columns')}</Action>;
+  if (table.waiting_columns)
+    return <Action onClick={() => askToApproveColumns(name, table)}>{t('Approve columns')}</Action>;
   if (table.state === 'paused' || table.state === 'failed') return remedyFor(name, table);
 
   const check = table.verified?.wrong ? (
