@@ -78,7 +78,7 @@ func newTrial(t *testing.T, source *keySource, e keyEntry) *trial {
 
 	tr.file.Source, tr.file.Sources = api.PipelineSource{}, map[string]api.PipelineSource{}
 	for i, s := range source.sources {
-		keys.URL, keys.Connector = s.URL, map[string]string{}
+		keys.URL, keys.Connector, keys.AllowsClearTopics = s.URL, map[string]string{}, s.AllowsClearTopics
 		for setting, value := range s.Connector {
 			keys.Connector[setting] = tr.expand(value)
 		}
