@@ -73,3 +73,16 @@ func TestTheUnitStartsAServer(t *testing.T) {
 		t.Errorf("penstock.properties has an unknown key:\n%s", s.Log())
 	}
 }
+
+func TestTheUnitAllowsWhatTheAccessChecksNeed(t *testing.T) {
+	unit := readFile(t, "penstock.service")
+
+	for setting, needed := range map[string]string{
+		"SystemCallFilter":        "seccomp",    // for package sandbox; it is not in @system-service
+		"RestrictAddressFamilies": "AF_NETLINK", // for package localuser
+	} {
+		if !regexp.MustCompile(`(?m)^` + setting + `=[^~\n]*\b` + needed + `\b`).MatchString(unit) {
+			t.Errorf("%s lacks %s", setting, needed)
+		}
+	}
+}
