@@ -417,7 +417,11 @@ func (c *Clients) dialerFor(settings map[string]string, hasOwnCluster bool) (*sp
 		if c.owner != "" {
 			dialer.Control = c.cfg.Sandbox.Control
 		}
-		return newSpacedDialer(kafkaclient.NetworkDialer(settings, tlsConfig, dialer, c.log)), nil
+		dial := Dialer(kafkaclient.NetworkDialer(settings, tlsConfig, dialer, c.log))
+		if !strings.HasPrefix(strings.ToUpper(settings["security.protocol"]), "SASL_") {
+			dial = withLocalToken(dial)
+		}
+		return newSpacedDialer(dial), nil
 	}
 	if tlsConfig != nil {
 		return nil, fmt.Errorf("security.protocol=%s: the bundled broker is reached inside the process, "+

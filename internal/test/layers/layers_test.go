@@ -105,7 +105,7 @@ var importers = map[string][]string{
 	"internal/limits/cellimits":         {"internal/pipeline/source", "runtime"},
 	"internal/limits/lz4check":          {"broker", "connectors"},
 	"internal/limits/regexpsize":        {"broker", "runtime"},
-	"internal/localuser":                {"access", "broker", "cmd/penstock", "rest", "worker"},
+	"internal/localuser":                {"access", "broker", "cmd/penstock", "rest", "runtime", "worker"},
 	"internal/objstore":                 {"broker", "connectors"},
 	"internal/objstore/azure":           {"broker", "connectors"},
 	"internal/objstore/gcs":             {"broker", "connectors"},
