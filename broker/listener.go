@@ -196,14 +196,6 @@ func (b *Broker) Addr() string {
 	return b.listeners[0].socket.Addr().String()
 }
 
-// Addresses returns the addresses that the listeners of all protocols are bound to.
-func (b *Broker) Addresses() (addresses []string) {
-	for _, l := range b.allListeners() {
-		addresses = append(addresses, l.socket.Addr().String())
-	}
-	return addresses
-}
-
 // AdvertisedAddr returns the address that the broker tells clients of the first listener, and those of Dial, to
 // connect to.
 func (b *Broker) AdvertisedAddr() string { return endpointAddress(b.endpoint("")) }

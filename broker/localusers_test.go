@@ -25,8 +25,8 @@ func startGuardedBroker(t *testing.T, guard *localuser.Guard) *Broker {
 	cfg.RocketMQListen, cfg.NameServerListen, cfg.AMQPListen = anyRocketMQPort, anyRocketMQPort, "127.0.0.1:0"
 	cfg.Security.Access = access.NewStore(access.Config{LocalUsers: guard})
 	b := startBrokerWith(t, cfg)
-	if len(b.Addresses()) != len(usesOfListeners) {
-		t.Fatalf("the broker listens on %v", b.Addresses())
+	if len(b.Addrs()) != len(usesOfListeners) {
+		t.Fatalf("the broker listens on %v", b.Addrs())
 	}
 	return b
 }

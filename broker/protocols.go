@@ -105,10 +105,7 @@ func (b *Broker) serveOthers() {
 
 // Addrs returns the addresses that the listeners of all protocols are bound to.
 func (b *Broker) Addrs() (addresses []net.Addr) {
-	for _, l := range b.listeners {
-		addresses = append(addresses, l.socket.Addr())
-	}
-	for _, l := range b.others {
+	for _, l := range b.allListeners() {
 		addresses = append(addresses, l.socket.Addr())
 	}
 	return addresses

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -18,6 +19,19 @@ func TestNoDefaultOrExampleTakesLoginsFromOutsideWithoutTLS(t *testing.T) {
 			if protocol := found[1]; protocol != "https" && protocol != "SASL_SSL" {
 				t.Errorf("%s listens on %s", file, found[0])
 			}
+		}
+	}
+}
+
+func TestPodsMountOnlyTheSecretFilesThatTheirSettingsName(t *testing.T) {
+	manifests := readFile(t, "kubernetes/penstock.yaml")
+
+	for items, pods := range map[string]int{
+		"items: [{key: secrets.key, path: secrets.key}]":                                        1, // only the server reads the password
+		"items: [{key: tls-combined.pem, path: tls-combined.pem}, {key: ca.crt, path: ca.crt}]": 2,
+	} {
+		if n := strings.Count(manifests, items); n != pods {
+			t.Errorf("%d kinds of pods have %s, want %d", n, items, pods)
 		}
 	}
 }

@@ -108,7 +108,8 @@ func (w *securedWorker) start(dataDir string, more map[string]string) {
 		DataDir:  dataDir,
 		Dialer:   w.dialer,
 
-		Listeners: func() []netip.AddrPort { return w.listeners },
+		PrivatePaths: []string{"", w.path("admin-password")},
+		Listeners:    func() []netip.AddrPort { return w.listeners },
 	})
 	w.check(err)
 

@@ -45,6 +45,21 @@ func TestATenantCannotUseTheDataDirectoryUntilItIsGranted(t *testing.T) {
 	w.awaitTask("reader", api.Running, "")
 }
 
+func TestATenantCannotReadTheFilesOfTheNode(t *testing.T) {
+	tier.In(t, tier.Full)
+	w := startSecuredWorker(t)
+	const remedy = "add data-directory to tenant.grants"
+	w.check(os.WriteFile(w.path("admin-password"), []byte("canary\n"), 0o600))
+
+	err := w.put(w.shop, "reader", "file-source", "topic", "shop.a", "file", w.path("admin-password"))
+
+	if err == nil {
+		w.awaitTask("reader", api.Failed, remedy)
+	} else if !strings.Contains(err.Error(), remedy) {
+		t.Errorf("a source of the password file got %v", err)
+	}
+}
+
 func TestATenantCannotReachTheWorkersListeners(t *testing.T) {
 	tier.In(t, tier.Full)
 	w := startSecuredWorker(t)

@@ -82,6 +82,9 @@ type Options struct {
 	// BackupDirs hold copies of the data directory, so no reference may read them either.
 	BackupDirs []string
 
+	// PrivatePaths are further files and folders of this process, which tenants' connectors can't use. Empty ones are ignored.
+	PrivatePaths []string
+
 	// Listeners returns the addresses that this process listens on, to which tenants can't connect. It may be nil.
 	Listeners func() []netip.AddrPort
 
@@ -188,7 +191,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	}
 	w.sandbox = &sandbox.Policy{
 		Granted:   cfg.TenantGrants,
-		DataPaths: append(slices.Clip(w.secrets.PrivatePaths), hashFolder(cfg, opts)),
+		DataPaths: slices.Concat(w.secrets.PrivatePaths, opts.PrivatePaths, []string{hashFolder(cfg, opts)}),
 		Listeners: opts.Listeners,
 	}
 	clientConfig := kafka.Config{

@@ -152,8 +152,9 @@ spec:
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: config, configMap: {name: penstock}}
-        - {name: secret, secret: {secretName: "penstock", defaultMode: 288}} # 0440
-        - {name: certificate, secret: {secretName: "penstock-tls", defaultMode: 288}}
+        - {name: secret, secret: {secretName: "penstock", defaultMode: 288, items: [{key: secrets.key, path: secrets.key}]}} # 0440
+        # cert-manager also stores the key as tls.key, which the connectors of tenants could read.
+        - {name: certificate, secret: {secretName: "penstock-tls", defaultMode: 288, items: [{key: tls-combined.pem, path: tls-combined.pem}, {key: ca.crt, path: ca.crt}]}}
         - {name: data, emptyDir: {}}
 ---
 # Source: penstock/templates/server.yaml
@@ -235,7 +236,8 @@ spec:
         - {name: tmp, emptyDir: {}}
         - {name: config, configMap: {name: penstock}}
         - {name: secret, secret: {secretName: "penstock", defaultMode: 288}} # 0440
-        - {name: certificate, secret: {secretName: "penstock-tls", defaultMode: 288}}
+        # cert-manager also stores the key as tls.key, which the connectors of tenants could read.
+        - {name: certificate, secret: {secretName: "penstock-tls", defaultMode: 288, items: [{key: tls-combined.pem, path: tls-combined.pem}, {key: ca.crt, path: ca.crt}]}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -14,7 +14,7 @@ import (
 type Policy struct {
 	Granted []grants.Resource
 
-	// DataPaths are the data directory, its copies, and the files with the worker's keys.
+	// DataPaths are the data directory, its copies, the audit log, and the files with the worker's configuration and credentials.
 	DataPaths []string
 
 	// Listeners returns the addresses that the worker's process listens on. It may be nil.

@@ -346,6 +346,7 @@ func (n *node) workerOptions() worker.Options {
 		IsHTTPS:           n.restConfig.IsAdvertisedHTTPS,
 		PeerTLS:           n.restConfig.PeerTLS,
 		Access:            n.security.Access,
+		PrivatePaths:      n.settings.privatePaths(),
 		Version:           build.Version,
 		Commit:            build.Commit,
 		Log:               n.log,

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/rest"
@@ -100,6 +101,17 @@ func (s *Settings) auditDir() string {
 	return s.Get("audit.dir", filepath.Join(s.Get("data-dir", DefaultDataDir), "audit"))
 }
 
+// privatePaths returns the files and folders with the node's configuration, its credentials and its audit log.
+func (s *Settings) privatePaths() []string {
+	paths := []string{s.file, s.values["bootstrap.password.file"], s.auditDir()}
+	for key, path := range s.values {
+		if strings.HasSuffix(key, keystore.KeystoreKey) { // each listener and each kind of client has a prefix
+			paths = append(paths, strings.TrimSpace(path))
+		}
+	}
+	return paths
+}
+
 // checkAuditDir returns an error if the audit log lies in a folder of plugins. Those who install plugins may write there.
 func (s *Settings) checkAuditDir(p parts) error {
 	if !p.worker {
@@ -157,11 +169,8 @@ func (n *node) offerToken(ctx context.Context) (stop func()) {
 	}
 
 	var addresses []string
-	for _, listener := range slices.Concat(n.restConfig.Listeners, n.restConfig.AdminListeners) {
-		addresses = append(addresses, listener.Addr().String())
-	}
-	if n.broker != nil {
-		addresses = append(addresses, n.broker.Addresses()...)
+	for _, address := range n.listenerAddresses() {
+		addresses = append(addresses, address.String())
 	}
 
 	store := n.security.Access

@@ -22,6 +22,7 @@ type Settings struct {
 	values  map[string]string
 	origins map[string]string // where each value comes from, for errors
 
+	file     string            // the configuration file, or ""
 	blanks   map[string]string // by key, the blanks that were dropped from the end of its value in the file
 	warnings []string          // about the file
 
@@ -73,6 +74,7 @@ func LoadSettings(file string, environment []string, flags map[string]string, kn
 	}
 	delete(fromEnvironment, "config") // it tells where the settings are, and is none itself
 
+	s.file = file
 	if file != "" {
 		if err := s.readFile(file); err != nil {
 			return nil, err

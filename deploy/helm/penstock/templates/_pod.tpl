@@ -67,11 +67,14 @@ containers:
 volumes:
   - {name: tmp, emptyDir: {}}
   - {name: config, configMap: {name: {{ .root.Release.Name }}}}
-  {{- if not $isPipeline }}
+  {{- if and (eq .role "worker") (eq (include "penstock.form" .root) "server") }}
+  - {name: secret, secret: {secretName: {{ $values.secretName | quote }}, defaultMode: 288, items: [{key: secrets.key, path: secrets.key}]}} # 0440
+  {{- else if not $isPipeline }}
   - {name: secret, secret: {secretName: {{ $values.secretName | quote }}, defaultMode: 288}} # 0440
   {{- end }}
   {{- if include "penstock.hasTLS" .root }}
-  - {name: certificate, secret: {secretName: {{ $values.tls.secretName | quote }}, defaultMode: 288}}
+  # cert-manager also stores the key as tls.key, which the connectors of tenants could read.
+  - {name: certificate, secret: {secretName: {{ $values.tls.secretName | quote }}, defaultMode: 288, items: [{key: tls-combined.pem, path: tls-combined.pem}, {key: ca.crt, path: ca.crt}]}}
   {{- end }}
   {{- if ne .role "server" }}
   - {name: data, emptyDir: {}}
