@@ -36,3 +36,29 @@ func TestConnectorsFailWhenTheirOwnerLeaves(t *testing.T) {
 	w.check(w.patch(w.admin, "c", runtime.OwnerKey, ""))
 	w.awaitTask("c", api.Running, "")
 }
+
+func TestDeletingAnOwnerThatAnEarlierReleaseHasStoredStopsItsConnectors(t *testing.T) {
+	w := startSecuredWorker(t)
+	accesstest.PutUser(t, w.store, access.User{Name: "shop", Roles: []string{"sales"}})
+	w.stop()
+	for name, owner := range map[string]string{"c": "user=shop", "of-token": "role=sales&user=guest"} {
+		w.storeRecord("connector-"+name, map[string]any{"properties": map[string]string{
+			"name":            name,
+			"connector.class": "file-sink",
+			"file":            w.path(name),
+			"topics":          "shop.a",
+			runtime.OwnerKey:  owner,
+		}})
+	}
+	w.storePausedPipeline("p", map[string]string{runtime.OwnerKey: "user=shop"})
+
+	w.start(w.path("data"), nil)
+	w.await("the connector and the pipeline know that their owner is stored", func() bool {
+		keys := w.keysWith("stored=true")
+		return slices.Contains(keys, "connector-c") && slices.Contains(keys, "penstock-pipeline-p")
+	})
+	accesstest.Change(t, w.store, func(c *access.Changes) error { return c.DeleteUser("shop") })
+
+	w.awaitTask("c", api.Failed, "its owner shop was deleted")
+	w.awaitTask("of-token", api.Running, "")
+}

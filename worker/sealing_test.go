@@ -85,7 +85,7 @@ func TestFirstUserHasEarlierSecretsSealed(t *testing.T) {
 		t.Errorf("the webhook is shown as %s", url)
 	}
 	w.stop()
-	w.storePausedPipeline("p", "canary")
+	w.storePausedPipeline("p", map[string]string{"db.password": "canary", "http.url": "https://example.com/canary"})
 	w.start(w.path("data"), settings)
 	if keys := w.keysWith("canary"); len(keys) < 5 {
 		t.Fatalf("only the records %q have the secret in clear", keys)
@@ -108,28 +108,64 @@ func TestFirstUserHasEarlierSecretsSealed(t *testing.T) {
 	}
 }
 
-// storePausedPipeline writes the record of a pipeline whose only connector has a password in clear.
-func (w *securedWorker) storePausedPipeline(name, password string) {
+func TestSavingAgainSealsAnEarlierWebhookOnAServerWithoutUsers(t *testing.T) {
+	tier.In(t, tier.Full)
+	w, ctx := newOpenWorker(t), t.Context()
+	settings := map[string]string{"bus.webhook.allowed": "127.0.0.1"}
+	hook, _ := countingServer(t)
+	save := func(url string) {
+		w.check(w.put(ctx, "c", "file-sink", "topics", "shop.a", "http.url", url))
+		w.awaitTask("c", api.Running, "")
+		w.check(w.retry(func() error {
+			targets := map[string]api.BusTarget{"t": {Webhook: &api.WebhookTarget{URL: url}}}
+			return w.Buses().PutRules(ctx, "shop", []api.BusRule{{Name: "r", Pattern: []byte(`{"type": ["a"]}`), Targets: targets}})
+		}))
+	}
+	w.start("", settings) // without a key
+	w.check(w.retry(func() error {
+		_, err := w.Buses().PutBus(ctx, api.Bus{Name: "shop"})
+		return err
+	}))
+	save(hook + "/canary")
+	w.stop()
+	w.start(w.path("data"), settings)
+	if keys := w.keysWith("canary"); len(keys) < 2 {
+		t.Fatalf("only the records %q have the path in clear", keys)
+	}
+
+	save(hook + "/[hidden]")
+
+	w.await("no record has the path in clear", func() bool { return len(w.keysWith("canary")) == 0 })
+}
+
+// storePausedPipeline writes the record of a pipeline whose only connector has these settings as they are.
+func (w *securedWorker) storePausedPipeline(name string, settings map[string]string) {
 	source := map[string]string{
 		"name":            name + ".source",
 		"connector.class": "file-source",
 		"file":            w.path(name),
 		"topic":           "shop.b",
-		"db.password":     password,
-		"http.url":        "https://example.com/" + password,
+		"http.url":        "https://example.com",
 	}
-	value, err := json.Marshal(topics.Pipeline{
+	maps.Copy(source, settings)
+
+	w.storeRecord("penstock-pipeline-"+name, topics.Pipeline{
 		Version:    1,
 		ID:         "id",
 		File:       api.Pipeline{Name: name, Targets: map[string]api.PipelineTarget{"hook": {URL: "webhook+" + source["http.url"]}}},
 		Connectors: map[string]map[string]string{source["name"]: source},
 		IsPaused:   true,
 	})
+}
+
+// storeRecord writes a value to the config topic, as JSON.
+func (w *securedWorker) storeRecord(key string, value any) {
+	encoded, err := json.Marshal(value)
 	w.check(err)
 
 	client, err := kgo.NewClient(kgo.SeedBrokers(w.brokers))
 	w.check(err)
 	defer client.Close()
-	record := &kgo.Record{Topic: configTopic, Key: []byte("penstock-pipeline-" + name), Value: value}
+	record := &kgo.Record{Topic: configTopic, Key: []byte(key), Value: encoded}
 	w.check(client.ProduceSync(w.t.Context(), record).FirstErr())
 }

@@ -37,7 +37,7 @@
 // Configurations and states are read from local views of the topics, without waiting. A call that changes a
 // configuration returns when the local view has the change. Configurations leave the herder only with masks in place
 // of their secrets, and enter it only after the caller's rights were checked (configure.go). The leader seals the
-// secrets that were stored in clear, once there are users (sealing.go).
+// secrets that were stored in clear, once there are users, and notes which owners are stored users (rewriting.go).
 //
 // A connector or a task runs here only if the last assignment of the group gives it to this worker. The herder
 // does not wait until a state has been written, and a newer state replaces one that still waits to be written. Only

@@ -155,6 +155,7 @@ func (h *Herder) Run(ctx context.Context) {
 		go h.releasePipelines(h.cfg.PipelinesReleased)
 		servingPipelines.Go(func() { h.RunPipelines(h.loop.ctx) })
 		go h.sealEarlierSecrets(h.loop.ctx)
+		go h.markStoredOwners(h.loop.ctx)
 	}
 
 	h.loop.run()

@@ -88,10 +88,6 @@ func (h pipelineHost) CheckUserLimits(user string, configs ...map[string]string)
 
 func (h pipelineHost) CheckSealed(config map[string]string) error { return h.checkSealed(config) }
 
-func (h pipelineHost) Sealed(ctx context.Context, connector string, config map[string]string) map[string]string {
-	return h.sealed(ctx, connector, config)
-}
-
 func (h pipelineHost) AwaitTasksEnded(ctx context.Context, connector string) error {
 	_, err := h.awaitTasksEnded(ctx, connector)
 	return err

@@ -75,7 +75,6 @@ type Connectors interface {
 
 	CheckUserLimits(user string, configs ...map[string]string) error
 	CheckSealed(config map[string]string) error
-	Sealed(ctx context.Context, connector string, config map[string]string) map[string]string
 
 	Pause(ctx context.Context, connector string) error
 	Resume(ctx context.Context, connector string) error

@@ -8,18 +8,21 @@ import (
 	"reflect"
 )
 
-// SealPipelines seals the secrets in the records of pipelines, and so in their connectors.
-func (e *editor) SealPipelines(ctx context.Context) error {
+// Rewrite returns a new form of a connector's stored configuration. It must not change the map that it gets.
+type Rewrite func(connector string, config map[string]string) map[string]string
+
+// RewritePipelines replaces the configurations in the records of pipelines, and so those of their connectors.
+func (e *editor) RewritePipelines(ctx context.Context, rewrite Rewrite) error {
 	var problems []error
 	for _, name := range e.configs.PipelineNames() {
-		if err := e.sealPipeline(ctx, name); err != nil {
+		if err := e.rewritePipeline(ctx, name, rewrite); err != nil {
 			problems = append(problems, fmt.Errorf("pipeline %s: %w", name, err))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func (e *editor) sealPipeline(ctx context.Context, name string) error {
+func (e *editor) rewritePipeline(ctx context.Context, name string, rewrite Rewrite) error {
 	unlock, err := e.lock(ctx, name)
 	if err != nil {
 		return err
@@ -33,7 +36,7 @@ func (e *editor) sealPipeline(ctx context.Context, name string) error {
 	after := before
 	after.Connectors = maps.Clone(before.Connectors)
 	for connector, config := range before.Connectors {
-		after.Connectors[connector] = e.herder.Sealed(ctx, connector, config)
+		after.Connectors[connector] = rewrite(connector, config)
 	}
 
 	if reflect.DeepEqual(before.Connectors, after.Connectors) {
