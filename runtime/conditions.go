@@ -57,17 +57,23 @@ func (k *conditionKeeper) keep(status connectapi.StatusReport, withUpdates bool)
 }
 
 // withoutSecrets returns a status whose texts have no secrets, and are cut to the size that a status takes. A remedy that
-// names a secret is left out, since it would be wrong without that.
-func withoutSecrets(status connectapi.StatusReport, hide func(string) string) connectapi.StatusReport {
+// names a secret is left out, since it would be wrong without that. hideLong is for subjects and remedies, in which
+// short secrets stay.
+func withoutSecrets(status connectapi.StatusReport, hide, hideLong func(string) string) connectapi.StatusReport {
 	forStatus := func(text string) string { return policy.CutAtWord(hide(text), maxActivityBytes) }
 	hideSubject := func(s connectapi.Subject) connectapi.Subject {
-		return connectapi.Subject{Topic: hide(s.Topic), Table: hide(s.Table), Column: hide(s.Column), Setting: hide(s.Setting)}
+		return connectapi.Subject{
+			Topic:   hideLong(s.Topic),
+			Table:   hideLong(s.Table),
+			Column:  hideLong(s.Column),
+			Setting: hideLong(s.Setting),
+		}
 	}
 	shown := connectapi.StatusReport{Activity: forStatus(status.Activity)}
 
 	for _, c := range status.Conditions {
 		subject, remedy := hideSubject(c.Subject), remedyText(c.Remedy)
-		if hide(remedy) != remedy || subject != c.Subject && c.Remedy.Action == connectapi.ActionResync {
+		if hideLong(remedy) != remedy || subject != c.Subject && c.Remedy.Action == connectapi.ActionResync {
 			c.Remedy = connectapi.Remedy{}
 		}
 		c.Subject, c.Message = subject, forStatus(c.Message)

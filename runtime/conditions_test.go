@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 func TestAGrowingCountIsStoredOnlyWithUpdates(t *testing.T) {
@@ -39,7 +40,8 @@ func TestNoPartOfAConditionShowsASecret(t *testing.T) {
 		{Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: map[string]string{"url": "5ecret"}}},
 	}}
 
-	shown := withoutSecrets(status, strings.NewReplacer("5ecret", "x").Replace)
+	hide := strings.NewReplacer("5ecret", "x").Replace
+	shown := withoutSecrets(status, hide, hide)
 
 	for _, c := range shown.Conditions {
 		if strings.Contains(fmt.Sprint(c), "5ecret") || c.Remedy.Action != "" {
@@ -77,5 +79,25 @@ func TestARewordedConditionIsNotStoredAgainWhenItsTaskEnds(t *testing.T) {
 	}
 	if k.keep(report("from noon until one"), true); len(stored) != 2 {
 		t.Errorf("the stored messages are %q, want no repeat", stored)
+	}
+}
+
+func TestAShortPasswordLeavesSubjectsAndRemediesAlone(t *testing.T) {
+	secrets := providers.LiteralSecrets(map[string]string{"database.password": "shop"}, nil)
+	subject := connectapi.Subject{Topic: "shop.orders", Table: "shop.orders", Column: "shop"}
+	remedy := connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: "GRANT SELECT ON shop.orders TO cdc"}
+	status := connectapi.StatusReport{
+		Conditions: []connectapi.Condition{{Subject: subject, Message: "no login with shop", Remedy: remedy}},
+		Resolved:   []connectapi.Resolution{{Subject: subject}},
+	}
+
+	shown := withoutSecrets(status, secrets.Hide, secrets.HideLong)
+
+	c := shown.Conditions[0]
+	if c.Subject != subject || c.Remedy.Statement != remedy.Statement || shown.Resolved[0].Subject != subject {
+		t.Errorf("it shows %+v", shown)
+	}
+	if strings.Contains(c.Message, "shop") {
+		t.Errorf("the message has the password: %s", c.Message)
 	}
 }

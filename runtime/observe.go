@@ -61,6 +61,7 @@ type observer struct {
 	keeper          conditionKeeper
 	ownConditions   []func() []connectapi.Condition // of the worker's parts of the task
 	hideSecrets     func(string) string
+	hideLongSecrets func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
 
@@ -278,5 +279,5 @@ func (o *observer) complete(status connectapi.StatusReport) connectapi.StatusRep
 	for _, conditions := range o.ownConditions {
 		status.Conditions = append(status.Conditions, conditions()...)
 	}
-	return withoutSecrets(status, o.hideSecrets)
+	return withoutSecrets(status, o.hideSecrets, o.hideLongSecrets)
 }

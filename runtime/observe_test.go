@@ -42,11 +42,12 @@ func observeWaits(t *testing.T) (reported *[]waiting.Reason, at func(second int,
 	task := &fakeTask{}
 	reported = &[]waiting.Reason{}
 	o := &observer{
-		task:        task,
-		onWait:      func(reason waiting.Reason) { *reported = append(*reported, reason) },
-		hideSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
-		metrics:     newMetrics(prometheus.NewRegistry()).task("c", 0),
-		log:         slog.New(slog.DiscardHandler),
+		task:            task,
+		onWait:          func(reason waiting.Reason) { *reported = append(*reported, reason) },
+		hideSecrets:     strings.NewReplacer("5ecret", "${env:X}").Replace,
+		hideLongSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
+		metrics:         newMetrics(prometheus.NewRegistry()).task("c", 0),
+		log:             slog.New(slog.DiscardHandler),
 	}
 
 	return reported, func(second int, plugin, waitsFor string, since int) {
@@ -62,9 +63,10 @@ func TestAConditionThatReplacesAnotherIsReportedBeforeTheTables(t *testing.T) {
 	var reported []string
 	task, now := &fakeTask{}, time.Unix(1_700_000_000, 0)
 	o := &observer{
-		task:        task,
-		onActivity:  func(a activity) { reported = append(reported, a.warning) },
-		hideSecrets: func(text string) string { return text },
+		task:            task,
+		onActivity:      func(a activity) { reported = append(reported, a.warning) },
+		hideSecrets:     func(text string) string { return text },
+		hideLongSecrets: func(text string) string { return text },
 	}
 
 	for _, c := range []connectapi.Condition{
@@ -128,8 +130,9 @@ func TestReasonsOfWaitsShowNoSecret(t *testing.T) {
 // observeActivities returns what an observer reports of a task that has one of the activities in each second.
 func observeActivities(activities ...string) (reported []string) {
 	o := &observer{
-		onActivity:  func(a activity) { reported = append(reported, a.text) },
-		hideSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
+		onActivity:      func(a activity) { reported = append(reported, a.text) },
+		hideSecrets:     strings.NewReplacer("5ecret", "${env:X}").Replace,
+		hideLongSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
 	}
 
 	for second, text := range activities {
@@ -156,7 +159,8 @@ func TestLongActivityIsCutAndShowsNoSecret(t *testing.T) {
 
 func TestWarningOfAPluginIsReportedApartFromItsActivity(t *testing.T) {
 	var got activity
-	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: strings.NewReplacer("5ecret", "x").Replace}
+	hide := strings.NewReplacer("5ecret", "x").Replace
+	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: hide, hideLongSecrets: hide}
 
 	o.reportActivity(legacy.ParseActivity("warning: index 5ecret was deleted"), time.Now())
 
@@ -167,7 +171,8 @@ func TestWarningOfAPluginIsReportedApartFromItsActivity(t *testing.T) {
 
 func TestPluginReportsAWarningAndAnActivityTogether(t *testing.T) {
 	var got activity
-	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: strings.NewReplacer().Replace}
+	hide := strings.NewReplacer().Replace
+	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: hide, hideLongSecrets: hide}
 
 	o.reportActivity(legacy.ParseActivity("warning: two\nlines\nactivity: streaming"), time.Now())
 
@@ -210,10 +215,11 @@ func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
 	task := &fakeTask{lasting: make(chan connectapi.StatusReport, 2)}
 	var kept []string
 	o := &observer{
-		task:        task,
-		keeper:      conditionKeeper{store: func(c connectapi.Condition) { kept = append(kept, c.Message) }},
-		hideSecrets: func(text string) string { return text },
-		metrics:     newMetrics(prometheus.NewRegistry()).task("c", 0),
+		task:            task,
+		keeper:          conditionKeeper{store: func(c connectapi.Condition) { kept = append(kept, c.Message) }},
+		hideSecrets:     func(text string) string { return text },
+		hideLongSecrets: func(text string) string { return text },
+		metrics:         newMetrics(prometheus.NewRegistry()).task("c", 0),
 	}
 	ctx, drain := context.WithCancel(t.Context())
 	drain()
@@ -231,7 +237,7 @@ func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
 func TestOutcomesOfSignalsAreShownWithoutSecrets(t *testing.T) {
 	reported := &connectapi.SignalOutcomes{Accepted: []string{"a"}, Failed: map[string]string{"b": "no login with 5ecret"}}
 
-	shown := withoutSecrets(connectapi.StatusReport{Signals: reported}, strings.NewReplacer("5ecret", "***").Replace).Signals
+	shown := withoutSecrets(connectapi.StatusReport{Signals: reported}, strings.NewReplacer("5ecret", "***").Replace, nil).Signals
 
 	if !slices.Equal(shown.Accepted, []string{"a"}) || shown.Failed["b"] != "no login with ***" {
 		t.Errorf("the outcomes are shown as %+v", shown)

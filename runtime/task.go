@@ -237,12 +237,13 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 			store:   func(c connectapi.Condition) { r.schedule(func() { r.callbacks.store(r.name, t.id, c) }) },
 			resolve: func(resolution connectapi.Resolution) { r.schedule(func() { r.callbacks.resolve(r.name, resolution) }) },
 		},
-		onWait:      func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
-		onActivity:  func(a activity) { r.schedule(func() { r.handleTaskActivity(t, a) }) },
-		hideSecrets: func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
-		metrics:     r.rt.metrics.task(r.name, t.id),
-		log:         log,
-		tablesDue:   make(chan func()),
+		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
+		onActivity:      func(a activity) { r.schedule(func() { r.handleTaskActivity(t, a) }) },
+		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
+		hideLongSecrets: func(text string) string { return connectorConfig.HideLong(taskConfig.HideLong(text)) },
+		metrics:         r.rt.metrics.task(r.name, t.id),
+		log:             log,
+		tablesDue:       make(chan func()),
 	}
 	if sink, hasConditions := running.(interface{ Conditions() []connectapi.Condition }); hasConditions {
 		o.ownConditions = append(o.ownConditions, sink.Conditions)

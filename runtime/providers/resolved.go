@@ -88,6 +88,14 @@ func (r *Resolved) Hide(text string) string { return r.HideBeside("", text) }
 // HideBeside is Hide for a text about a value that is shown anyway. It leaves what is part of that value, or else a user could
 // write guesses into it and see which one is hidden.
 func (r *Resolved) HideBeside(shown, text string) string {
+	return r.shortSecrets.hide(r.hideLongBeside(shown, text), shown)
+}
+
+// HideLong is Hide for names and statements, which programs use. It leaves short secrets: a password such as shop is in the
+// name shop.orders only by chance.
+func (r *Resolved) HideLong(text string) string { return r.hideLongBeside("", text) }
+
+func (r *Resolved) hideLongBeside(shown, text string) string {
 	hasEscapes := strings.Contains(text, `\`)
 
 	var found []resolvedText
@@ -113,7 +121,7 @@ func (r *Resolved) HideBeside(shown, text string) string {
 			found[i].reference = connectapi.Hidden
 		}
 	}
-	return r.shortSecrets.hide(replaceTexts(text, found, minHiddenLength), shown)
+	return replaceTexts(text, found, minHiddenLength)
 }
 
 // replaceTexts replaces in one pass, the longest first. A reference may contain another secret, so several passes could
