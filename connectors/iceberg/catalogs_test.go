@@ -16,6 +16,7 @@ import (
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/catalog/hadoop"
 	"github.com/apache/iceberg-go/table"
+	"github.com/jackc/pgx/v5"
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
@@ -140,6 +141,41 @@ func TestCatalogInPostgreSQL(t *testing.T) {
 
 	l.config["iceberg.catalog.jdbc.password"] = "wrong"
 	wantFinding(t, l.config, "iceberg.catalog.jdbc.password", "password authentication failed")
+}
+
+func TestANewCatalogInPostgreSQLIsClosedToSupabasesAnonymousRole(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	address := fmt.Sprintf("127.0.0.1:%d/postgres", testenv.StartPostgres(t))
+	db, err := pgx.Connect(t.Context(), "postgresql://postgres:secret@"+address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close(t.Context())
+	openTablesAfter := func(statements string) (n int) {
+		if _, err := db.Exec(t.Context(), statements); err != nil {
+			t.Fatal(err)
+		}
+		l := newLake(t, config{
+			"iceberg.catalog.type":          "jdbc",
+			"iceberg.catalog.uri":           "postgresql://" + address,
+			"iceberg.catalog.jdbc.user":     "postgres",
+			"iceberg.catalog.jdbc.password": "secret",
+		})
+		l.start().commit(numbers(0, 1)...)
+
+		const query = "SELECT count(DISTINCT oid) FROM pg_class, aclexplode(relacl) WHERE grantee = 'anon'::regrole"
+		if err := db.QueryRow(t.Context(), query).Scan(&n); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+
+	if n := openTablesAfter("CREATE ROLE anon; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon"); n != 0 {
+		t.Errorf("anon has privileges on %d tables of a new catalog", n)
+	}
+	if n := openTablesAfter("GRANT SELECT ON iceberg_tables TO anon"); n != 1 {
+		t.Errorf("anon has privileges on %d tables after the user has granted one", n)
+	}
 }
 
 // faultyServer is an HTTP server that can fail requests.

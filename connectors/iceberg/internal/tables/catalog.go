@@ -29,6 +29,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/internal/dbtls/pgtls"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/connectors/internal/supabase"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/traffic"
 	"github.com/penstockio/penstock/internal/settingname"
@@ -173,13 +174,32 @@ func (c *Catalog) openSQL(ctx context.Context, o Options, properties iceberg.Pro
 	if err := c.db.PingContext(ctx); err != nil {
 		return errors.Join(err, c.db.Close())
 	}
-	if o.CreatesNothing && lacksCatalog(ctx, c.db, dialect) {
+	isNew := lacksCatalog(ctx, c.db, dialect)
+	if o.CreatesNothing && isNew {
 		_ = c.db.Close() // nothing was written
 		return c.openEmpty(o.Name, properties)
 	}
 
-	if c.catalog, err = sqlcatalog.NewCatalog(o.Name, c.db, dialect, properties); err != nil {
+	c.catalog, err = sqlcatalog.NewCatalog(o.Name, c.db, dialect, properties)
+	if err == nil && isNew && dialect == sqlcatalog.Postgres {
+		err = closeToAnonymous(ctx, c.db)
+	}
+	if err != nil {
 		return errors.Join(err, c.db.Close())
+	}
+	return nil
+}
+
+// closeToAnonymous keeps Supabase's public roles out of the tables of a new catalog in PostgreSQL. It goes on when ctx ends,
+// since the catalog is no longer new when it is opened again.
+func closeToAnonymous(ctx context.Context, db *sql.DB) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catalogTimeout)
+	defer cancel()
+
+	for _, name := range []string{"iceberg_tables", "iceberg_namespace_properties"} {
+		if _, err := db.ExecContext(ctx, supabase.CloseToAnonymous(name)); err != nil {
+			return fmt.Errorf("revoking the privileges of anon and authenticated on %s: %w", name, err)
+		}
 	}
 	return nil
 }
