@@ -32,7 +32,7 @@ type Config struct {
 	SSLCert        string              `connect:"database.sslcert,default=,importance=low,affects=connection" doc:"PEM file with the client's certificate."`
 	SSLKey         string              `connect:"database.sslkey,default=,importance=low,affects=connection" doc:"File with the client's key: PEM, DER, or PKCS12 together with the certificate."`
 	SSLPassword    connectapi.Password `connect:"database.sslpassword,default=,importance=low,affects=connection" doc:"Password of that key."`
-	SSLFactory     string              `connect:"database.sslfactory,default=,importance=low,affects=connection" doc:"With org.postgresql.ssl.NonValidatingFactory, the server's certificate is not verified."`
+	SSLFactory     string              `connect:"database.sslfactory,default=,importance=low,affects=connection" doc:"With org.postgresql.ssl.NonValidatingFactory, the server's certificate is verified only if database.sslrootcert is set."`
 	ChannelBinding string              `connect:"database.channelBinding,default=prefer,suggest=disable|prefer|require,importance=low,affects=connection" doc:"Whether the login is bound to the TLS connection (SCRAM-SHA-256-PLUS)."`
 
 	InitialStatements string        `connect:"database.initial.statements,default=,importance=low,affects=connection" doc:"SQL that is run on each connection, separated by semicolons. Two semicolons stand for one. Replication connections run only SET."`
