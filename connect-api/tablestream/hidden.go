@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"hash"
+	"maps"
 	"slices"
 )
 
@@ -14,6 +15,18 @@ const (
 	Hashed   = "hash"
 	Waiting  = "wait" // no rule hides it, but it is not sent until a user has approved it
 )
+
+// JoinMasks returns the masks of two rules. If both mask a column, the mask that shows less counts.
+func JoinMasks(a, b map[string]string) map[string]string {
+	masks := map[string]string{}
+	maps.Copy(masks, a)
+	for column, mask := range b {
+		if masks[column] != Nulled {
+			masks[column] = mask
+		}
+	}
+	return masks
+}
 
 // These are the settings of a sink about the clear values that its tables got before a rule hid their columns.
 const (
@@ -34,6 +47,9 @@ type HiddenColumn struct {
 
 	// Shards is set if only some of the merged tables hide the column. It has the Match of their rule.
 	Shards string `json:"shards,omitempty"`
+
+	// IsAbsent is set if the source's table lacks the column. It may have dropped it, or never have had it.
+	IsAbsent bool `json:"absent,omitempty"`
 }
 
 // HasName reports whether the column has or had a name. It ignores case, as rules do.

@@ -47,6 +47,20 @@ func TestAnOlderRecordRevealsTheColumnsThatTheRulesHideNow(t *testing.T) {
 	}
 }
 
+func TestAnOlderRecordRevealsWhatIsGeneratedFromAHiddenColumnInAnyNumberOfSteps(t *testing.T) {
+	d := &tablestream.Definition{Name: tablestream.Name{Table: "users"}}
+	for _, c := range [][2]string{{"upper", "lower"}, {"email"}, {"lower", "email"}, {"domain", "lower"}, {"top", "domain"}} {
+		d.Columns = append(d.Columns, tablestream.Column{
+			ID: c[0], Name: c[0], Inputs: []string{c[1]}, Schema: tablestream.Schema{Schema: connectapi.StringSchema},
+		})
+	}
+	h := tablestream.Hiding{Rules: []tablestream.Rule{{Match: "*", Exclude: []string{"email"}, Allow: []string{"domain"}}}}
+
+	if got := h.RevealedIn(d); !slices.Equal(got, []int{0, 1, 2}) {
+		t.Errorf("it reveals the columns %v, want upper, email and lower", got)
+	}
+}
+
 func TestAnOlderRecordIsHiddenByTheNamesInItsSource(t *testing.T) {
 	d := &tablestream.Definition{Name: tablestream.Name{Table: "t"}, Columns: []tablestream.Column{
 		{ID: "1", Name: "nr", RenamedFrom: "id"},

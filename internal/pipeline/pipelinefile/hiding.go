@@ -19,14 +19,7 @@ func HidingRules(p api.Pipeline) []api.TableRule {
 
 	rules := append(slices.Clone(p.Tables), api.TableRule{Match: "*"})
 	for i := range rules {
-		masks := map[string]string{}
-		maps.Copy(masks, p.Mask)
-		for column, mask := range rules[i].Mask {
-			if masks[column] != tablestream.Nulled { // the mask that shows less counts
-				masks[column] = mask
-			}
-		}
-		rules[i].Exclude, rules[i].Mask = slices.Concat(rules[i].Exclude, p.Exclude), masks
+		rules[i].Exclude, rules[i].Mask = slices.Concat(rules[i].Exclude, p.Exclude), tablestream.JoinMasks(rules[i].Mask, p.Mask)
 	}
 	return rules
 }

@@ -54,7 +54,7 @@ func (c *catalog) findWithArchives(
 
 // findArchives returns the tables that were archived under the name of a table.
 func (c *catalog) findArchives(ctx context.Context, t *storedTable) (found []*storedTable, _ error) {
-	for number, misses := 1, 0; c.cfg.Mode != contract.Mirror && misses <= maxDroppedArchives; number++ {
+	for number, misses := 1, 0; misses <= maxDroppedArchives; number++ {
 		archived, err := c.inspect(ctx, t.archiveName(number))
 		if err != nil {
 			return nil, err

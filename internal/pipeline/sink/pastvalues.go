@@ -30,13 +30,14 @@ func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 		return nil
 	}
 
-	switch {
-	case !t.table.exists && !t.table.isContinued:
+	switch s.Past = s.Past.Within(s.Live, d.Hidden); {
+	case !t.table.exists && !t.table.isContinued && !matchesAny(t.cfg.Adopted, d.Name): // an adoption may have left an archive
 		s.Past = s.Past.Settled(d.Hidden)
 	case t.cfg.PastValues == tablestream.KeepPastValues:
 		s.Past = s.Past.Following(d.Hidden).WithClearVersions(false)
 	case !t.waiting.isOfPresentRules(r): // the user may have taken the mask back
 		s.Past = s.Past.Following(d.Hidden)
+		t.table.noteClearVersions(!t.keepsOldRows(r) && t.table.hasColumnOf(s.Past.Unsettled(d.Hidden)))
 	default:
 		if err := t.settlePast(ctx, r); err != nil {
 			return err
@@ -64,27 +65,32 @@ func (t *replica) settlePast(ctx context.Context, r *tablestream.Record) error {
 	if s.Past == nil {
 		s.Past = guessPast(s, hidden)
 	}
-	if err := t.settlePrepared(ctx, hidden); err != nil {
+	if err := t.settlePrepared(ctx, d, hidden); err != nil {
 		return err
 	}
 
-	if !t.keepsOldRows(r) {
-		former := cmp.Or(s.Live, t.table.formerShape)
-		hasColumn := func(h tablestream.HiddenColumn) bool { return former.ColumnsOf(h) != nil }
-		t.table.noteClearVersions(!mayBeClean && slices.ContainsFunc(hidden, hasColumn))
-		return nil
-	}
-
-	archives, err := t.findArchives(ctx)
+	tables, err := t.findArchives(ctx)
 	if err != nil {
 		return err
 	}
-	for _, table := range append(archives, t.table) {
+	if t.keepsOldRows(r) {
+		tables = append(tables, t.table)
+	} else {
+		t.table.noteClearVersions(!mayBeClean && t.table.hasColumnOf(hidden))
+	}
+
+	for _, table := range tables {
 		if err := t.settleRows(ctx, pastTable{table, d, mayBeClean}, hidden); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// hasColumnOf reports whether the table has one of some hidden columns.
+func (t *storedTable) hasColumnOf(hidden []tablestream.HiddenColumn) bool {
+	shape := cmp.Or(t.state.Live, t.formerShape)
+	return slices.ContainsFunc(hidden, func(h tablestream.HiddenColumn) bool { return shape.ColumnsOf(h) != nil })
 }
 
 // guessPast returns the past of a table that has none in its state. Its hashed columns show in their types.
@@ -137,6 +143,10 @@ func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestr
 	for _, h := range hidden {
 		for _, id := range p.state.Live.ColumnsOf(h) {
 			c := erasure.ClearColumn{Index: p.state.Live.IndexOf(id), HasHashes: p.state.Past.HasHashesIn(h)}
+			if p.isMadeByRule(h, c.Index) {
+				continue
+			}
+
 			isClear, err := p.hasClearValues(ctx, h, c)
 			if isClear && err == nil {
 				err = t.eraseIfChosen(ctx, p, h, c)
@@ -147,6 +157,14 @@ func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestr
 		}
 	}
 	return p.finishErasure(ctx)
+}
+
+// isMadeByRule reports whether a rule makes a column, and has given it the name of an excluded one. In a merged table both have
+// the same ID, so that is only known if the table is as old as its rules.
+func (p pastTable) isMadeByRule(h tablestream.HiddenColumn, column int) bool {
+	id := p.state.Live.Columns[column].SourceID
+	isSent := slices.ContainsFunc(p.definition.Columns, func(c tablestream.Column) bool { return c.ID == id })
+	return isSent && h.How == tablestream.Excluded && !h.IsPartial() && (p.mayBeClean || !strings.HasPrefix(id, "."))
 }
 
 // hasClearValues reports whether a column may have clear values. If its rows can't tell, it has some unless the table is as
@@ -184,7 +202,7 @@ func (t *replica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.
 
 // settlePrepared empties the excluded columns of a prepared table. A target without that ability replaces whole rows in the
 // resync that follows.
-func (t *replica) settlePrepared(ctx context.Context, hidden []tablestream.HiddenColumn) error {
+func (t *replica) settlePrepared(ctx context.Context, d *tablestream.Definition, hidden []tablestream.HiddenColumn) error {
 	if !t.table.state.IsPrepared || t.target.Adopter == nil {
 		return nil
 	}
@@ -201,8 +219,9 @@ func (t *replica) settlePrepared(ctx context.Context, hidden []tablestream.Hidde
 		}
 
 		t.table.noteClearVersions(t.table.state.Live == nil)
-		if hidden[at].How == tablestream.Excluded && t.target.ColumnEmptier != nil {
-			if err := t.emptyIfChosen(ctx, column); err != nil {
+		isSent := slices.ContainsFunc(d.Columns, func(c tablestream.Column) bool { return becomesIt(c.Name) })
+		if hidden[at].How == tablestream.Excluded && !isSent && t.target.ColumnEmptier != nil {
+			if err := t.emptyIfChosen(ctx, hidden[at], column); err != nil {
 				return err
 			}
 		}
@@ -210,7 +229,7 @@ func (t *replica) settlePrepared(ctx context.Context, hidden []tablestream.Hidde
 	return nil
 }
 
-func (t *replica) emptyIfChosen(ctx context.Context, column string) error {
+func (t *replica) emptyIfChosen(ctx context.Context, h tablestream.HiddenColumn, column string) error {
 	emptier, name, hasValues := t.target.ColumnEmptier, t.table.name, false
 	err := t.table.inBackground(ctx, func(ctx context.Context) (err error) {
 		hasValues, err = emptier.HasValues(ctx, name, column)
@@ -219,6 +238,8 @@ func (t *replica) emptyIfChosen(ctx context.Context, column string) error {
 	switch {
 	case err != nil || !hasValues:
 		return err
+	case h.IsAbsent:
+		return t.table.cannotErase(column, "the source lacks that column, so the values may be your own")
 	case t.cfg.PastValues != tablestream.ErasePastValues:
 		return t.table.askForChoice(column)
 	}
@@ -238,6 +259,6 @@ func (t *storedTable) askForChoice(column string) error {
 
 func (t *storedTable) cannotErase(column, why string) error {
 	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its "+
-		"column %s, which a rule now hides. They can't be erased, since %s. Remove them yourself or drop the table, or set "+
-		"targets.%s.past_values to keep in the pipeline file", t.name, column, why, t.cfg.TargetName)})
+		"column %s, which a rule now hides. They can't be erased, since %s. Remove them yourself or leave them, and then "+
+		"set targets.%s.past_values to keep in the pipeline file", t.name, column, why, t.cfg.TargetName)})
 }

@@ -154,7 +154,7 @@ func (p *parser) columnAttribute(c *columnSpec) {
 		c.makeSerial()
 
 	case p.accept("AS ROW"):
-		c.IsGenerated, c.IsNullable = true, false
+		c.IsGenerated, c.IsNullable, c.Inputs = true, false, []string{c.Name} // no other column
 		c.IsRowEnd = p.next().is("END")
 	case p.accept("AS"):
 		start := p.peek(0).start

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // Past says what a table has of the values that its hidden columns had before they were hidden. It is never changed, so a copy of
@@ -39,6 +40,24 @@ func (p *Past) Unsettled(hidden []tablestream.HiddenColumn) []tablestream.Hidden
 	return slices.DeleteFunc(slices.Clone(hidden), func(h tablestream.HiddenColumn) bool {
 		return h.How == tablestream.Waiting || p != nil && hasAny(p.Clean, h)
 	})
+}
+
+// Within returns the past of a table with a shape. A column that was sent is not clean just because it has taken a hidden name.
+// p may be nil.
+func (p *Past) Within(live *shapes.Shape, hidden []tablestream.HiddenColumn) *Past {
+	for _, h := range hidden {
+		wasSent := func(id int) bool {
+			own := h
+			own.Names = []string{live.Columns[live.IndexOf(id)].NameInRules()}
+			return !hasAny(p.Clean, own)
+		}
+		if p != nil && slices.ContainsFunc(live.ColumnsOf(h), wasSent) {
+			next := *p
+			next.Clean = slices.DeleteFunc(slices.Clone(p.Clean), func(key string) bool { return slices.Contains(keysOf(h), key) })
+			p = &next
+		}
+	}
+	return p
 }
 
 // HasHashesIn reports whether the table may have hashes in a column.

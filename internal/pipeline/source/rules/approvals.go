@@ -38,9 +38,13 @@ type cause struct {
 const newID, namesakeID = "new", "namesake"
 
 // causesOf returns why a column waits, or nothing.
-func (s *Set) causesOf(t *Table, column int) (causes []cause) {
-	c := &t.Columns[column]
-	mayWait := c.IsNew || len(c.Inputs) > 0 || s.hiderOf(c) != nil || s.ExtractsFrom(t, column)
+func (s *Set) causesOf(t *Table, column int) []cause { return s.causesGiven(t, column, nil) }
+
+// causesGiven is causesOf for the inputs of a generated column. doesWait has the columns that the search has reached, which ends a
+// cycle among the words of the expressions. It may be nil.
+func (s *Set) causesGiven(t *Table, column int, doesWait map[int]bool) (causes []cause) {
+	c, field := &t.Columns[column], s.hiddenFieldIn(t, column)
+	mayWait := c.IsNew || len(c.Inputs) > 0 || s.hiderOf(c) != nil || field != ""
 	if !mayWait || s.hidingByRules(t, column) != shown {
 		return nil
 	}
@@ -50,31 +54,19 @@ func (s *Set) causesOf(t *Table, column int) (causes []cause) {
 		return nil
 	}
 
-	if field := s.hiddenFieldIn(t, column); field != "" {
+	if field != "" {
 		causes = append(causes, cause{"field " + field, "it has the clear values of the hidden field " + field})
 	}
 	if !s.hasList(t) { // a list names each column that it lets through
-		causes = append(causes, s.causesWithoutList(t, column)...)
+		causes = append(causes, s.causesOfInputs(t, column, doesWait)...)
+		if hider := s.hiderOf(c); hider != nil {
+			causes = append(causes, cause{namesakeID, fmt.Sprintf("the rule for %q hides a column of this name", hider.Match)})
+		}
+		if c.IsNew && !isBoolean(c) && r.NewColumns != tablestream.AllowNewColumns {
+			causes = append(causes, cause{newID, "it is new, and may have got hidden values"})
+		}
 	}
 	return slices.DeleteFunc(causes, func(found cause) bool { return slices.Contains(c.Approved, found.id) })
-}
-
-func (s *Set) causesWithoutList(t *Table, column int) (causes []cause) {
-	c := &t.Columns[column]
-	for _, input := range s.hiddenInputsOf(t, column) {
-		reason := "it is generated from the hidden column " + input.Name
-		if c.Inputs[0] == tablestream.UnknownInputs {
-			reason = "it is generated, perhaps from the hidden column " + input.Name
-		}
-		causes = append(causes, cause{"input " + input.firstName(), reason})
-	}
-	if hider := s.hiderOf(c); hider != nil {
-		causes = append(causes, cause{namesakeID, fmt.Sprintf("the rule for %q hides a column of this name", hider.Match)})
-	}
-	if c.IsNew && !isBoolean(c) && s.ruleFor(t.Name).NewColumns != tablestream.AllowNewColumns {
-		causes = append(causes, cause{newID, "it is new, and may have got hidden values"})
-	}
-	return causes
 }
 
 // firstName returns the oldest name of a column, which stays when it is renamed.
@@ -98,41 +90,59 @@ func (s *Set) hiderOf(c *Column) *rule {
 	return nil
 }
 
-// hiddenInputsOf returns the hidden and the waiting columns from which the source generates a column.
-func (s *Set) hiddenInputsOf(t *Table, column int) (hidden []*Column) {
+// causesOfInputs returns a cause for each hidden or waiting column from which the source generates a column. Their IDs differ, so
+// that an approval does not cover a later mask of the input.
+func (s *Set) causesOfInputs(t *Table, column int, doesWait map[int]bool) (causes []cause) {
 	inputs := t.Columns[column].Inputs
 	if len(inputs) == 0 {
 		return nil
 	}
+	if doesWait == nil {
+		doesWait = map[int]bool{column: false}
+	}
 
-	// The column counts as an ordinary one in the search, which ends a cycle among the words of the expressions.
-	others := *t
-	others.Columns = slices.Clone(t.Columns)
-	others.Columns[column].Inputs = nil
-
-	isUnknown := inputs[0] == tablestream.UnknownInputs
+	add := func(c *Column, id, reason string) {
+		causes = append(causes, cause{id + c.firstName(), reason + c.Name})
+	}
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		isInput := slices.ContainsFunc(c.names(), func(name string) bool { return containsFold(inputs, name) })
-		if i != column && (isInput && s.Hides(&others, i) || isUnknown && s.HidesByName(t, i)) {
-			hidden = append(hidden, c)
+		switch isInput := slices.ContainsFunc(c.names(), func(name string) bool { return containsFold(inputs, name) }); {
+		case i == column:
+		case inputs[0] == tablestream.UnknownInputs && s.HidesByName(t, i):
+			add(c, "input ", "it is generated, perhaps from the hidden column ")
+		case isInput && s.hidingByRules(t, i) != shown:
+			add(c, "input ", "it is generated from the hidden column ")
+		case isInput:
+			if _, isReached := doesWait[i]; !isReached {
+				doesWait[i] = false
+				doesWait[i] = len(s.causesGiven(t, i, doesWait)) > 0
+			}
+			if doesWait[i] {
+				add(c, "waiting input ", "it is generated from the waiting column ")
+			}
 		}
 	}
 
 	// The source may not send an input at all, as when a publication leaves it out.
 	for _, name := range inputs {
 		if t.Find(name) < 0 && s.hidingOf(t, columnNamed(name)) != shown {
-			hidden = append(hidden, columnNamed(name))
+			add(columnNamed(name), "input ", "it is generated from the hidden column ")
 		}
 	}
-	return hidden
+	return causes
 }
 
-// hiddenFieldIn returns the name of a masked or excluded column that the table's rule extracts from a column, or "".
+// hiddenFieldIn returns the name of a masked or excluded column that a rule for the table extracts from a column, or "".
 func (s *Set) hiddenFieldIn(t *Table, column int) (field string) {
-	for name, e := range s.ruleFor(t.Name).Extract {
-		if t.Find(e.From) == column && s.hidingOf(t, columnNamed(name)) != shown && (field == "" || name < field) {
-			field = name
+	if len(s.hiders) == 0 {
+		return ""
+	}
+
+	for _, r := range s.rulesOf(t) {
+		for name, e := range r.Extract {
+			if t.Find(e.From) == column && s.hidingOf(t, columnNamed(name)) != shown && (field == "" || name < field) {
+				field = name
+			}
 		}
 	}
 	return field
@@ -308,7 +318,7 @@ func (s *Set) Upgrade(t *Table) {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		c.IsNew, c.MayReplace = len(c.MayReplace) > 0, nil
-		if c.WasSent = !t.MayBeCopy && !c.IsNew && s.hidingByRules(t, i) != excluded; c.WasSent && s.hiderOf(c) != nil {
+		if c.WasSent = !t.MayBeCopy && s.hidingByRules(t, i) != excluded; c.WasSent && s.hiderOf(c) != nil {
 			c.Approved = []string{namesakeID}
 		}
 	}

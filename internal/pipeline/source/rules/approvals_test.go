@@ -96,6 +96,43 @@ func TestAGeneratedColumnWaitsIfAnInputIsHiddenOrWaits(t *testing.T) {
 	expectWaiting(t, stricter, table, "lowered domain twice unknown")
 }
 
+func TestTheApprovalOfAGeneratedColumnDoesNotCoverALaterMaskOfItsInput(t *testing.T) {
+	set, _ := parseRule(maskRule)
+	later, _ := parseRule(`"mask": {"email": "hash", "nick": "hash"}`)
+	table := tableWith("t", "id", "email", "nick", "lowered")
+	table.Columns[2].IsNew, table.Columns[3].Inputs = true, []string{"nick"}
+
+	set.Approve(table, []string{"nick", "lowered"})
+
+	expectWaiting(t, set, table, "")
+	expectWaiting(t, later, table, "lowered")
+}
+
+func TestALongChainOfGeneratedColumnsIsFollowed(t *testing.T) {
+	set, _ := parseRule(maskRule)
+	names := []string{"id", "email"}
+	for i := range 100 {
+		names = append(names, fmt.Sprint("g", i))
+	}
+	table := tableWith("t", names...)
+	for i := 2; i < len(names); i++ {
+		table.Columns[i].Inputs = names[i-2 : i]
+	}
+
+	expectWaiting(t, set, table, strings.Join(names[2:], " "))
+}
+
+func TestAHiddenFieldMakesItsJSONAndItsNamesakesWait(t *testing.T) {
+	set, _ := Parse(`[{"match": "t", "extract": {"city": {"from": "details", "path": "city", "type": "string"}},
+		"mask": {"city": "hash"}}, {"match": "*"}]`, "secret")
+	table, renamed := tableWith("t", "id", "details"), tableWith("clients", "id", "details")
+	renamed.FormerNames = []tablestream.Name{table.Name}
+
+	expectWaiting(t, set, table, "details")
+	expectWaiting(t, set, renamed, "details")
+	expectWaiting(t, set, tableWith("orders", "id", "city", "details"), "city")
+}
+
 func TestANamesakeWaitsUnlessItWasStoredOrIsHiddenEverywhere(t *testing.T) {
 	const rules = `{"match": "t", "mask": {"email": "hash"}}, {"match": "*"}`
 	set, _ := Parse("["+rules+"]", "secret")
@@ -124,8 +161,8 @@ func TestAStoredTableKeepsItsWaitingColumnsWithoutFurtherValues(t *testing.T) {
 	table.Columns[2].Inputs = []string{"email"}
 
 	expectWaiting(t, set, table, "lowered contact")
-	if got := fmt.Sprint(set.MaskOf(table, 2), " ", set.MaskOf(table, 3)); got != "null exclude" {
-		t.Errorf("the columns get %s, want null for the one that was sent", got)
+	if got := fmt.Sprint(set.MaskOf(table, 2), " ", set.MaskOf(table, 3)); got != "null null" {
+		t.Errorf("the columns get %s, want null, since the targets may have them", got)
 	}
 }
 

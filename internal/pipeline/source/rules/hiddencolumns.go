@@ -61,7 +61,8 @@ func (s *Set) hiddenColumnsIn(t *Table) (hidden []tablestream.HiddenColumn, show
 	}
 	for _, name := range others {
 		if t.Find(name) < 0 {
-			hidden = append(hidden, tablestream.HiddenColumn{Names: []string{name}, How: s.hidingOf(t, columnNamed(name)).String()})
+			how := s.hidingOf(t, columnNamed(name)).String()
+			hidden = append(hidden, tablestream.HiddenColumn{Names: []string{name}, How: how, IsAbsent: !r.extracts(name)})
 		}
 	}
 

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -14,10 +13,7 @@ import (
 func (s *Set) RuleOf(name tablestream.Name) tablestream.Rule {
 	r := s.ruleFor(name).Rule
 	if s.common != nil {
-		masks := map[string]string{}
-		maps.Copy(masks, s.common.Mask)
-		maps.Copy(masks, r.Mask)
-		r.Exclude, r.Mask = slices.Concat(r.Exclude, s.common.Exclude), masks
+		r.Exclude, r.Mask = slices.Concat(r.Exclude, s.common.Exclude), tablestream.JoinMasks(r.Mask, s.common.Mask)
 	}
 	return r
 }

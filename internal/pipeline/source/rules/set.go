@@ -93,7 +93,7 @@ func Parse(text, secret string) (*Set, error) {
 		if err := compiled.compile(secret != ""); err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", s.titleOf(compiled), err))
 		}
-		for _, name := range compiled.hiddenNames() {
+		for _, name := range slices.Concat(r.Exclude, slices.Collect(maps.Keys(r.Mask))) {
 			s.hiders[strings.ToLower(name)] = cmp.Or(s.hiders[strings.ToLower(name)], compiled)
 		}
 	}

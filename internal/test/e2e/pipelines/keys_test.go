@@ -53,6 +53,12 @@ var keyEntries = []keyEntry{
 	{name: "tables.where", rule: `where: 'row.document.contains("two")'`, effect: selects("min(document LIKE '%two%') FROM people")},
 	{name: "tables.exclude", rule: "exclude: [document]", effect: selects("min(name != 'document') FROM pragma_table_info('people')")},
 	{name: "tables.mask", rule: "mask: {document: hash}", effect: selects("min(document NOT LIKE '%secret%') FROM people")},
+	{name: "exclude", top: "exclude: [document]", effect: selects("min(name != 'document') FROM pragma_table_info('people')")},
+	{name: "mask", top: "mask: {document: hash}", effect: selects("min(document NOT LIKE '%secret%') FROM others")},
+	{
+		name: "tables.allow", effect: selects("count(document) > 0 FROM others"),
+		top: "tables: [{match: people, mask: {document: hash}}, {match: others, allow: [document], new_columns: allow}]",
+	},
 	{name: "tables.add", rule: "add: {n: '40 + 2'}", effect: selects("n = 42 FROM people")},
 	{
 		name: "tables.columns", top: "tables: [{match: loose, columns: [ROWKEY]}]",
@@ -138,6 +144,7 @@ var keyEntries = []keyEntry{
 	{name: "targets.names", rule: "add: {MyNumber: '42'}", target: "names: snake_case", effect: selects("my_number = 42 FROM people")},
 	{name: "targets.synced_at", target: "synced_at: true", effect: selects("_synced_at IS NOT NULL FROM people")},
 	{name: "targets.resyncs", target: "resyncs: load"},
+	{name: "targets.past_values", target: "past_values: erase"},
 	{name: "targets.keep", target: "mode: soft_delete, keep: 1d", effect: selects("_synced_at IS NOT NULL FROM people")},
 
 	{

@@ -173,3 +173,28 @@ func TestAnAdoptedTableKeepsAnExcludedColumnOnlyOnRequest(t *testing.T) {
 	expectRows(t, openTarget(t, p.targets[0]), "SELECT name, ssn FROM users", "Ann,NULL")
 	p.expectVerified()
 }
+
+func TestAColumnThatTakesAHiddenNameHasAPast(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, mariaDB, []string{sqlite + ", mode: history"})
+	db.exec("CREATE TABLE staff (id INT PRIMARY KEY, ssn TEXT)", "CREATE TABLE users (id INT PRIMARY KEY, tax_id TEXT)",
+		"INSERT INTO users VALUES (1, 'secret')")
+	p.useFile(db, file+"  - {match: '*', mask: {ssn: hash}}\n")
+	p.once()
+
+	db.exec("ALTER TABLE users RENAME COLUMN tax_id TO ssn")
+
+	p.expectFailure("table users keeps clear values of its column tax_id")
+}
+
+func TestErasingLeavesTheColumnsThatAPreparedTableHasOfItsOwn(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, mariaDB, []string{sqlite + ", adopt: true, past_values: erase"})
+	db.exec("CREATE TABLE staff (id INT PRIMARY KEY, note TEXT)", "CREATE TABLE users (id INT PRIMARY KEY)", "INSERT INTO users VALUES (1)")
+	p.targets[0].exec("CREATE TABLE users (id INT PRIMARY KEY, note TEXT); INSERT INTO users VALUES (1, 'mine')")
+	p.useFile(db, file+"  - {match: '*', exclude: [note]}\n")
+
+	p.expectFailure("the values may be your own")
+
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT note FROM users", "mine")
+}
