@@ -150,10 +150,10 @@ func (t *storedTable) noteClearVersions(losesValues bool) {
 }
 
 // purgeClearVersions is called when a table has followed a record. Once the table itself has no clear values, it purges the
-// versions that have some. It precedes the record's barrier, so no command reports success before.
+// versions that have some. The table counts as resyncing until then, so no command reports success before.
 func (t *replica) purgeClearVersions(ctx context.Context, r *tablestream.Record) error {
 	s := &t.table.state
-	if s.Past == nil || !s.Past.HasClearVersions || r.Kind != tablestream.Describe && r.Kind != tablestream.Drop {
+	if !s.HasClearVersions() {
 		return nil
 	}
 

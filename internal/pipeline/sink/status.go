@@ -170,6 +170,8 @@ func (t *replica) describe(status *connectapi.TableStatus) {
 		if !t.table.topic.isInFirstLoad {
 			status.State = connectapi.TableResyncing
 		}
+	case s.Phase() == follow.Streaming && !s.IsComparing && s.HasClearVersions():
+		status.State, status.Cause = connectapi.TableResyncing, "its earlier versions with hidden values are removed"
 	case s.Phase() == follow.Streaming && !s.IsComparing:
 		status.State = connectapi.TableStreaming
 

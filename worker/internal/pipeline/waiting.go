@@ -93,7 +93,7 @@ type FormerNames struct {
 // give. If that file hides anything new, it adds the names that the source has renamed so far. configs has the present
 // configurations of the connectors, and reported the tables of the source.
 func FindFormerNames(
-	before, after api.Pipeline, configs map[string]map[string]string, reported map[string]connectapi.TableStatus,
+	before, after api.Pipeline, configs map[string]map[string]string, reported []connectapi.TableStatus,
 ) FormerNames {
 	namesIn := func(file api.Pipeline) []string {
 		names := slices.Collect(maps.Keys(file.Documents))

@@ -39,7 +39,7 @@ type Config struct {
 	LeavesOutRows bool     `connect:"replica.leave.out.rows,default=false,group=Replica,importance=low" doc:"Whether a mirror leaves out the rows that a search index refuses. Pipelines set it."`
 	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`
 
-	Secret connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash, with which past values are erased. Pipelines set it."`
+	Secret connectapi.Password `connect:"replica.secret,default=,group=Replica,importance=low" doc:"Key of the mask hash."`
 
 	WritesPerMinute int32  `connect:"replica.writes.per.minute,default=0,min=0,group=Replica,importance=low" doc:"Paid writes to an object store that each task aims at, by committing less often; 0: no limit. Pipelines set it."`
 	FreshnessRules  string `connect:"replica.freshness.rules,default=,group=Replica,importance=low" doc:"JSON array with the commit intervals of single tables. Pipelines set it."`

@@ -130,3 +130,8 @@ func (c Column) waitsIn(d *tablestream.Definition) bool {
 	isSent := func(of tablestream.Column) bool { return of.NameInRules() == c.NameInRules() }
 	return slices.ContainsFunc(d.Hidden, waits) && !slices.ContainsFunc(d.Columns, isSent)
 }
+
+// HasColumnThatWaitsIn reports whether a definition lacks one of the columns because that waits for an approval. s may be nil.
+func (s *Shape) HasColumnThatWaitsIn(d *tablestream.Definition) bool {
+	return s != nil && slices.ContainsFunc(s.SourceColumns(), func(c Column) bool { return c.waitsIn(d) })
+}

@@ -18,6 +18,9 @@ type Past struct {
 	HasClearVersions bool `json:"clear_versions,omitempty"`
 }
 
+// HasClearVersions reports whether earlier versions of the table wait to be purged.
+func (s *State) HasClearVersions() bool { return s.Past != nil && s.Past.HasClearVersions }
+
 // keysOf returns a text for each name of a hidden column, or of its hidden field.
 func keysOf(h tablestream.HiddenColumn) (keys []string) {
 	for _, name := range h.Names {

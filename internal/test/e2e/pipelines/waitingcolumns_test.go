@@ -55,7 +55,7 @@ func TestANewColumnWaitsUntilItIsApprovedOrNamed(t *testing.T) {
 		expectRows(t, copied, "SELECT name FROM users", "Anna")
 
 		p.expectOf("resume shop users", 1, "column e164")
-		p.expectOf("approve shop users name", 1, `No column "name" waits`)
+		p.expectOf("approve shop users name", 4, `No column "name" waits`)
 		p.expectOf("approve shop users city", 1, "approved", "column e164")
 		expectRows(t, copied, "SELECT city FROM users", "Oslo")
 
@@ -81,7 +81,7 @@ func TestTheStatusOfARunningPipelineNamesAWaitingColumnAndAnApprovalComparesItsT
 	p.targets[0].exec("CREATE TABLE writes (id INT); CREATE TRIGGER counts AFTER UPDATE ON users BEGIN INSERT INTO writes VALUES (new.id); END")
 
 	p.expectOf("approve shop users city", 0, "approved")
-	p.expectExit(0, "", "wait", "shop")
+	p.expectOf("wait shop", 0, "")
 
 	p.expectOf("status --check", 0, "")
 	expectRows(t, copied, "SELECT id, city FROM users ORDER BY id", "1,NULL 2,Oslo")

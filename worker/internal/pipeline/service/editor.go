@@ -365,7 +365,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	}
 	source := sourcesOf(before)[0]
 	in.HasOlderRules = pipeline.HasOlderRules(before.File, file, before.Connectors[source])
-	in.FormerNames = pipeline.FindFormerNames(before.File, file, before.Connectors, e.flows.observe(e.flows.membersOf(before)).Source.Tables)
+	in.FormerNames = pipeline.FindFormerNames(before.File, file, before.Connectors, e.flows.lastTablesOf(sourcesOf(before)))
 	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
 	plain, err := e.secrets.Keyring.Unseal(source, sealed)
 	if err != nil {
