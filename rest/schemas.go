@@ -192,7 +192,7 @@ func readSchema(c *gin.Context) (schemaRequest, schemas.Schema, error) {
 		}
 	}
 	request.Type = cmp.Or(request.Type, schemas.Avro)
-	request.Schema = string(textfile.UTF8.ToUTF8([]byte(request.Schema))) // clients put a whole file into the string
+	request.Schema = string(textfile.Default.ToUTF8([]byte(request.Schema))) // clients put a whole file into the string
 	if request.Schema == "" {
 		return request, schemas.Schema{}, schemas.Errorf(schemas.InvalidSchema, `Empty schema: the request needs "schema"`)
 	}

@@ -41,7 +41,11 @@ func (s *Settings) takeFileSignals() ([]signal, error) {
 		return nil, err
 	}
 
-	signals, err := parseSignalLines(textfile.Decode(content))
+	text := textfile.Decode(content)
+	if err := textfile.CheckUTF8(text); err != nil {
+		return nil, err
+	}
+	signals, err := parseSignalLines(text)
 	if len(signals) == 0 {
 		return nil, err
 	}

@@ -91,7 +91,7 @@ type converter struct {
 type plainValue struct {
 	whole, fraction int // see parsePlain
 
-	isMoment, hasTime, hasZone bool // it is like 2024-01-31 10:00:00.25Z, and neither distant nor finer than microseconds
+	isMoment, hasTime, hasZone bool // it is like 2024-01-31 10:00:00.25Z, and not finer than microseconds
 }
 
 func newConverter(field connectapi.Field) (c converter, err error) {
@@ -143,7 +143,7 @@ func (c *converter) append(dst, text []byte, isNull bool) ([]byte, error) {
 		dst, ok = c.appendNumber(dst, text)
 	case timeKind:
 		m, rest := moment{}, cursor{text}
-		ok = m.parseClock(&rest) && len(rest.rest) == 0
+		ok = m.parseClock(&rest) && len(rest.rest) == 0 && m.clock%time.Millisecond == 0
 		dst = connectapi.AppendInt(dst, m.clock.Milliseconds())
 	default:
 		dst, ok = c.appendMoment(dst, text)

@@ -41,11 +41,8 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		for filled > 0 && len(trim(cells[filled-1].text)) == 0 {
 			filled--
 		}
-		isList := width == 1 && r.file.Part.Sheet == ""
-		keepsEmpty := isList && r.file.KeepsEmptyRows
-		hasEmptyText := filled == 0 && r.layout.quotesEmptyTexts && slices.ContainsFunc(cells, cell.hasQuotes)
-		if filled == 0 && !keepsEmpty && !hasEmptyText || r.isHeader(cells[:filled]) {
-			if isList || len(cells) >= max(width, 2) {
+		if filled == 0 && !r.isBlankRowData(cells) || r.isHeader(cells[:filled]) {
+			if len(cells) >= width && (width > 1 || r.file.Part.Sheet == "") {
 				r.skippedRows++
 			}
 			r.followsEmptyRow = filled == 0
@@ -57,9 +54,6 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		}
 		if r.at.Row > r.line {
 			r.checkSwallowedRows()
-			if !r.layout.keepsLineEnds && bytes.Contains(bytes.TrimRight(r.row, "\r\n"), []byte{'\r'}) {
-				r.file.note("line ends within cells are read as LF")
-			}
 		}
 		for i := 0; i < width && r.layout.isPadded; i++ {
 			if !cells[i].isQuoted {
@@ -68,6 +62,19 @@ func (r *csvRows) nextCells() ([]cell, error) {
 		}
 		return cells[:width], nil
 	}
+}
+
+// isBlankRowData reports whether a row that has nothing but white space in its cells is data, and no empty row of a spreadsheet.
+func (r *csvRows) isBlankRowData(cells []cell) bool {
+	f, l := r.file, &r.layout
+	if f.Part.Sheet != "" || len(cells) < len(l.names) {
+		return false
+	}
+
+	hasValue := func(c cell) bool {
+		return c.isQuoted && l.quotesEmptyTexts || len(c.text) > 0 && (c.isQuoted || !l.isPadded)
+	}
+	return f.KeepsRowsOfNulls || f.KeepsEmptyRows && len(l.names) == 1 || slices.ContainsFunc(cells, hasValue)
 }
 
 // checkSwallowedRows warns of a row of several lines that would each be a whole row without quotes. Its quotes are then likely
@@ -101,10 +108,15 @@ func (r *csvRows) errWidth(cells int) error {
 	return err
 }
 
+// isHeader reports whether a row repeats the header. Quotes that the header lacks mark a row as data.
 func (r *csvRows) isHeader(cells []cell) bool {
-	return len(cells) > 1 && slices.EqualFunc(cells, r.layout.header, func(c cell, name string) bool {
+	isSame := len(cells) > 1 && slices.EqualFunc(cells, r.layout.header, func(c cell, name string) bool {
 		return string(bytes.TrimPrefix(c.text, []byte(byteOrderMark))) == name
 	})
+	for i := 0; isSame && i < len(cells); i++ {
+		isSame = !cells[i].isQuoted || r.layout.isHeaderQuoted[i]
+	}
+	return isSame
 }
 
 // splitNext divides the next row, and moves behind it.
@@ -121,7 +133,13 @@ func (r *csvRows) splitNext() error {
 		case size > 0:
 			r.row = rest[:size]
 			r.advance(size, lines)
-			return r.convertRow(err)
+			if err == nil {
+				err = checkText(r.row)
+			}
+			if err != nil {
+				return brokenRow(r.line, r.row, err)
+			}
+			return nil
 		case len(rest) > limit && bytes.IndexByte(rest[:limit], r.lineEnd) < 0:
 			return r.skipLongLine()
 		case len(rest) > limit:
@@ -132,22 +150,6 @@ func (r *csvRows) splitNext() error {
 			return r.err
 		}
 	}
-}
-
-// convertRow divides the last row again if it was not in UTF-8.
-func (r *csvRows) convertRow(splitErr error) error {
-	if splitErr != nil {
-		return brokenRow(r.line, r.row, splitErr)
-	}
-
-	converted, err := r.file.toUTF8(r.row)
-	if err == nil && len(converted) != len(r.row) {
-		_, _, err = r.splitter.split(converted, true)
-	}
-	if err != nil {
-		return brokenRow(r.line, r.row, err)
-	}
-	return nil
 }
 
 // csvDecoder makes structs of rows.
@@ -179,7 +181,7 @@ func openCSV(f *file) (decoder, error) {
 		csvRows:      csvRows{text: t, layout: l, splitter: splitter{dialect: l.dialect}},
 		target:       f.Schema,
 		isBareNull:   f.Nulls != "NEITHER" && f.Nulls != "EMPTY_QUOTES",
-		isQuotedNull: f.Nulls != "NEITHER" && f.Nulls != "EMPTY_SEPARATORS" && !l.quotesEmptyTexts,
+		isQuotedNull: !l.quotesEmptyTexts,
 	}
 	if f.NullText != "" {
 		d.isBareNull, d.isQuotedNull = false, false
@@ -344,3 +346,6 @@ func isNullWord(text []byte) bool {
 	}
 	return false
 }
+
+// isNotAvailable reports whether a null word is one like NA, which may also be a value. It only counts if the column's type is given.
+func isNotAvailable(word []byte) bool { return bytes.ContainsAny(word, "Aa") }

@@ -45,8 +45,7 @@ func TestCSVAsPeopleSaveItGivesTheSameRows(t *testing.T) {
 		"no last line end": strings.TrimSpace(clean),
 		"BOM":              "\uFEFF" + clean,
 		"UTF-16LE":         encode(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), clean),
-		"UTF-16BE, no BOM": encode(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), clean),
-		"Windows-1252":     encode(charmap.Windows1252, german),
+		"UTF-16BE":         encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM), clean),
 		"title":            "Orders\nExported on 2024-04-01, by Ann\n\n" + clean,
 		"padded title":     "Orders;;;\n;;;\n" + german,
 		"bank's summary":   "Account:;DE12;\n\nFrom:;01.01.2024;\nTo:;31.03.2024;\nSum:;1,00;\n\n" + german,
@@ -75,13 +74,17 @@ func TestWhatCSVLeavesOpenIsNamed(t *testing.T) {
 		want             string
 	}{
 		{"d\n01/02/2024\n", `line 2: 01/02/2024 in column "d" may have the day`, Config{DateOrder: "month-first"}, `{"d":19724}`},
+		{"d\n01.02.2024\n", "csv.date.order", Config{DateOrder: "day-first"}, `{"d":19754}`},
+		{"lat;price\n52.520;1,50\n", "fraction or thousands", Config{DecimalMark: "point"}, `{"lat":52.520,"price":"1,50"}`},
+		{"n,price\n\"1,234\",1.50\n", "fraction or thousands", Config{DecimalMark: "point"}, `{"n":1234,"price":1.50}`},
+		{"a,ids\nx,\"1,2\"\n", "lists such as 1,2", Config{DecimalMark: "point"}, `{"a":"x","ids":"1,2"}`},
 		{"a;n\nx;1.234\n", "csv.decimal.separator", Config{DecimalMark: "comma"}, `{"a":"x","n":1234}`},
 		{"a,n\nx,\"1,234\"\n", "csv.decimal.separator", Config{DecimalMark: "point"}, `{"a":"x","n":1234}`},
 		{"a,b;c\nx,y;z\n", "csv.separator.char", Config{Separator: ";"}, `{"a,b":"x,y","c":"z"}`},
 		{"Name, Vorname;Betrag, EUR\nMeier, Bo;2,75\n", "csv.separator.char", Config{Separator: ";"}, `{"Name, Vorname":"Meier, Bo","Betrag, EUR":2.75}`},
 		{"name,,\nAnn,Rome,vip\n", "unnamed columns", Config{HasHeader: "true"}, `{"name":"Ann","column_2":"Rome","column_3":"vip"}`},
 		{"1,Ann\n", "csv.first.row.as.header", Config{HasHeader: "false"}, `{"column_1":1,"column_2":"Ann"}`},
-		{"n\n1,5\n2,5\n", "looks like data", Config{Separator: "59"}, "{\"n\":1.5}\n{\"n\":2.5}"},
+		{"n\n1,5\n2,5\n", "may be a title", Config{Separator: "59"}, "{\"n\":1.5}\n{\"n\":2.5}"},
 		{encode(charmap.Windows1251, "Город\nx\n"), "file.charset", Config{Charset: "windows-1251"}, `{"Город":"x"}`},
 		{encode(charmap.Windows1251, "a\nМосква\n"), "file.charset", Config{Charset: "windows-1251"}, `{"a":"Москва"}`},
 	} {
@@ -108,15 +111,14 @@ func TestTypesOfColumns(t *testing.T) {
 		{"12345678901234567890", `"12345678901234567890"`, ""},
 		{"123456789012345678.123 -0.5", "123456789012345678.123 -0.500", ""},
 		{"192.168.100.200", `"192.168.100.200"`, "groups of digits"},
-		{"1 n/a", "1 null", "read as null"},
+		{"1 NULL", "1 null", "read as null"},
+		{"1 n/a", `"1" "n/a"`, "csv.null.text"},
 		{"NA", `"NA"`, ""},
 		{"TRUE false", "true false", ""},
 		{"1 2 #DIV/0!", `"1" "2" "#DIV/0!"`, "line 4"},
-		{"Ann Total", `"Ann" "Total"`, "total"},
 		{"2023-02-31", `"2023-02-31"`, "line 2"},
 		{"25/03/24", `"25/03/24"`, "century"},
 		{"25/03/2024 03/25/2024", `"25/03/2024" "03/25/2024"`, "some the month"},
-		{"01.02.2024", "19754", "day first"},
 		{"1970-01-02 1970-01-01T00:00:01.5", "86400000000 1500000", ""},
 		{"2024-01-01T01:30+02:00", `"2023-12-31T23:30:00Z"`, ""},
 	} {
@@ -198,16 +200,23 @@ func TestRandomTablesAreReadAsTheyWereWritten(t *testing.T) {
 			day := 19807 + i*(random.IntN(2000)-1000) // the first shows the order
 
 			must(t, w.Write([]string{text, strings.Replace(number, ".", mark, 1), time.Unix(int64(day)*86400, 0).UTC().Format(dates)}))
+			if w.UseCRLF { // also within cells
+				text = strings.ReplaceAll(text, "\n", "\r\n")
+			}
 			quoted, _ := json.Marshal(text)
 			want = append(want, fmt.Sprintf(`{"text":%s,"cents":%s,"day":%d}`, quoted, number, day))
 		}
 		w.Flush()
 
-		got := readAll(t, content.String(), named("a.csv"))
+		o := named("a.csv")
+		if w.Comma == ',' && mark == "," { // such cells may be lists
+			o.DecimalMark = "comma"
+		}
+		got := readAll(t, content.String(), o)
 		if got.String() != strings.Join(want, "\n") {
 			t.Fatalf("%q gives\n%s\n%v, want\n%s", content.String(), got, got.err, strings.Join(want, "\n"))
 		}
-		checkResumes(t, content.String(), named("a.csv"), got)
+		checkResumes(t, content.String(), o, got)
 	}
 }
 
@@ -238,8 +247,7 @@ func TestGuessesThatCanChangeValuesAreWarnings(t *testing.T) {
 		answer           Config
 		want             string
 	}{
-		{"lat;price\n52.520;1,50\n", `column "lat" may have fractions`, Config{DecimalMark: "comma"}, `{"lat":52520,"price":1.50}`},
-		{"n,price\n\"1,234\",1.50\n", `column "n" may have fractions`, Config{DecimalMark: "point"}, `{"n":1234,"price":1.50}`},
+		{"kg;price\n2,125;1,50\n", `column "kg" may have fractions`, Config{DecimalMark: "comma"}, `{"kg":2.125,"price":1.50}`},
 		{"a\tb\n\"x\t1\ny\"\t2\n", "lines 2 to 3 are read as one row", Config{Quote: "0"}, `{"a":"\"x","b":1} {"a":"y\"","b":2}`},
 		{"a,b\r\n\"x,1\r\ny\",2\r\n", "lines 2 to 3 are read as one row", Config{Quote: "0"}, `{"a":"\"x","b":1} {"a":"y\"","b":2}`},
 		{"Report,March\nid,name\n1,Ann\n", "csv.skip.lines to 1", Config{SkipLines: 1}, `{"id":1,"name":"Ann"}`},

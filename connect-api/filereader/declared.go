@@ -22,13 +22,9 @@ type Declared struct {
 
 	// IsPending says that the caller only wants the names of the columns so far, so that an ambiguous value is no error.
 	IsPending bool
-
-	// IsExact reads CSV as databases and exports write it, since the rows are added to those of a table. "" is then an empty text,
-	// unless the file has quotes around all cells, and the line ends within cells stay as they are.
-	IsExact bool
 }
 
-func (f *file) isExact() bool { return f.Declared != nil && f.Declared.IsExact && f.Part.Sheet == "" }
+func (f *file) isPending() bool { return f.Declared != nil && f.Declared.IsPending }
 
 func holdsJSON(kind ColumnKind) bool {
 	return kind == copies.JSONColumn || kind == copies.RequiredJSONColumn
@@ -62,7 +58,7 @@ func (f *file) declaredJSONSchema() *connectapi.Schema {
 		}
 
 		numbers := f.Profile.jsonNumbers[field.Name]
-		if numbers.HasManyDigits && !numbers.HasOtherValues && field.Schema.Type() == connectapi.TypeString {
+		if (numbers.HasManyDigits || numbers.IsRoundedAsFloat) && !numbers.HasOtherValues && field.Schema.Type() == connectapi.TypeString {
 			f.noteOverlongNumbers(field.Name)
 		}
 		return schemaFor(kind, field.Schema)

@@ -8,7 +8,7 @@
 // Text may be compressed with gzip, zstd, bzip2 or Snappy, or be the only file in a zip archive (compression.go). Its position
 // counts bytes after decompression and conversion to UTF-8, so only plain UTF-8 resumes without reading from the start (text.go).
 //
-// The first rows of a CSV file show its separator, its title and its header (dialect.go). The types of its columns come from a
+// The first rows of a CSV file show its separator (dialect.go), its title and its header (header.go). Its types come from a
 // pass over all rows (profile.go), because any sample can be contradicted by a later row. What that pass leaves open, such as
 // the order in 01/02/2024, is an error that names the setting. What is assumed is listed in [Reader.Notes].
 //

@@ -15,17 +15,19 @@ import (
 // Extent says what the values of a column need, which may be less than its type allows. Each decimal in a text file, for
 // example, gets 38 digits, so that the next file has the same type.
 type Extent struct {
-	HasManyDigits   bool // a number may have more than [table.DoubleDigits] significant digits
-	HasNanoseconds  bool // a time is known to be finer than microseconds
-	HasDistantTimes bool // 64 bits may not count the nanoseconds of a time
+	HasManyDigits    bool // a number may have more than [table.DoubleDigits] significant digits
+	IsRoundedAsFloat bool // a number in a text has digits that a float64 would change
+	HasNanoseconds   bool // a time is known to be finer than microseconds
+	HasDistantTimes  bool // 64 bits may not count the nanoseconds of a time
 }
 
 // Union returns the extent for the values of two columns.
 func (e Extent) Union(other Extent) Extent {
 	return Extent{
-		HasManyDigits:   e.HasManyDigits || other.HasManyDigits,
-		HasNanoseconds:  e.HasNanoseconds || other.HasNanoseconds,
-		HasDistantTimes: e.HasDistantTimes || other.HasDistantTimes,
+		HasManyDigits:    e.HasManyDigits || other.HasManyDigits,
+		IsRoundedAsFloat: e.IsRoundedAsFloat || other.IsRoundedAsFloat,
+		HasNanoseconds:   e.HasNanoseconds || other.HasNanoseconds,
+		HasDistantTimes:  e.HasDistantTimes || other.HasDistantTimes,
 	}
 }
 
@@ -41,7 +43,8 @@ func (r *Reader) Extents() map[string]Extent {
 		case *csvDecoder:
 			extents[field.Name] = d.extentOf(&d.columns[i])
 		case *jsonDecoder:
-			extents[field.Name] = Extent{HasManyDigits: r.file.Profile.jsonNumbers[field.Name].HasManyDigits}
+			numbers := r.file.Profile.jsonNumbers[field.Name]
+			extents[field.Name] = Extent{HasManyDigits: numbers.HasManyDigits, IsRoundedAsFloat: numbers.IsRoundedAsFloat}
 		case *parquetDecoder:
 			extents[field.Name] = d.extentOf(d.root.children[i].first, t, declared)
 		default:
@@ -52,12 +55,8 @@ func (r *Reader) Extents() map[string]Extent {
 }
 
 func (d *csvDecoder) extentOf(column *csvColumn) Extent {
-	c := &d.file.Profile.columns[column.index]
-	return Extent{
-		HasManyDigits:   c.numbersWith(column.decimalMark).hasManyDigits,
-		HasNanoseconds:  c.moments.hasNanos,
-		HasDistantTimes: c.moments.hasDistantYears,
-	}
+	numbers := d.file.Profile.columns[column.index].numbersWith(column.decimalMark)
+	return Extent{HasManyDigits: numbers.hasManyDigits, IsRoundedAsFloat: numbers.isRoundedAsFloat}
 }
 
 // extentOf narrows the extent that the type of a leaf column declares by the column's bounds.
@@ -103,6 +102,3 @@ func (n *number) hasManyDigits() bool {
 	}
 	return n.wholeDigits+len(fraction) > table.DoubleDigits
 }
-
-// Nanoseconds since 1970 count all of these years in 64 bits, in any zone.
-const firstNanoYear, lastNanoYear = 1678, 2261

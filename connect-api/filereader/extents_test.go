@@ -50,21 +50,14 @@ func TestNumbersThatNoDecimalHoldsBecomeTextWithAWarning(t *testing.T) {
 }
 
 func TestWhichCellsAreNull(t *testing.T) {
-	exact := &Declared{IsExact: true}
-	for _, c := range []struct {
-		text, nullText string
-		declared       *Declared
-		want           string
-	}{
-		{"a,b\n\"\",\"x\r\ny\"", "", nil, `{"a":null,"b":"x\ny"}`},
-		{"a,b\n\"\",\"x\r\ny\"", "", exact, `{"a":"","b":"x\r\ny"}`},
-		{"a,b\n\"\",", "", exact, `{"a":"","b":null}`},
-		{"\"a\",\"b\"\n\"\",\"x\"", "", exact, `{"a":null,"b":"x"}`},
-		{"a,b\n-,-\n1,\"-\"\n2,", "-", nil, `{"a":null,"b":null} {"a":1,"b":"-"} {"a":2,"b":""}`},
-		{"a,b\n-999,x\n1,-999", "-999", nil, `{"a":null,"b":"x"} {"a":1,"b":null}`},
+	for _, c := range []struct{ text, nullText, want string }{
+		{"a,b\n\"\",", "", `{"a":"","b":null}`},
+		{"\"a\",\"b\"\n\"\",\"x\"", "", `{"a":null,"b":"x"}`},
+		{"a,b\n-,-\n1,\"-\"\n2,", "-", `{"a":null,"b":null} {"a":1,"b":"-"} {"a":2,"b":""}`},
+		{"a,b\n-999,x\n1,-999", "-999", `{"a":null,"b":"x"} {"a":1,"b":null}`},
 	} {
 		o := named("a.csv")
-		o.NullText, o.Declared = c.nullText, c.declared
+		o.NullText = c.nullText
 
 		if got := readAll(t, c.text, o); strings.Join(got.rows, " ") != c.want || got.err != nil {
 			t.Errorf("%q gives %s, %v; want %s", c.text, got, got.err, c.want)

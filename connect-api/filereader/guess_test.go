@@ -167,7 +167,7 @@ func TestOnePassAndTwoGiveTheSameTablesAndMessages(t *testing.T) {
 		}
 
 		o.NeedsColumns, o.KeepsEmptyRows, o.Size, o.NullText = true, r.IntN(2) == 0, int64(len(content)), pick(r, "", "", "", "NA")
-		o.Declared = &Declared{Kinds: map[string]ColumnKind{"a": pick(r, "", "", "", "text", "number", "time text")}, IsExact: r.IntN(4) == 0}
+		o.Declared = &Declared{Kinds: map[string]ColumnKind{"a": pick(r, "", "", "", "text", "number", "time text")}}
 		want, _, _ := loadPieces(t, r, content, o, usualPassSizes())
 
 		sizes := passSizes{blockBytes: 1 + r.IntN(200), blocks: 2 + r.IntN(4), probeBytes: 40 + r.IntN(200)}

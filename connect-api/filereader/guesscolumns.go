@@ -102,9 +102,8 @@ func (w *csvWitness) conclude(s *stretch) bool {
 
 // guessedMember is a [jsonColumn] in a guess.
 type guessedMember struct {
-	Schema         int         `json:"schema"` // in memberSchemas
-	HasLongInteger bool        `json:"long,omitempty"`
-	Numbers        jsonNumbers `json:"numbers,omitzero"`
+	Schema  int         `json:"schema"` // in memberSchemas
+	Numbers jsonNumbers `json:"numbers,omitzero"`
 }
 
 // memberSchemas has all that a [jsonColumn] can have. Those are compared by their addresses.
@@ -114,7 +113,7 @@ var memberSchemas = append([]*connectapi.Schema{
 
 func (p *jsonProfiler) guessedMembers() (members []guessedMember) {
 	for _, c := range p.columns {
-		members = append(members, guessedMember{slices.Index(memberSchemas, c.schema), c.hasLongInteger, c.numbers})
+		members = append(members, guessedMember{slices.Index(memberSchemas, c.schema), c.numbers})
 	}
 	return members
 }
@@ -133,7 +132,7 @@ func newJSONWitness(d *jsonDecoder) *jsonWitness {
 	for i, m := range p.guess.Members {
 		name := p.schema.Fields()[i].Name
 		guessed.indexes[name] = i
-		guessed.columns = append(guessed.columns, jsonColumn{name, memberSchemas[m.Schema], m.HasLongInteger, m.Numbers})
+		guessed.columns = append(guessed.columns, jsonColumn{name, memberSchemas[m.Schema], m.Numbers})
 	}
 
 	found := guessed.fork(nil)

@@ -80,16 +80,15 @@ func (d *jsonDecoder) nextOfDocument() ([]byte, error) {
 	value := d.unread()[:size]
 	d.advance(size, bytes.Count(value, []byte{d.lineEnd}))
 
-	converted, err := d.file.toUTF8(value)
-	if err != nil {
+	if err := checkText(value); err != nil {
 		return nil, brokenRow(d.line, value, err)
 	}
-	if d.file.NeedsColumns && d.object.scan(converted) && !d.object.hasNestedSpace { // its members are compact
-		return converted, nil
+	if d.file.NeedsColumns && d.object.scan(value) && !d.object.hasNestedSpace { // its members are compact
+		return value, nil
 	}
 
 	d.compacted.Reset()
-	if err := json.Compact(&d.compacted, converted); err != nil {
+	if err := json.Compact(&d.compacted, value); err != nil {
 		return nil, brokenRow(d.line, value, fmt.Errorf("it is not JSON: %w", err))
 	}
 	d.object.scan(d.compacted.Bytes())

@@ -30,10 +30,10 @@ func profileJSON(f *file) (*Profile, error) {
 
 	b, numbers := connectapi.NewStruct(""), map[string]jsonNumbers{}
 	for _, c := range p.columns {
-		if c.numbers.HasManyDigits {
+		if c.numbers.HasManyDigits || c.numbers.IsRoundedAsFloat {
 			numbers[c.name] = c.numbers
 		}
-		if c.hasLongInteger && c.schema.Type() == connectapi.TypeFloat64 { // only a text holds both kinds of numbers
+		if c.numbers.IsRoundedAsFloat && c.schema.Type() == connectapi.TypeFloat64 { // only a text holds both kinds of numbers
 			c.schema = connectapi.OptionalStringSchema
 		}
 		b.Field(c.name, c.schema)
@@ -57,26 +57,35 @@ type jsonProfiler struct {
 }
 
 type jsonColumn struct {
-	name           string
-	schema         *connectapi.Schema
-	hasLongInteger bool
-	numbers        jsonNumbers
+	name    string
+	schema  *connectapi.Schema
+	numbers jsonNumbers
 }
 
-// jsonNumbers describes the numbers among the values of a column. A profile has it only for columns with many digits.
+// jsonNumbers describes the numbers among the values of a column. A profile has it only for columns with long numbers.
 type jsonNumbers struct {
-	HasManyDigits  bool
-	HasOtherValues bool // than numbers and null
+	HasManyDigits    bool
+	IsRoundedAsFloat bool
+	HasOtherValues   bool // than numbers and null
 }
 
 func (n *jsonNumbers) add(value []byte) {
 	switch first := value[0]; {
 	case first != '-' && first-'0' > 9:
 		n.HasOtherValues = n.HasOtherValues || first != 'n'
-	case len(value) > table.DoubleDigits && !n.HasManyDigits:
-		parsed, _ := parseNumber(value, '.') // its digits are right even if its exponent is unusual
-		n.HasManyDigits = parsed.hasManyDigits()
+	case len(value) > table.DoubleDigits || hasFarExponent(value):
+		if !n.HasManyDigits {
+			parsed, _ := parseNumber(value, '.') // its digits are right even if its exponent is unusual
+			n.HasManyDigits = parsed.hasManyDigits()
+		}
+		n.IsRoundedAsFloat = n.IsRoundedAsFloat || !isFloat(value)
 	}
+}
+
+// hasFarExponent reports whether a number is like 1e-400, which may be too small for a float.
+func hasFarExponent(number []byte) bool {
+	const size = len("e-400")
+	return len(number) > size && number[len(number)-size]|0x20 == 'e'
 }
 
 func (p *jsonProfiler) step() error {
@@ -102,7 +111,6 @@ func (p *jsonProfiler) addObject() {
 		if s := schemaOfJSON(m.value); s != c.schema && s != emptySchema {
 			c.schema = p.widen(c.schema, s)
 		}
-		c.hasLongInteger = c.hasLongInteger || isRoundedAsFloat(m.value)
 		c.numbers.add(m.value)
 	}
 }
@@ -136,16 +144,6 @@ func (p *jsonProfiler) join(fork *jsonProfiler) (isChanged bool) {
 	isChanged = !slices.Equal(p.columns, fork.columns)
 	p.columns, p.indexes = fork.columns, fork.indexes
 	return isChanged
-}
-
-// isRoundedAsFloat reports whether a value is an integer that no float64 has.
-func isRoundedAsFloat(value []byte) bool {
-	const floatDigits = 15
-	if len(value) <= floatDigits || value[0] != '-' && value[0]-'0' > 9 {
-		return false
-	}
-	n, err := strconv.ParseInt(string(value), 10, 64)
-	return err == nil && strconv.FormatFloat(float64(n), 'f', 0, 64) != string(value)
 }
 
 // jsonNumberSchemas has the schemas of numbers with a fraction, by their scales.

@@ -39,17 +39,16 @@ func (d lineDecoder) next(r *Record) error {
 	if err != nil {
 		return err
 	}
-	converted, err := d.file.toUTF8(line)
 
-	switch {
+	switch err := checkText(line); {
 	case err != nil:
 		return brokenRow(d.at.Row, line, err)
 	case d.hasColumns():
-		r.endField(connectapi.AppendBytes(r.Value, converted))
-	case r.Value == nil && len(converted) == 0:
+		r.endField(connectapi.AppendBytes(r.Value, line))
+	case r.Value == nil && len(line) == 0:
 		r.Value = []byte{} // nil would be null
 	default:
-		r.Value = append(r.Value, converted...)
+		r.Value = append(r.Value, line...)
 	}
 	return nil
 }
@@ -119,16 +118,15 @@ func (d *jsonDecoder) nextValue() ([]byte, error) {
 			continue
 		}
 
-		converted, err := d.file.toUTF8(line)
-		switch {
+		switch err := checkText(line); {
 		case err != nil:
 			return nil, brokenRow(d.at.Row, line, err)
-		case d.object.scan(converted), json.Valid(converted):
-			return converted, nil
+		case d.object.scan(line), json.Valid(line):
+			return line, nil
 		}
 
-		err = json.Unmarshal(converted, new(json.RawMessage))
-		if !isEnded && !beginsWithValue(converted) {
+		err = json.Unmarshal(line, new(json.RawMessage))
+		if !isEnded && !beginsWithValue(line) {
 			err = fmt.Errorf("the file is cut off, or is still being written: %w", err)
 			return nil, &Error{Problem: Incomplete, Line: d.at.Row, Err: err}
 		}

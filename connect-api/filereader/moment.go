@@ -15,7 +15,6 @@ type moment struct {
 	hasTime, hasZone bool
 	isShortYear      bool // its century is not known
 	isUnordered      bool // it is like 01/02/2024, and day has the first number
-	isDotted         bool // it is like 01.02.2024
 }
 
 // cursor reads the parts of a moment.
@@ -199,7 +198,7 @@ func (m *moment) parseDate(c *cursor) bool {
 		m.year, m.day = m.day, m.year
 		return yearLength == 1 || yearLength == 2
 	}
-	m.isShortYear, m.isUnordered, m.isDotted = yearLength == 2, monthLength > 0, mark == '.'
+	m.isShortYear, m.isUnordered = yearLength == 2, monthLength > 0
 	return dayLength <= 2 && (yearLength == 2 || yearLength == 4)
 }
 
@@ -271,7 +270,7 @@ func (m *moment) monthAndDay(isMonthFirst bool) (month, day int) {
 // unixMicro is a shortcut for the time of a moment that is ordered, and has no offset.
 func (m *moment) unixMicro() int64 {
 	// Years that begin in March have their leap day at the end, and each five of their months have 153 days.
-	const daysBefore1970, microsPerDay = 719_468, 24 * 60 * 60 * 1_000_000
+	const daysBefore1970 = 719_468
 	year, month := uint(m.year), uint(m.month+9)%12
 	if m.month <= 2 {
 		year--

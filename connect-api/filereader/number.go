@@ -177,7 +177,15 @@ func (n *number) appendDecimal(dst []byte, scale int) (_ []byte, isExact bool) {
 	var buffer [32]byte
 	digits, isExact := n.appendDigits(buffer[:0], scale)
 	if n.wholeDigits+scale <= maxInt64Digits {
-		unscaled, _ := strconv.ParseInt(string(digits), 10, 64)
+		var unscaled int64
+		for _, c := range digits {
+			if c != '-' {
+				unscaled = 10*unscaled + int64(c-'0')
+			}
+		}
+		if n.isNegative {
+			unscaled = -unscaled
+		}
 		return appendUnscaled(dst, unscaled), isExact
 	}
 	unscaled, _ := new(big.Int).SetString(string(digits), 10)

@@ -133,7 +133,7 @@ func TestOneReaderAndManyGiveTheSameRows(t *testing.T) {
 
 func checkPieces(t *testing.T, name, content string, sizes passSizes) {
 	o := named(name)
-	o.NeedsColumns, o.Size = true, int64(len(content))
+	o.NeedsColumns, o.KeepsFooter, o.Size = true, true, int64(len(content))
 	open := func(sizes passSizes) *Reader {
 		r, err := openWith(strings.NewReader(content), o, sizes)
 		must(t, err)
@@ -240,12 +240,11 @@ func TestShortcutsAgreeWithTheGeneralParsers(t *testing.T) {
 	}
 }
 
-func TestTablesLoseNoRowsOrListsSilently(t *testing.T) {
+func TestTablesLoseNoRowsSilently(t *testing.T) {
 	for _, c := range []struct{ content, rows, note string }{
-		{"e\r\na\r\n\r\n\"\"\r\ne\r\n", `{"e":"a"} {"e":null} {"e":null} {"e":"e"}`, ""},
+		{"e\r\na\r\n\r\n\"\"\r\ne\r\n", `{"e":"a"} {"e":null} {"e":""} {"e":"e"}`, ""},
 		{"a,b\nx,y\n,\n\na,b\n", `{"a":"x","b":"y"}`, "skipped (2 in a.csv)"},
 		{"id\n1\n2\n\n", `{"id":1} {"id":2}`, "skipped (1 in a.csv)"},
-		{"id,tags\n1,\"3,1\"\n", `{"id":1,"tags":3.1}`, "may have lists"},
 	} {
 		o := named("a.csv")
 		o.NeedsColumns, o.KeepsEmptyRows = true, c.note == ""

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"time"
 
@@ -33,6 +32,7 @@ type Profile struct {
 type columnProfile struct {
 	hasValues, hasNullWords bool
 	hasQuotedNullText       bool
+	notAvailable            string // the first cell such as NA, unless the column was text by then
 	isNoBoolean             bool
 	point, comma            numberProfile // with that decimal mark
 	moments                 momentProfile
@@ -51,19 +51,19 @@ type numberProfile struct {
 	isGrouped          bool
 	hasExponent        bool
 	hasManyDigits      bool
-	wholeDigits, scale int // the first is rounded up; see digitsLimit
+	isRoundedAsFloat   bool
+	hasPaddedFraction  bool // such as 1.10
+	hasMixedFractions  bool // they differ in length
+	wholeDigits, scale int  // the first is rounded up; see digitsLimit
 }
 
 type momentProfile struct {
-	isRefuted                       bool
-	isNotDayFirst, isNotMonthFirst  bool
-	hasTime, hasZone, lacksZone     bool
-	hasShortYears, hasNanos         bool
-	dependsOnOrder, hasUndottedDate bool
-	hasDistantYears, isNotISO       bool
+	isRefuted                      bool
+	isNotDayFirst, isNotMonthFirst bool
+	hasTime, hasZone, lacksZone    bool
+	hasShortYears, hasNanos        bool
+	dependsOnOrder, isNotISO       bool
 }
-
-var totalLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt|合计|总计|合計):?\s*$`)
 
 func profileCSV(rows *csvRows) (*Profile, error) {
 	f, l := rows.file, rows.layout
@@ -74,16 +74,13 @@ func profileCSV(rows *csvRows) (*Profile, error) {
 		return nil, err
 	}
 
-	isTotal := totalLabel.Match(p.lastLabel)
-	if isTotal {
-		f.noteGuess("the last row looks like a total, and is read like the others; if it is one, remove it")
-	}
-	if !isTotal || p.end.line != p.lastLine {
-		p.end.note(f)
+	if err := p.checkFooter(); err != nil {
+		return nil, err
 	}
 	if rows.skippedRows > 0 && f.NeedsColumns {
-		f.noteGuess(fmt.Sprintf("rows that have only empty cells or repeat the header are skipped (%d in %s); "+
-			"if they are data, use JSON lines or Parquet", rows.skippedRows, path.Base(f.Name)))
+		f.noteGuess(fmt.Sprintf("rows that have only empty cells or repeat the header are skipped (%d in %s); if they are data, "+
+			"set %s to true for the first, and put quotes around the cells of the second",
+			rows.skippedRows, path.Base(f.Name), nameOf("csv.keep.empty.rows")))
 	}
 
 	profile := &Profile{names: l.names, columns: p.columns, separator: l.separator, pieces: pieces, notes: slices.Clone(f.notes)}
@@ -169,6 +166,9 @@ func (p *csvProfiler) addRow(cells []cell, values []*plainValue) {
 func (c *columnProfile) add(text []byte, line int64, isTypeGiven bool) {
 	if isNullWord(text) {
 		c.hasNullWords = c.hasNullWords || len(text) > 0
+		if c.notAvailable == "" && c.firstTextLine == 0 && isNotAvailable(text) {
+			c.notAvailable = string(text)
+		}
 		return
 	}
 	if c.sampled == sampleRows && !isTypeGiven && c.learnsNothingFrom(text) {
@@ -209,7 +209,7 @@ func (c *columnProfile) learnsNothingFrom(text []byte) bool {
 	}
 
 	_, whole, fraction := parsePlain(text)
-	return c.knowsNumber(whole, fraction)
+	return c.knowsNumber(text, whole, fraction)
 }
 
 // knows is like learnsNothingFrom for a cell that a converter has seen. It reports false for one that is empty or null.
@@ -220,13 +220,19 @@ func (c *columnProfile) knows(text []byte, v *plainValue) bool {
 	case v.isMoment:
 		return !m.isRefuted && (m.hasTime || !v.hasTime) && (v.hasZone && m.hasZone || !v.hasZone && m.lacksZone)
 	}
-	return !c.point.isRefuted && c.knowsNumber(v.whole, v.fraction)
+	return !c.point.isRefuted && c.knowsNumber(text, v.whole, v.fraction)
 }
 
-// knowsNumber reports whether the column has had a number like one with so many digits.
-func (c *columnProfile) knowsNumber(whole, fraction int) bool {
-	isKnown := whole > 0 && whole <= c.point.wholeDigits && fraction <= c.point.scale
-	if whole+fraction > table.DoubleDigits && !c.point.hasManyDigits {
+// knowsNumber reports whether the column has had a number like a plain one with so many digits.
+func (c *columnProfile) knowsNumber(text []byte, whole, fraction int) bool {
+	p := &c.point
+	isKnown := whole > 0 && whole <= p.wholeDigits && fraction <= p.scale
+	if fraction > 0 {
+		isFirstShorter := fraction < p.scale && !p.hasMixedFractions
+		isFirstPadded := !p.hasPaddedFraction && fraction > 1 && text[len(text)-1] == '0'
+		isKnown = isKnown && !isFirstShorter && !isFirstPadded
+	}
+	if whole+fraction > table.DoubleDigits && (!p.hasManyDigits || !p.isRoundedAsFloat && !isFloat(text)) {
 		return false
 	}
 	return isKnown && (c.comma.isRefuted || fraction == 0 && whole <= c.comma.wholeDigits) && c.moments.isRefuted
@@ -263,6 +269,11 @@ func (p *numberProfile) add(n *number, ok bool) {
 	p.isGrouped = p.isGrouped || n.isGrouped()
 	p.hasExponent = p.hasExponent || len(n.exponent) > 0
 	p.hasManyDigits = p.hasManyDigits || n.wholeDigits+len(n.fraction) > table.DoubleDigits && n.hasManyDigits()
+	p.isRoundedAsFloat = p.isRoundedAsFloat || n.isRoundedAsFloat()
+	if size := len(n.fraction); size > 0 {
+		p.hasPaddedFraction = p.hasPaddedFraction || size > 1 && n.fraction[size-1] == '0'
+		p.hasMixedFractions = p.hasMixedFractions || p.scale > 0 && size != p.scale
+	}
 	p.wholeDigits, p.scale = max(p.wholeDigits, digitsLimit(n.wholeDigits)), max(p.scale, len(n.fraction))
 }
 
@@ -280,7 +291,7 @@ func digitsLimit(digits int) int {
 // schema returns the type that holds the numbers, or nil if they are better kept as text.
 func (p *numberProfile) schema() *connectapi.Schema {
 	switch {
-	case p.isRefuted, p.isCode, p.hasExponent && p.wholeDigits > table.DoubleDigits:
+	case p.isRefuted, p.isCode, p.hasExponent && p.isRoundedAsFloat:
 		return nil
 	case p.hasExponent:
 		return connectapi.OptionalFloat64Schema
@@ -292,6 +303,13 @@ func (p *numberProfile) schema() *connectapi.Schema {
 
 	s, _ := decimalSchema(maxDecimalDigits, p.scale) // the scale is valid
 	return s
+}
+
+// mayBeVersions reports whether zeros at the ends of the fractions may matter, as in 1.1 and 1.10. A program that writes numbers
+// gives all fractions one length, or drops those zeros.
+func (p *numberProfile) mayBeVersions() bool {
+	const longestPart = 3
+	return p.hasPaddedFraction && p.hasMixedFractions && p.scale <= longestPart && !p.isGrouped && !p.hasExponent
 }
 
 func (p *momentProfile) add(text []byte) {
@@ -311,17 +329,15 @@ func (p *momentProfile) add(text []byte) {
 	p.hasZone, p.lacksZone = p.hasZone || m.hasZone, p.lacksZone || !m.hasZone
 	p.hasShortYears = p.hasShortYears || m.isShortYear
 	p.hasNanos = p.hasNanos || m.clock%time.Microsecond != 0
-	p.hasDistantYears = p.hasDistantYears || m.year < firstNanoYear || m.year > lastNanoYear
 	p.isNotISO = p.isNotISO || !isISO(text)
 	p.dependsOnOrder = p.dependsOnOrder || m.isUnordered && m.day != m.month
-	p.hasUndottedDate = p.hasUndottedDate || m.isUnordered && !m.isDotted
 }
 
 // schemaOf returns the type of a column.
 func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
-	c := &p.columns[column]
+	c, isDeclared := &p.columns[column], f.declaredKind(p.names[column]) != ""
 	staysText := func(why string) *connectapi.Schema {
-		isUnwanted := f.declaredKind(p.names[column]) != "" && c.firstTextLine > 0
+		isUnwanted := isDeclared && c.firstTextLine > 0
 		f.addNote(Note{Text: fmt.Sprintf("column %.100q stays text, since %s", p.names[column], why), IsGuess: isUnwanted})
 		return connectapi.OptionalStringSchema
 	}
@@ -331,6 +347,10 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 		return connectapi.OptionalStringSchema
 	case !c.hasValues:
 		return emptySchema
+	case c.notAvailable != "" && c.firstTextLine == 0 && !isDeclared:
+		f.noteGuess(fmt.Sprintf("column %.100q stays text, since it has the cell %s; if that stands for null, set %s to it",
+			p.names[column], c.notAvailable, nameOf("csv.null.text")))
+		return connectapi.OptionalStringSchema
 	case !c.isNoBoolean:
 		return connectapi.OptionalBooleanSchema
 	case c.firstTextLine > 0 && c.sampledTyped == c.sampled && f.Part.Sheet != "" && m.isRefuted:
@@ -344,10 +364,10 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 		return staysText("its years have no century")
 	case m.hasZone && m.lacksZone:
 		return staysText("only some of its times have a zone")
-	case m.hasZone:
-		return zonedTimestampSchema
 	case m.hasNanos:
 		return staysText("its times are finer than microseconds")
+	case m.hasZone:
+		return zonedTimestampSchema
 	case m.hasTime:
 		return localTimestampSchema
 	default:
@@ -368,9 +388,14 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 		return connectapi.OptionalStringSchema // lists, such as "1,2"
 	}
 	if s := numbers.schema(); s != nil {
+		if mark == '.' && numbers.mayBeVersions() && !isDeclared && f.DecimalMark != "point" {
+			f.noteGuess(fmt.Sprintf("column %.100q stays text, since it may have versions such as 1.1 and 1.10; if it has numbers, "+
+				"set %s to point", p.names[column], settingname.Of("csv.decimal.separator")))
+			return connectapi.OptionalStringSchema
+		}
 		return s
 	}
-	if !numbers.isRefuted && !numbers.isCode && numbers.scale > 0 { // long integers are rather ids
+	if !numbers.isRefuted && !numbers.isCode && (numbers.scale > 0 || numbers.hasExponent) { // long integers are rather ids
 		f.noteOverlongNumbers(p.names[column])
 	}
 	return connectapi.OptionalStringSchema
@@ -432,7 +457,7 @@ func (p *Profile) decimalMarkOf(f *file, c *columnProfile) (mark byte, isKnown b
 func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 	c := &p.columns[column]
 	isOpen := func(question, setting string) error {
-		if f.Declared != nil && f.Declared.IsPending {
+		if f.isPending() {
 			return nil
 		}
 
@@ -441,7 +466,7 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 	}
 
 	if c.hasNullWords && !to.isVerbatim() {
-		f.note(fmt.Sprintf("words such as N/A in column %.100q are read as null", p.names[column]))
+		f.note(fmt.Sprintf("words such as NULL in column %.100q are read as null", p.names[column]))
 	}
 
 	if c.hasQuotedNullText && to.isVerbatim() && f.Part.Sheet == "" {
@@ -456,16 +481,19 @@ func (p *Profile) chooseSpelling(f *file, column int, to *converter) error {
 			return isOpen("the day or the month first", settingname.Of("csv.date.order")+" to day-first or month-first")
 		}
 	case to.kind >= integerKind && to.kind <= decimalKind:
-		if to.decimalMark, isKnown = p.decimalMarkOf(f, c); !isKnown && c.hasTwoNumbers() {
-			return isOpen("a fraction or thousands", settingname.Of("csv.decimal.separator")+" to point or comma")
-		}
-		isPlainCSV := p.separator == ',' && to.decimalMark == '.' && c.point.scale > 0
+		to.decimalMark, isKnown = p.decimalMarkOf(f, c)
 		isSet := f.DecimalMark == "point" || f.DecimalMark == "comma"
-		if p.separator == ',' && c.shownMark() == ',' && !c.comma.isGrouped && !isSet {
-			f.noteGuess(fmt.Sprintf("column %.100q is read as numbers with a decimal comma, but may have lists such as 1,2; "+
-				"set %s to comma to confirm that, or to point to keep the text", p.names[column], settingname.Of("csv.decimal.separator")))
+		remedy := settingname.Of("csv.decimal.separator") + " to point or comma"
+
+		// Other columns are no proof of thousands, since files mix prices such as 1,50 with coordinates such as 52.520.
+		if dropsMark := !isSet && c.numbersWith(to.decimalMark).scale == 0; c.hasTwoNumbers() && (!isKnown || dropsMark) {
+			return isOpen("a fraction or thousands", remedy)
 		}
-		if c.hasTwoNumbers() && !isSet && !isPlainCSV {
+		if p.separator == ',' && c.shownMark() == ',' && !c.comma.isGrouped && !isSet && !f.isPending() {
+			return fmt.Errorf("column %.100q may have numbers with a decimal comma, or lists such as 1,2; set %s to comma "+
+				"for numbers, or to point to keep the text", p.names[column], settingname.Of("csv.decimal.separator"))
+		}
+		if isPlainCSV := p.separator == ',' && to.decimalMark == '.'; c.hasTwoNumbers() && !isSet && !isPlainCSV {
 			f.noteGuess(fmt.Sprintf("column %.100q may have fractions or thousands, and is read with %q as its decimal separator, "+
 				"as other columns show; set %s to confirm or correct that",
 				p.names[column], to.decimalMark, settingname.Of("csv.decimal.separator")))
@@ -494,9 +522,5 @@ func (p *Profile) dateOrderOf(f *file, c *columnProfile) (isMonthFirst, isKnown 
 			" to confirm or correct that")
 		return isMonthShown, true
 	}
-	if !m.hasUndottedDate {
-		f.noteGuess("dates such as 01.02.2024 are read with the day first; set " + settingname.Of("csv.date.order") +
-			" to confirm or correct that")
-	}
-	return false, !m.hasUndottedDate
+	return false, false
 }

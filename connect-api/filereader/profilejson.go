@@ -26,12 +26,13 @@ func (c *columnProfile) members() []any {
 	members := []any{&c.hasValues, &c.hasNullWords, &c.isNoBoolean, &c.example, &c.exampleLine, &c.sampled, &c.sampledTyped, &c.firstTextLine}
 	for _, n := range []*numberProfile{&c.point, &c.comma} {
 		members = append(members, &n.isRefuted, &n.isCode, &n.isGrouped, &n.hasExponent, &n.hasManyDigits, &n.wholeDigits, &n.scale)
+		members = append(members, &n.isRoundedAsFloat, &n.hasPaddedFraction, &n.hasMixedFractions)
 	}
 
 	m := &c.moments
 	members = append(members, &m.isRefuted, &m.isNotDayFirst, &m.isNotMonthFirst, &m.hasTime, &m.hasZone, &m.lacksZone)
-	members = append(members, &m.hasShortYears, &m.hasNanos, &m.dependsOnOrder, &m.hasUndottedDate, &m.hasDistantYears, &m.isNotISO)
-	return append(members, &c.hasQuotedNullText)
+	members = append(members, &m.hasShortYears, &m.hasNanos, &m.dependsOnOrder, &m.isNotISO)
+	return append(members, &c.hasQuotedNullText, &c.notAvailable)
 }
 
 // MarshalJSON returns the profile for another process of the same release. The format is not meant to be stored.

@@ -28,6 +28,15 @@ type Options struct {
 	// KeepsEmptyRows reads an empty line in CSV with one column as a row, since that is how programs write null.
 	KeepsEmptyRows bool
 
+	// KeepsRowsOfNulls reads a row of CSV that has only separators as data. Otherwise it is the empty row of a spreadsheet.
+	KeepsRowsOfNulls bool
+
+	// KeepsFooter reads what looks like a total, a note or a second table below the table as data. Otherwise it is an error.
+	KeepsFooter bool
+
+	// HasNoTitle takes the first row that is not blank for the header, even if it looks like a title.
+	HasNoTitle bool
+
 	// NullText is the cell of CSV that stands for null, unless it has quotes. With it, an empty cell of text is an empty text.
 	NullText string
 

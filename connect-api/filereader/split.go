@@ -8,16 +8,12 @@ import (
 // dialect has the characters that give a CSV file its structure. 0 stands for none.
 type dialect struct {
 	separator, quote, escape, lineEnd byte
-
-	keepsLineEnds bool // within cells
 }
 
 type cell struct {
 	text     []byte
 	isQuoted bool
 }
-
-func (c cell) hasQuotes() bool { return c.isQuoted }
 
 var errStrayQuote = errors.New("text follows the closing quote of a cell; a quote within quotes must be doubled")
 
@@ -124,7 +120,7 @@ func (s *splitter) skipSpaces(text []byte, at int) int {
 	return at
 }
 
-// unquote returns the content of a cell, usually with LF for its line ends, and the index after its closing quote, or else -1.
+// unquote returns the content of a cell, and the index after its closing quote, or else -1.
 func (s *splitter) unquote(text []byte, at int) (content []byte, end int) {
 	start := len(s.unquoted)
 	for ; at < len(text); at++ {
@@ -135,12 +131,10 @@ func (s *splitter) unquote(text []byte, at int) (content []byte, end int) {
 
 		isEscape := s.escape != 0 && c == s.escape && (next == s.quote || next == s.escape)
 		switch {
-		case isEscape, c == s.quote && next == s.quote, c == '\r' && next == '\n' && !s.keepsLineEnds:
+		case isEscape, c == s.quote && next == s.quote:
 			c, at = next, at+1
 		case c == s.quote:
 			return s.unquoted[start:], at + 1
-		case c == s.lineEnd && !s.keepsLineEnds:
-			c = '\n'
 		}
 		s.unquoted = append(s.unquoted, c)
 	}

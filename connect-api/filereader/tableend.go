@@ -1,6 +1,10 @@
 package filereader
 
-import "fmt"
+import (
+	"fmt"
+	"regexp"
+	"slices"
+)
 
 // tableEnd notices that a table has ended before its file does. People put notes and further tables below a table, after an
 // empty row. Such rows would be read as data, and would turn columns of numbers into text. An empty row alone proves nothing,
@@ -28,11 +32,23 @@ func (e *tableEnd) endRow(rows *csvRows) {
 	e.filled, e.fitsTypedColumn, e.contradictsAbove = 0, false, false
 }
 
-func (e *tableEnd) note(f *file) {
-	if e.line > 0 {
-		f.noteGuess(fmt.Sprintf("line %d follows an empty row and does not fit the columns above, but is read like the "+
-			"others; if a note or another table begins there, move it to a sheet or a file of its own", e.line))
+var totalLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt|合计|总计|合計):?\s*$`)
+
+// checkFooter returns an error if the pass has seen a row of totals, a note or a second table, unless the user wants those as rows.
+func (p *csvProfiler) checkFooter() error {
+	hasNumbers := func(c columnProfile) bool { return c.sampledTyped > 0 }
+	isTotal := totalLabel.Match(p.lastLabel) && slices.ContainsFunc(p.columns, hasNumbers)
+	remedy := "or set " + nameOf("csv.keep.footer") + " to true to read it as data"
+
+	switch {
+	case p.rows.file.KeepsFooter:
+	case p.end.line > 0 && (!isTotal || p.end.line != p.lastLine):
+		return fmt.Errorf("line %d follows an empty row and does not fit the columns above; if a note or another table "+
+			"begins there, move it to a sheet or a file of its own, %s", p.end.line, remedy)
+	case isTotal:
+		return fmt.Errorf("the last row looks like a total; remove it, %s", remedy)
 	}
+	return nil
 }
 
 // isTyped reports whether the column has values, and all of them are booleans, numbers or dates.

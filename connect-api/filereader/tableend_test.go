@@ -6,19 +6,19 @@ import (
 	"testing"
 )
 
-func TestRowsBelowATableGetAWarning(t *testing.T) {
+func TestRowsBelowATableAreRefused(t *testing.T) {
 	numbers := [][]any{{"id", "name"}, {1, "Anna"}, {2, "Ben"}, {}}
 	words := [][]any{{"name", "city"}, {"Anna", "Rome"}, {"Ben", "Oslo"}, {}}
 	for name, c := range map[string]struct {
 		above, below [][]any
-		warns        bool
+		isRefused    bool
 	}{
 		"a note":                     {numbers, [][]any{{"Source: accounting"}}, true},
 		"a note in the second cell":  {numbers, [][]any{{nil, "Source: accounting"}}, true},
 		"a note below words":         {words, [][]any{{"Source: accounting"}}, true},
 		"a second table":             {numbers, [][]any{{"code", "city"}, {"a", "Rome"}}, true},
 		"a total and a note":         {numbers, [][]any{{"Total", 2}, {"Source: accounting"}}, true},
-		"only a total":               {numbers, [][]any{{"Total", 2}}, false}, // which has its own warning
+		"only a total":               {numbers, [][]any{{"Total", 2}}, false}, // which has its own error
 		"a second group":             {numbers, [][]any{{3, "Cleo"}}, false},
 		"a group with an empty cell": {numbers, [][]any{{3}}, false},
 		"a group of words":           {words, [][]any{{"Cleo", "Bern"}}, false},
@@ -32,12 +32,12 @@ func TestRowsBelowATableGetAWarning(t *testing.T) {
 			fmt.Fprintf(&csv, "%v,%v\n", row[0], row[1])
 		}
 
-		for warning, got := range map[string]result{
+		for message, got := range map[string]result{
 			"line 5 follows an empty row": readAll(t, strings.ReplaceAll(csv.String(), "<nil>", ""), named("a.csv")),
 			"line 6 follows an empty row": readAll(t, workbookOf(t, rows, nil), firstSheet()), // it begins in row 2
 		} {
-			if strings.Contains(got.notes, warning) != c.warns || got.err != nil {
-				t.Errorf("%s has the notes %q and the error %v, want %q: %t", name, got.notes, got.err, warning, c.warns)
+			if strings.Contains(fmt.Sprint(got.err), message) != c.isRefused {
+				t.Errorf("%s has the error %v, want %q: %t", name, got.err, message, c.isRefused)
 			}
 		}
 	}

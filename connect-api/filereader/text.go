@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"strings"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/settingname"
@@ -65,8 +62,8 @@ func openText(f *file) (*text, error) {
 	}
 
 	named, _ := textfile.Lookup(f.Charset) // Open has checked it
-	encoding := named.Detect(head)
-	if t.isPlain = content == nil && encoding == textfile.UTF8; content == nil && !t.isPlain {
+	encoding := named.OrMarked(head)
+	if t.isPlain = content == nil && encoding.IsUTF8(); content == nil && !t.isPlain {
 		t.in = bufio.NewReaderSize(t.in, cap(t.buffer))
 	}
 	t.in = encoding.NewReader(t.in)
@@ -79,6 +76,14 @@ func openText(f *file) (*text, error) {
 	}
 	for bytes.HasPrefix(t.unread(), []byte(byteOrderMark)) {
 		t.advance(len(byteOrderMark), 0)
+	}
+
+	// UTF-16 without a byte order mark would pass for UTF-8 with NUL characters.
+	first, rest, _ := bytes.Cut(t.head(), []byte{t.lineEnd})
+	if hasNUL := bytes.IndexByte(first, 0) >= 0 || bytes.HasPrefix(rest, []byte{0}); hasNUL && encoding == textfile.Default {
+		t.close()
+		return nil, fmt.Errorf("the file is not text, or not in UTF-8; check %s, or set %s to its encoding, such as UTF-16LE",
+			settingname.Of("input.format"), nameOf("file.charset"))
 	}
 	return t, nil
 }
@@ -242,43 +247,11 @@ func (f *file) errTooLong() error {
 		f.maxRecordBytes(), settingname.Of("record.max.bytes"))
 }
 
-// toUTF8 returns a row in UTF-8. One that is not valid is converted if it looks like Windows-1252.
-func (f *file) toUTF8(row []byte) ([]byte, error) {
+// checkText returns an error if a row was not valid in the encoding of its file.
+func checkText(row []byte) error {
 	if utf8.Valid(row) {
-		return row, nil
+		return nil
 	}
-	if f.Charset != "" || !looksWestern(row) {
-		return nil, fmt.Errorf("the text is not in UTF-8; set %s to its encoding, such as windows-1251 or Shift_JIS",
-			settingname.Of("file.charset"))
-	}
-
-	f.noteGuess("text that is not UTF-8 is read as Windows-1252; set " + settingname.Of("file.charset") +
-		" to confirm that, " +
-		"or to another encoding such as macintosh or windows-1250")
-	return charmap.Windows1252.NewDecoder().Bytes(row)
-}
-
-// looksWestern reports whether the bytes beyond ASCII are few letters and signs among others. Other scripts have runs of them.
-func looksWestern(row []byte) bool {
-	const longestRun, unusual = 3, "\x81\x83\x88\x8d\x8f\x90\x98\x9d"
-	run := 0
-	for _, c := range row {
-		if run++; c < utf8.RuneSelf {
-			run = 0
-		}
-		if run > longestRun || strings.IndexByte(unusual, c) >= 0 {
-			return false
-		}
-	}
-
-	// A row with more characters of UTF-8 than stray bytes is damaged UTF-8.
-	stray, characters := 0, 0
-	for _, char := range string(row) {
-		if char == utf8.RuneError {
-			stray++
-		} else if char >= utf8.RuneSelf {
-			characters++
-		}
-	}
-	return characters < stray
+	return fmt.Errorf("the text is not valid in its encoding, which is UTF-8 unless one is named; set %s to that of the file, "+
+		"such as windows-1252, windows-1250 or Shift_JIS", nameOf("file.charset"))
 }

@@ -95,7 +95,7 @@ func (c *converter) appendTo(v *columns.Vector, text []byte, isNull bool) bool {
 	case c.kind >= dateKind && v.TakesTimes():
 		var m moment
 		if m.parseISO(text) && m.exists(false) && m.clock%time.Microsecond == 0 {
-			if firstNanoYear <= m.year && m.year <= lastNanoYear && (len(text) <= isoTimeSize || text[isoTimeSize] != ',') {
+			if len(text) <= isoTimeSize || text[isoTimeSize] != ',' {
 				c.last = plainValue{isMoment: true, hasTime: m.hasTime, hasZone: m.hasZone}
 			}
 			return v.AppendTime(m.unixMicro())

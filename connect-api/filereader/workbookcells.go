@@ -144,7 +144,23 @@ func (s *cellSpeller) appendNumber(dst []byte, format numberFormat, number float
 	return strconv.AppendFloat(dst, number, 'E', -1, 64)
 }
 
-const millisPerDay = 24 * 60 * 60 * 1000
+const microsPerDay = 24 * 60 * 60 * 1_000_000
+
+// microsOf returns the microseconds in some days. A float has about that precision for a date, and less if a program has stored
+// only 15 digits. So the result is a whole number of milliseconds if the stored number can't be told from that.
+func microsOf(days float64) int64 {
+	whole, fraction := math.Modf(days)
+	micros := fraction * microsPerDay
+	rounded := 1000 * math.Round(micros/1000)
+
+	if math.Abs(micros-rounded) >= 1 {
+		short, _ := strconv.ParseFloat(strconv.FormatFloat(whole+rounded/microsPerDay, 'e', 14, 64), 64)
+		if short != days {
+			rounded = math.Round(micros)
+		}
+	}
+	return int64(whole)*microsPerDay + int64(rounded)
+}
 
 func (s *cellSpeller) appendDate(dst []byte, days float64) []byte {
 	epoch := time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC)
@@ -154,12 +170,12 @@ func (s *cellSpeller) appendDate(dst []byte, days float64) []byte {
 		days++
 	}
 
-	millis := int64(math.Round(days * millisPerDay))
-	layout := "2006-01-02 15:04:05.999"
-	if millis%millisPerDay == 0 {
+	micros := microsOf(days)
+	layout := "2006-01-02 15:04:05.999999"
+	if micros%microsPerDay == 0 {
 		layout = time.DateOnly
 	}
-	return time.UnixMilli(epoch.UnixMilli()+millis).UTC().AppendFormat(dst, layout)
+	return time.UnixMicro(epoch.UnixMicro()+micros).UTC().AppendFormat(dst, layout)
 }
 
 // appendClock appends a time of day, or a duration with any number of hours.
@@ -167,9 +183,12 @@ func appendClock(dst []byte, days float64) []byte {
 	if days < 0 {
 		dst = append(dst, '-')
 	}
-	millis := int64(math.Round(math.Abs(days) * millisPerDay))
+	micros := microsOf(math.Abs(days))
+	millis := micros / 1000
 	dst = fmt.Appendf(dst, "%02d:%02d:%02d", millis/3_600_000, millis/60_000%60, millis/1000%60)
-	if millis%1000 != 0 {
+	if micros%1000 != 0 {
+		dst = fmt.Appendf(dst, ".%06d", micros%1_000_000)
+	} else if millis%1000 != 0 {
 		dst = fmt.Appendf(dst, ".%03d", millis%1000)
 	}
 	return dst

@@ -59,7 +59,7 @@ func (w *workbook) scan(sheet worksheet, each func(row int, cells []sheetCell) (
 	}
 	defer in.content.Close()
 
-	row := sheetRow{file: w.file}
+	row := sheetRow{}
 	for {
 		token, err := in.next()
 		wasInData := row.isInData
@@ -88,7 +88,6 @@ func (w *workbook) scan(sheet worksheet, each func(row int, cells []sheetCell) (
 
 // sheetRow collects the cells of a row from the tokens of a sheet.
 type sheetRow struct {
-	file     *file
 	isInData bool
 
 	number int
@@ -156,6 +155,7 @@ func (r *sheetRow) begin(t *xmlToken) error {
 		r.cell.isFormula = true
 	case "v":
 		r.isInValue, r.value = true, r.value[:0]
+		r.cell.isCalculated = r.cell.isFormula && r.cell.kind == formulaTextCell // its result may be an empty text
 	case "is":
 		r.hasInline = true
 	}
@@ -165,7 +165,9 @@ func (r *sheetRow) begin(t *xmlToken) error {
 func (r *sheetRow) endCell() {
 	value, start := r.value, len(r.values)
 	if r.cell.kind == inlineCell && r.hasInline {
-		value = r.file.unescapeCharacters(r.inline.content)
+		value = unescapeCharacters(r.inline.content)
+	} else if r.cell.kind == formulaTextCell {
+		value = unescapeCharacters(value)
 	}
 
 	r.values = append(r.values, value...)
@@ -205,11 +207,10 @@ type sheetDraft struct {
 	shared  *sharedStrings
 	out     *bufio.Writer
 
-	first, last     int // of the columns
-	rows            int // that have cells
-	bytes           int64
-	hasUncalculated bool
-	line            []byte
+	first, last int // of the columns
+	rows        int // that have cells
+	bytes       int64
+	line        []byte
 }
 
 // draftLine precedes each line in the temporary file. All but Row are 0 for a row without cells.
@@ -252,10 +253,9 @@ func (d *sheetDraft) addRow(row int, cells []sheetCell) (err error) {
 		d.first, d.last = min(d.first, c.column), max(d.last, c.column)
 		d.line, head.Last = appendRepeated(d.line, ',', c.column-int(head.Last)), int32(c.column)
 
-		if c.isFormula && !c.isCalculated && c.kind != formulaTextCell && !d.hasUncalculated {
-			d.file.noteGuess(fmt.Sprintf("formulas such as that in %s have no stored result, and are read as null; "+
-				"open the workbook in a spreadsheet program and save it", nameOfCell(c.column, row)))
-			d.hasUncalculated = true
+		if c.isFormula && !c.isCalculated {
+			return &Error{Err: fmt.Errorf("formulas such as that in %s have no stored result; "+
+				"open the workbook in a spreadsheet program and save it", nameOfCell(c.column, row))}
 		}
 		if c.kind == sharedCell && c.isCalculated {
 			if c.value, err = d.shared.text(row, c.value); err != nil {

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"unicode/utf16"
-	"unicode/utf8"
 )
 
 const (
@@ -59,7 +58,7 @@ func (f *file) readSharedStrings(z *zip.File) (*sharedStrings, error) {
 		}
 
 		if text.add(token); in.isBetween {
-			if err := s.add(f.unescapeCharacters(text.content)); err != nil {
+			if err := s.add(unescapeCharacters(text.content)); err != nil {
 				return nil, err
 			}
 			text.content = text.content[:0]
@@ -136,22 +135,24 @@ func (r *richText) add(t *xmlToken) {
 	}
 }
 
-// escapedCharacter matches a character that XML can't have, such as _x000D_.
-var escapedCharacter = regexp.MustCompile(`_x[0-9a-fA-F]{4}_`)
+// escapedCharacter matches a character that XML can't have, such as _x000D_, or both halves of an emoji, which some programs escape.
+var escapedCharacter = regexp.MustCompile(`_x(?i:d[89ab][0-9a-f]{2})__x(?i:d[c-f][0-9a-f]{2})_|_x[0-9a-fA-F]{4}_`)
 
-// unescapeCharacters returns the characters that a text stands for. Some programs also escape the halves of an emoji, which
-// it leaves out with a warning.
-func (f *file) unescapeCharacters(text []byte) []byte {
+// unescapeCharacters returns the characters that a text stands for. Half of an emoji is no character, and stays as it is written.
+func unescapeCharacters(text []byte) []byte {
 	if !bytes.Contains(text, []byte("_x")) {
 		return text
 	}
 
 	return escapedCharacter.ReplaceAllFunc(text, func(escaped []byte) []byte {
-		code, _ := strconv.ParseUint(string(escaped[2:6]), 16, 16) // it has matched
-		if !utf16.IsSurrogate(rune(code)) {
-			return utf8.AppendRune(nil, rune(code))
+		var units []uint16
+		for one := range slices.Chunk(escaped, len("_x000D_")) {
+			unit, _ := strconv.ParseUint(string(one[2:6]), 16, 16) // it has matched
+			units = append(units, uint16(unit))
 		}
-		f.noteGuess("emoji and other characters that the workbook has in the form _xD83D_ are left out; save the sheet as CSV in UTF-8")
-		return nil
+		if len(units) == 1 && utf16.IsSurrogate(rune(units[0])) {
+			return escaped
+		}
+		return []byte(string(utf16.Decode(units)))
 	})
 }

@@ -6,8 +6,8 @@
 // # Source
 //
 // A line ends with LF or CRLF, and with cr.ends.lines also with CR. A last line without an end is not sent until it has
-// one. The file is in the encoding that its start shows, or else in file.encoding. The value is the line as a string,
-// with U+FFFD in place of what is not valid in that encoding. There is no key.
+// one. The file is in the encoding that its byte order mark names, or else in file.encoding. The value is the line as a
+// string. A line that is not valid in that encoding fails the task. There is no key.
 //
 // The file may be created later, and the connector follows it. On Linux the kernel reports changes. Elsewhere, and on
 // file systems that report none, the connector looks at the file every second.

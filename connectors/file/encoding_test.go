@@ -39,7 +39,7 @@ func TestEveryFormOfAFileGivesTheSameLines(t *testing.T) {
 
 			f.check(sampleLines)
 
-			end, err := endOfLastLine(t.Context(), path, textfile.UTF8, f.cfg.lineEnds())
+			end, err := endOfLastLine(t.Context(), path, textfile.Default, f.cfg.lineEnds())
 			if size := int64(len(content)); f.reader.offset != size || end != size || err != nil {
 				t.Errorf("the position is %d, and the latest %d (%v), want %d", f.reader.offset, end, err, size)
 			}
@@ -163,57 +163,56 @@ func TestRotatedFilesHaveTheirOwnEncodings(t *testing.T) {
 	f.check([]string{"one", "上", "two"})
 }
 
-func TestAnotherEncodingIsReadIfItIsNamedAndElseReported(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "log")
-	writeFile(t, path, "M\xfcller\n")
+func TestAnotherEncodingIsReadIfItIsNamedAndElseRefused(t *testing.T) {
+	const western = "M\xfcller\n"
+	unmarked := textfiletest.UTF16(binary.LittleEndian, "Miller\r\n")
 
-	for encoding, want := range map[string]string{
-		"windows-1252": "Müller", "UTF-8": "M\uFFFDller", "US-ASCII": "M\uFFFDller", "Shift_JIS": "M\uFFFDler",
+	for _, c := range []struct{ content, encoding, want string }{
+		{western, "windows-1252", "Müller"},
+		{western, "", ""},
+		{western, "UTF-8", ""},
+		{western, "US-ASCII", ""},
+		{western, "Shift_JIS", ""},
+		{unmarked, "UTF-16LE", "Miller"},
+		{unmarked, "", ""},
+		{"a\x00b\n", "UTF-8", "a\x00b"},
 	} {
-		status := &statusContext{}
-		reader, err := newLineReader(SourceConfig{File: path, MaxLine: 1024, Encoding: encoding}, nil, status)
+		path := filepath.Join(t.TempDir(), "log")
+		writeFile(t, path, c.content)
+		reader, err := newLineReader(SourceConfig{File: path, MaxLine: 1024, Encoding: c.encoding}, nil, &statusContext{})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		line, _, err := reader.nextLine()
 
-		hasWarned := strings.Contains(status.activity, "file.encoding")
-		if err := errors.Join(err, reader.close()); string(line) != want || hasWarned != (want != "Müller") || err != nil {
-			t.Errorf("%s: got %q, the activity %q and %v", encoding, line, status.activity, err)
+		isRefused := strings.Contains(fmt.Sprint(errors.Join(err, reader.close())), "Set file.encoding")
+		if string(line) != c.want || isRefused != (c.want == "") {
+			t.Errorf("%q in %q: got %q and %v", c.content, c.encoding, line, err)
 		}
 	}
 
-	if err := validateSource(t.Context(), SourceConfig{File: path, Topic: "t", Encoding: "ansi"}); err == nil {
+	if err := validateSource(t.Context(), SourceConfig{File: filepath.Join(t.TempDir(), "log"), Topic: "t", Encoding: "ansi"}); err == nil {
 		t.Error("an unknown encoding is accepted")
 	}
 }
 
-func TestALineInAnotherEncodingFailsWithItsCause(t *testing.T) {
-	little := func(text string) string { return textfiletest.UTF16(binary.LittleEndian, text) }
-	big := func(text string) string { return textfiletest.UTF16(binary.BigEndian, text) }
-
-	for _, c := range []struct{ good, other, cause string }{
-		{"", little("Müller\r\n"), "UTF-16LE"},
-		{"", little("Привет\n"), "UTF-16LE"},
-		{"", big("日本語\n"), "UTF-16BE"},
-		{"one\n", little("two\r\n"), "UTF-16LE"},
-		{"one\r\n", little("\uFEFFtwo\r\n"), "UTF-16LE"},
-		{"one\n", big("two\n"), "UTF-16BE"},
-		{little("\uFEFFone\r\n"), "two\r\n", "UTF-8"},
-		{big("one\n"), "a line that a shell has appended\n" + big("three\n"), "UTF-8"},
+func TestALineInAnotherEncodingFailsWithItsOffset(t *testing.T) {
+	for _, other := range []string{
+		"M\xfcller\n",
+		textfiletest.UTF16(binary.LittleEndian, "two\r\n"),
+		textfiletest.UTF16(binary.LittleEndian, "\uFEFFtwo\r\n"),
+		textfiletest.UTF16(binary.BigEndian, "two\n"),
 	} {
 		path := filepath.Join(t.TempDir(), "log")
-		writeFile(t, path, c.good+c.other)
+		writeFile(t, path, "one\n"+other)
 		f := newFollower(t, path)
-		if c.good != "" {
-			f.read(1)
-		}
+		f.read(1)
 
 		line, _, err := f.reader.nextLine()
 
-		want := fmt.Sprintf("at byte %d: %v: it seems to be in %s", len(c.good), textfile.ErrOtherEncoding, c.cause)
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%q: got %q and %v, want %q", c.other, line, err, want)
+		if !strings.Contains(fmt.Sprint(err), "at byte 4: "+textfile.ErrUndecodable.Error()) || f.reader.offset != 4 {
+			t.Errorf("%q: got %q and %v, and the offset %d", other, line, err, f.reader.offset)
 		}
 	}
 }

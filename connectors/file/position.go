@@ -133,9 +133,9 @@ func (p *filePosition) isIn(f *os.File) (bool, error) {
 	return ok && sampleHash(head) == p.head && sampleHash(tail) == p.tail, err
 }
 
-// endOfLastLine returns the offset after the last line end of a file, or 0 if it has none. fallback is the encoding of a
-// file whose start shows none.
-func endOfLastLine(ctx context.Context, path string, fallback *textfile.Encoding, ends textfile.LineEnds) (int64, error) {
+// endOfLastLine returns the offset after the last line end of a file, or 0 if it has none. named is the encoding of a
+// file without a byte order mark.
+func endOfLastLine(ctx context.Context, path string, named *textfile.Encoding, ends textfile.LineEnds) (int64, error) {
 	f, err := openIfExists(path)
 	if f == nil {
 		return 0, err
@@ -146,7 +146,7 @@ func endOfLastLine(ctx context.Context, path string, fallback *textfile.Encoding
 	if err != nil {
 		return 0, fmt.Errorf("reading file %s: %w", path, err)
 	}
-	encoding := fallback.Detect(head)
+	encoding := named.OrMarked(head)
 	afterLF, err := endOfLastUnit(ctx, f, encoding.LF)
 	if err != nil || ends == textfile.LFEnds {
 		return afterLF, err

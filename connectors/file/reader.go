@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/textfile"
@@ -28,7 +27,7 @@ type lineReader struct {
 	path       string
 	maxLine    int
 	rotateWait time.Duration
-	fallback   *textfile.Encoding // of a file whose start shows no encoding
+	named      *textfile.Encoding // of a file without a byte order mark
 	lineEnds   textfile.LineEnds
 	log        *slog.Logger
 	status     *connectapi.Status
@@ -40,15 +39,13 @@ type lineReader struct {
 	modTime time.Time // the file's modification time before it was last read
 	isCopy  bool      // it is a copy of a file that was then truncated; its last line may go on in the next file
 
-	encoding       *textfile.Encoding
-	hasInvalidText bool // users were warned of that
+	encoding *textfile.Encoding
 
 	// buffer[next:] was read and not returned. Before that it has at least the last sampleSize bytes before the offset,
 	// or all if there are fewer.
-	buffer    []byte
-	next      int
-	searched  int    // bytes from next on that have no line end
-	validText []byte // holds a line that had to be made valid UTF-8
+	buffer   []byte
+	next     int
+	searched int // bytes from next on that have no line end
 
 	// A line that begins at the end of a copy and goes on in the next file:
 	carried       int          // bytes from next on that are of the copy
@@ -75,7 +72,7 @@ func newLineReader(cfg SourceConfig, resumeAt *filePosition, task connectapi.Tas
 		path:       cfg.File,
 		maxLine:    int(cfg.MaxLine),
 		rotateWait: cfg.RotateWait,
-		fallback:   encoding,
+		named:      encoding,
 		lineEnds:   cfg.lineEnds(),
 		log:        task.Log(),
 		status:     connectapi.NewStatus(task),
@@ -173,16 +170,12 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 	}
 
 	if r.file != nil && r.offset < textfile.HeadSize && r.carried == 0 {
-		r.encoding = r.fallback.Detect(r.buffer[r.next-len(r.head):])
+		r.encoding = r.named.OrMarked(r.buffer[r.next-len(r.head):])
 	}
 	r.skipRestOfUnit()
 
 	unread := r.buffer[r.next:]
 	line, size := r.encoding.CutLine(r.lineEnds, r.buffer[:r.next], unread, max(r.searched, r.carried))
-	if err := r.encoding.CheckLine(unread, size); err != nil {
-		return nil, false, connectapi.DataError(fmt.Errorf("file %s, at byte %d: %w. If the whole file is, set file.encoding. "+
-			"Otherwise have all programs write it in one encoding, and convert it or move the offset", r.fileName(), r.offset, err))
-	}
 	if len(line) > r.maxLine || size == 0 && len(unread) > r.maxLine {
 		err := fmt.Errorf("file %s: the line at byte %d is longer than line.max.bytes=%d", r.fileName(), r.offset, r.maxLine)
 		if size == 0 {
@@ -198,11 +191,15 @@ func (r *lineReader) takeLine() (line []byte, ok bool, err error) {
 		return nil, false, nil
 	}
 
-	r.advance(size)
 	if line == nil { // it was the rest of a line end
+		r.advance(size)
 		return r.takeLine()
 	}
-	return r.toUTF8(line), true, nil
+	if line, err = r.decode(line); err != nil {
+		return nil, false, err
+	}
+	r.advance(size)
+	return line, true, nil
 }
 
 // skipRestOfUnit moves an offset that is within a code unit to its end. Kafka Connect's source and earlier versions store
@@ -224,26 +221,15 @@ func (r *lineReader) advance(size int) {
 	}
 }
 
-// toUTF8 returns a line of the open file in UTF-8, with U+FFFD in place of what is not valid in the file's encoding. It
-// warns of that once for each file.
-func (r *lineReader) toUTF8(line []byte) []byte {
-	line, hasReplaced := r.encoding.Convert(line)
-	if !hasReplaced && utf8.Valid(line) {
-		return line
+// decode returns the line at the offset in UTF-8.
+func (r *lineReader) decode(line []byte) ([]byte, error) {
+	text, err := r.encoding.DecodeLine(line)
+	if err != nil {
+		return nil, connectapi.DataError(fmt.Errorf("file %s, in the line at byte %d: %w. Set file.encoding to that of the file, such as "+
+			"windows-1252 or UTF-16LE, or to UTF-8 if it has NUL characters. If only this line is damaged, move the offset behind it",
+			r.fileName(), r.offset, err))
 	}
-	if !r.hasInvalidText {
-		r.hasInvalidText = true
-		r.warn(codeInvalidText, fmt.Sprintf("file %s has bytes that are not valid in its encoding, and are replaced by U+FFFD: "+
-			"set the right file.encoding, such as windows-1252, and reset the offsets to read it again", r.fileName()))
-	}
-
-	r.validText = r.validText[:0]
-	for len(line) > 0 {
-		char, size := utf8.DecodeRune(line)
-		r.validText = utf8.AppendRune(r.validText, char)
-		line = line[size:]
-	}
-	return r.validText
+	return text, nil
 }
 
 // position returns the position after the last line that was returned, from which a new reader can go on.

@@ -68,7 +68,7 @@ func (r *lineReader) readFrom(f *os.File, p filePosition) error {
 	}
 
 	r.file, r.offset, r.head, r.modTime, r.isCopy = f, p.offset, head, p.modTime, p.isCopy
-	r.encoding, r.hasInvalidText = r.fallback.Detect(head), false
+	r.encoding = r.named.OrMarked(head)
 	r.setBuffer(tail)
 	r.resumeAt, r.quiet = nil, quietPeriod{}
 	return nil
@@ -336,6 +336,5 @@ func (r *lineReader) hasMissedFile() (bool, error) {
 const (
 	codeFileLost      = "file-lost"
 	codeFileTruncated = "file-truncated"
-	codeInvalidText   = "invalid-text"
 	codeNoLineFeed    = "no-line-feed"
 )

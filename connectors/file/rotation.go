@@ -136,8 +136,12 @@ func (r *lineReader) startNext(next *os.File, open fs.FileInfo) error {
 	isCopy, encoding := r.isCopy, r.encoding
 	rest := slices.Clone(r.buffer[r.next:])
 	var lastLine []byte
-	if !isCopy { // now, so that a warning names the right file
-		lastLine = append([]byte{}, r.toUTF8(bytes.TrimSuffix(rest, encoding.CR))...)
+	if !isCopy { // now, so that an error names the right file
+		text, err := r.decode(bytes.TrimSuffix(rest, encoding.CR))
+		if err != nil {
+			return errors.Join(err, next.Close())
+		}
+		lastLine = append([]byte{}, text...)
 	}
 	end, err := r.leaveFile()
 	if err != nil {

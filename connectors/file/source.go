@@ -23,7 +23,7 @@ type SourceConfig struct {
 
 	RotateWait time.Duration `connect:"rotate.wait.ms,default=1000,min=0,importance=low" doc:"How long (ms) a renamed file must have had no new lines before the next file is read. Programs go on writing to a renamed file until they open the new one."`
 
-	Encoding string `connect:"file.encoding,default=UTF-8,suggest=UTF-8|windows-1252|ISO-8859-15|UTF-16LE|Shift_JIS,affects=values" doc:"Encoding of a file without a byte order mark, by its IANA name, such as windows-1252."`
+	Encoding string `connect:"file.encoding,default=,suggest=UTF-8|windows-1252|ISO-8859-15|UTF-16LE|Shift_JIS,affects=values" doc:"Encoding of a file without a byte order mark, by its IANA name, such as windows-1252. Empty: UTF-8 without NUL characters."`
 
 	CREndsLines bool `connect:"cr.ends.lines,default=false,importance=low,affects=values" doc:"Whether a carriage return without a line feed ends a line. Otherwise it is part of the record."`
 }

@@ -32,6 +32,7 @@ var classes = func() map[string]class {
 			"csv.escape.char":             "92",
 			"csv.first.row.as.header":     "false",
 			"csv.null.field.indicator":    "NEITHER",
+			"csv.keep.footer":             "true",
 			"csv.infer.types":             "false",
 		}
 	}

@@ -59,7 +59,10 @@ type Config struct {
 
 	// The digests of tables print formatConfig, so a new field in it would load all tables again.
 	formatConfig
-	NullText string `connect:"csv.null.text,default=,group=CSV,affects=values" doc:"Cell that stands for null unless it has quotes, such as NULL. With it, an empty cell of text is an empty text."`
+	NullText       string `connect:"csv.null.text,default=,group=CSV,affects=values" doc:"Cell that stands for null unless it has quotes, such as NULL. With it, an empty cell of text is an empty text."`
+	KeepsEmptyRows bool   `connect:"csv.keep.empty.rows,default=false,group=CSV,affects=rows" doc:"Whether a row of CSV that has only separators is a row of nulls. Otherwise it is skipped, as the empty row of a spreadsheet."`
+	KeepsFooter    bool   `connect:"csv.keep.footer,default=false,group=CSV,affects=rows" doc:"Whether what looks like a total, a note or a second table below the table is read as rows. Otherwise it is an error."`
+	FindsTitle     bool   `connect:"csv.find.title,default=true,group=CSV,affects=rows" doc:"Whether a title above the header is recognized. Otherwise the first row that is not empty is the header."`
 
 	sftpConfig
 	cloudConfig
@@ -150,6 +153,9 @@ var urlParameters = map[string]string{
 	"csv.escape.char":         "escape",
 	"csv.skip.lines":          "skip_lines",
 	"csv.first.row.as.header": "header",
+	"csv.keep.empty.rows":     "keep_empty_rows",
+	"csv.keep.footer":         "keep_footer",
+	"csv.find.title":          "find_title",
 	"csv.null.text":           "null",
 	"csv.infer.types":         "infer_types",
 	"csv.date.order":          "date_order",

@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connectors/files/internal/storage"
 )
 
 // A container is a zip archive or a workbook. In a pipeline, each of its parts counts as a file.
@@ -30,13 +31,15 @@ type unreadFile struct {
 	name  string
 	table string // that it would be in; empty if that is not known
 	cause string // with the remedy
+
+	entry storage.Entry // of a whole file whose name shows no format
 }
 
 // emptyFiles returns the files without bytes of the tables that have no others.
 func (l *listing) emptyFiles() (empty []unreadFile) {
 	for id, files := range l.tables {
 		if !slices.ContainsFunc(files, func(f inboxFile) bool { return f.Size > 0 || !f.isSettled }) {
-			empty = append(empty, unreadFile{files[0].name, id.Name, causeEmpty})
+			empty = append(empty, unreadFile{name: files[0].name, table: id.Name, cause: causeEmpty})
 		}
 	}
 	return empty
@@ -116,6 +119,7 @@ func (in *inbox) listTables(ctx context.Context) (*listing, error) {
 	}
 
 	in.addContainers(l, containers)
+	in.addUnreadable(l)
 	return l, nil
 }
 
@@ -214,13 +218,13 @@ func (in *inbox) addParts(l *listing, container inboxFile, listed []filereader.L
 	reported := len(l.unread)
 	for _, p := range listed {
 		if cause := in.whyUnread(p); cause != "" {
-			l.unread = append(l.unread, unreadFile{path.Join(container.name, p.Member, p.Sheet), container.base, cause})
+			l.unread = append(l.unread, unreadFile{name: path.Join(container.name, p.Member, p.Sheet), table: container.base, cause: cause})
 		} else if !p.IsEmpty {
 			parts = append(parts, p.Part)
 		}
 	}
 	if len(parts) == 0 && len(l.unread) == reported {
-		l.unread = append(l.unread, unreadFile{container.name, container.base, "it has no data; fill or remove it"})
+		l.unread = append(l.unread, unreadFile{name: container.name, table: container.base, cause: "it has no data; fill or remove it"})
 	}
 
 	folder, sheets, tops := commonFolder(parts), map[string]int{}, map[string]bool{}

@@ -69,7 +69,7 @@ func (s *settings) readCopySettings() error {
 
 // declaredFor returns what is known of the existing table that the files of a table go into.
 func (s *settings) declaredFor(id cdc.TableID) *filereader.Declared {
-	return &filereader.Declared{Kinds: s.declared.Tables[id.String()], IsPending: s.declared.IsPending, IsExact: s.declared.AddsRows}
+	return &filereader.Declared{Kinds: s.declared.Tables[id.String()], IsPending: s.declared.IsPending}
 }
 
 // keepsEmptyRows reports whether an empty line in a file with one column is a row. A pipeline has to keep the rows that its

@@ -11,9 +11,8 @@ import (
 // A decimal of a text file has 38 digits whatever its values are, and a target without such decimals would store it as text. So
 // the schema of a table also says what the values in all its files need. Only such targets heed that.
 
-// withExtents returns the schema of a table that is merged, with the parameters for its values. before is the schema that the
-// table had, or nil. A decimal that an earlier release has defined gets no parameter, since its targets would change its type.
-func (s *settings) withExtents(t *table, before *connectapi.Schema) (*connectapi.Schema, error) {
+// extents returns what the values of each column need in all files of a table.
+func (t *table) extents() map[string]filereader.Extent {
 	extents := map[string]filereader.Extent{}
 	for _, p := range t.profiles {
 		for name, extent := range p.extents {
@@ -21,8 +20,13 @@ func (s *settings) withExtents(t *table, before *connectapi.Schema) (*connectapi
 			extents[name] = extents[name].Union(extent)
 		}
 	}
+	return extents
+}
 
-	b := connectapi.NewStruct("")
+// withExtents returns the schema of a table that is merged, with the parameters for its values. before is the schema that the
+// table had, or nil. A decimal that an earlier release has defined gets no parameter, since its targets would change its type.
+func (s *settings) withExtents(t *table, before *connectapi.Schema) (*connectapi.Schema, error) {
+	b, extents := connectapi.NewStruct(""), t.extents()
 	for _, field := range t.schema.Fields() {
 		typ, extent, schema := columntype.TypeOf(field.Schema), extents[field.Name], field.Schema.Builder()
 		switch {

@@ -129,10 +129,11 @@ func (in *inbox) list(ctx context.Context) (files []inboxFile, err error) {
 		format, _ := in.FormatOf(e.Path)
 		switch {
 		case isSetAside(path.Base(e.Path)) && name != in.Entry:
-			in.unread = append(in.unread, unreadFile{name, table, causeSetAside})
+			in.unread = append(in.unread, unreadFile{name: name, table: table, cause: causeSetAside})
 			return
 		case format == "" && (!in.readsNewFormats || !filereader.HasParts(name)):
-			ignored, in.unread = append(ignored, e.Path), append(in.unread, unreadFile{name, table, whyIgnored(name)})
+			ignored = append(ignored, e.Path)
+			in.unread = append(in.unread, unreadFile{name: name, table: table, cause: whyIgnored(name), entry: e})
 			return
 		}
 		files = append(files, inboxFile{Entry: e, name: name})
@@ -174,8 +175,8 @@ func (in *inbox) noteSightings(files []inboxFile, began time.Time) {
 	}
 }
 
-func (in *inbox) hasWriter(filePath string) bool {
-	local, isLocal := in.store.(storage.Local)
+func (s *settings) hasWriter(filePath string) bool {
+	local, isLocal := s.store.(storage.Local)
 	return isLocal && local.HasWriter(filePath)
 }
 
@@ -224,6 +225,7 @@ func (s *settings) open(ctx context.Context, f inboxFile, o filereader.Options) 
 
 	o.Config, o.Name, o.Size, o.Part = s.formatConfig, f.name, f.Size, f.part
 	o.SheetPath, o.NullText = s.keptPath(f, ".csv"), s.NullText
+	o.KeepsRowsOfNulls, o.KeepsFooter, o.HasNoTitle = s.KeepsEmptyRows, s.KeepsFooter, !s.FindsTitle
 	reader, err := filereader.Open(content, o)
 	if err != nil {
 		_ = content.Close() // nothing was written

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -144,24 +143,26 @@ func (t *table) merge(schemas []*connectapi.Schema) (err error) {
 	if t.inFiles = merged; merged == nil || len(merged.Fields()) == 0 && t.schema != nil { // such as an empty JSON array
 		return nil
 	}
-	t.notes = slices.Concat(t.notes, noteSimilarColumns(merged, schemas), noteFloats(merged, schemas))
-	t.schema, t.inPaths, err = t.withPartitions(merged)
+	if t.inFiles, err = t.withoutRoundedFloats(merged); err != nil {
+		return err
+	}
+	t.notes = append(t.notes, noteSimilarColumns(merged, schemas)...)
+	t.schema, t.inPaths, err = t.withPartitions(t.inFiles)
 	return err
 }
 
-// noteFloats names the columns that are floats in the table, and exact numbers in some of its files.
-func noteFloats(merged *connectapi.Schema, files []*connectapi.Schema) (notes []filereader.Note) {
+// withoutRoundedFloats makes text of the columns that are floats in some files, and have numbers in others that a float would round.
+func (t *table) withoutRoundedFloats(merged *connectapi.Schema) (*connectapi.Schema, error) {
+	b, extents := connectapi.NewStruct(""), t.extents()
 	for _, field := range merged.Fields() {
-		isExact := func(s *connectapi.Schema) bool {
-			inFile, exists := s.Field(field.Name)
-			return exists && (inFile.Schema.Type() == connectapi.TypeInt64 || inFile.Schema.Name() == connectapi.DecimalName)
+		if field.Schema.Type() == connectapi.TypeFloat64 && extents[field.Name].IsRoundedAsFloat {
+			field.Schema = connectapi.OptionalStringSchema
+			t.notes = append(t.notes, filereader.Note{IsGuess: true, Text: fmt.Sprintf("column %.100q stays text, since it has "+
+				"floats in some files, and numbers with more digits in others", field.Name)})
 		}
-		if field.Schema.Type() == connectapi.TypeFloat64 && slices.ContainsFunc(files, isExact) {
-			notes = append(notes, filereader.Note{Text: fmt.Sprintf("column %.100q has floats in some files, so numbers with more "+
-				"than 15 digits in the others are rounded", field.Name)})
-		}
+		b.Field(field.Name, field.Schema)
 	}
-	return notes
+	return b.Build()
 }
 
 // readProfiles returns the profiles of a table's files. It reads only the files that are not known.
@@ -189,6 +190,11 @@ func (t *tables) readProfiles(
 }
 
 func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile, readsNewFormats bool) (fileProfile, error) {
+	if s.Copy != "" && s.hasWriter(f.Path) { // a pipeline waits for that
+		return fileProfile{}, &filereader.Error{Err: errors.New("a program has it open for writing, so it may be unfinished; " +
+			"run the copy again when that program has closed it")}
+	}
+
 	kept := s.keptProfile(id, f)
 	file, err := s.open(ctx, f, filereader.Options{
 		Schema:         s.valueSchema,

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
@@ -18,10 +19,10 @@ const hiveNull = "__HIVE_DEFAULT_PARTITION__"
 // partitionsOf returns the columns and values in the folders of a file, which Hive and Spark name like country=DE.
 func partitionsOf(table, name string) iter.Seq2[string, string] {
 	unescape := func(text string) string {
-		if plain, err := url.PathUnescape(text); err == nil {
-			text = plain
+		if plain, err := url.PathUnescape(text); err == nil && utf8.ValidString(plain) {
+			return plain
 		}
-		return strings.ToValidUTF8(text, "\uFFFD")
+		return text
 	}
 
 	return func(yield func(column, value string) bool) {

@@ -225,7 +225,7 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 		t.drop(id)
 		return isSettled, nil
 	case isSame && before.Revision < revision:
-		return t.review(next, known)
+		return t.review(next, known, before.Revision)
 	case isSame && last == nil:
 		t.use(next)
 		t.reportAssumed(id, before)
@@ -257,9 +257,16 @@ func (n note) String() string {
 
 func (t *tables) digestOf(files []inboxFile) string {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %v", t.ValueSchema, t.formatConfig)
+	format := t.formatConfig
+	if format.Nulls == "auto" { // stored digests have the earlier default
+		format.Nulls = "BOTH"
+	}
+	fmt.Fprintf(h, "%q %v", t.ValueSchema, format)
 	if t.NullText != "" {
 		fmt.Fprintf(h, " null %q", t.NullText)
+	}
+	if t.Nulls == "BOTH" || t.KeepsEmptyRows || t.KeepsFooter || !t.FindsTitle {
+		fmt.Fprintf(h, " rows %s %t %t %t", t.Nulls, t.KeepsEmptyRows, t.KeepsFooter, t.FindsTitle)
 	}
 	for _, f := range files {
 		fmt.Fprintf(h, " %q %q%s", f.name, f.Version, describePart(f.part))

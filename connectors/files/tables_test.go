@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -275,22 +276,66 @@ func TestEachFileThatIsNotReadIsNamed(t *testing.T) {
 	}
 }
 
-func TestMessagesNameTheCauseAndTheSetting(t *testing.T) {
-	s := newTableSource(t, "dates.csv", "d\n01/02/2024\n", "broken.jsonl", `{"a":1}{"a":2}`, "long.jsonl", `{"a":"`+strings.Repeat("x", 2000)+`"}`,
-		"dotted.csv", "d\n01.02.2024\n", "roman.csv", "name\rM\x9fller\r")
-	conditions := []string{
-		"set csv.date.order to", "broken.jsonl: line 1: it is not JSON", "long.jsonl: line 1: the row has more than 1024 bytes",
-		"warning file-assumption in.dotted", "warning file-assumption in.roman",
+func TestATableThatWouldLackTheRowsOfAFileIsPaused(t *testing.T) {
+	s := newTableSource(t, "sales/a.csv", oneRow, "sales/b.ods", "x", "logs/a.csv", oneRow, "logs/part-0001", oneRow, "old.xls", "x",
+		"saved.xls", "x", "saved.csv", oneRow, "README.md", "x", "papers/a.pdf", "x")
+
+	o := s.run()
+
+	o.expect(t, "saved=1", "table-paused in.sales", "table-paused in.logs", "table-paused in.old", `lack the rows of file "sales/b.ods"`)
+	if count := strings.Count(o.conditions, "table-paused"); count != 3 {
+		t.Errorf("%d tables are paused:\n%s", count, o.conditions)
+	}
+	s.run("input.file.pattern", `.*\.csv`).expect(t, "logs=1 sales=1")
+}
+
+func TestAnUpgradeLoadsTextAgainOrPausesItWithTheRemedy(t *testing.T) {
+	var b bytes.Buffer
+	must(t, parquet.Write(&b, []struct{ ID int64 }{{1}}, parquet.Compression(&parquet.Lz4Raw)))
+	s := newTableSource(t, "lz4.parquet", b.String(), "a.csv", oneRow, "book.xlsx", workbookOf(t, "a"), "dotted.csv", "d\n01.02.2024\n")
+	s.run()
+	for i := range s.stored {
+		s.stored[i][1] = strings.ReplaceAll(s.stored[i][1], `\"revision\":2`, `\"revision\":1`)
 	}
 
-	s.run("record.max.bytes", "1024").expect(t, "dotted=1 roman=1", conditions...)
+	s.run().expect(t, "a=1 book=1", "table-paused in.dotted", "set csv.date.order")
+	s.run().expect(t, "")
+}
+
+func TestTheDigestOfTheDefaultSettingsIsThatOfEarlierReleases(t *testing.T) {
+	s, err := newSettings(map[string]string{"input.path": t.TempDir(), "topic": "t"})
+	must(t, err)
+	earlier := sha256.Sum256([]byte(`"" {auto  8388608 200  34 0 0 auto BOTH true auto auto}`))
+
+	if got := (&tables{inbox: inbox{settings: s}}).digestOf(nil); got != fmt.Sprintf("%.16x", earlier) {
+		t.Errorf("the digest is %s, so an upgrade would load all tables again", got)
+	}
+}
+
+func TestAFolderOfAPartitionKeepsEscapesThatAreNoText(t *testing.T) {
+	got := maps.Collect(partitionsOf("t", "t/a=K%F6ln/b=K%C3%B6ln/1.csv"))
+
+	if got["a"] != "K%F6ln" || got["b"] != "Köln" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestMessagesNameTheCauseAndTheSetting(t *testing.T) {
+	s := newTableSource(t, "dates.csv", "d\n01/02/2024\n", "broken.jsonl", `{"a":1}{"a":2}`, "long.jsonl", `{"a":"`+strings.Repeat("x", 2000)+`"}`,
+		"dotted.csv", "d\n01.02.2024\n", "roman.csv", "name\rM\x9fller\r", "titled.csv", "Orders\n\nid,n\n1,2\n3,4\n")
+	conditions := []string{
+		"set csv.date.order to", "broken.jsonl: line 1: it is not JSON", "long.jsonl: line 1: the row has more than 1024 bytes",
+		"table-paused in.dotted", "table-paused in.roman", "set file.charset to", "warning file-assumption in.titled",
+	}
+
+	s.run("record.max.bytes", "1024").expect(t, "titled=2", conditions...)
 	s.run("record.max.bytes", "1024").expect(t, "", conditions...)
 }
 
 func TestFilesOfATableShareItsColumns(t *testing.T) {
 	s := newTableSource(t, "t/a.csv", "Size\n9007199254740993\n", "t/b.jsonl", `{"size":1e5}`)
 
-	s.run("replica.rules", `[{"match":"t","key":["Size"]},{"match":"*"}]`).expect(t, "t=2", `column "Size" has floats in some files`)
+	s.run("replica.rules", `[{"match":"t","key":["Size"]},{"match":"*"}]`).expect(t, "t=2", `column "Size" stays text, since it has floats in some files`)
 }
 
 func TestAnEmptyArrayEmptiesItsTable(t *testing.T) {
@@ -420,7 +465,7 @@ func TestAnUpgradeResyncsOnlyWrongTablesAndReadsNewFormatsOnRequest(t *testing.T
 		return b.String()
 	}
 	s := newTableSource(t, "lz4.parquet", parquetWith(&parquet.Lz4Raw), "zstd.parquet", parquetWith(&parquet.Zstd),
-		"places.csv", "lat;price\n52.520;1,50\n")
+		"places.csv", "kg;price\n2,125;1,50\n")
 	s.run()
 	s.backdate()
 	s.place.put("in/book.xlsx", workbookOf(t, "a"))
@@ -431,7 +476,7 @@ func TestAnUpgradeResyncsOnlyWrongTablesAndReadsNewFormatsOnRequest(t *testing.T
 	}
 
 	o := s.run()
-	o.expect(t, "lz4=1", append(reports, "file-values-corrected in.lz4", "file-assumption in.places")...)
+	o.expect(t, "lz4=1 places=1", append(reports, "file-values-corrected in.lz4", "file-assumption in.places")...)
 	expectText(t, o.log, `reason="an earlier release has loaded wrong values from Parquet that is compressed with LZ4"`)
 	s.run().expect(t, "", reports...)
 

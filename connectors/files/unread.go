@@ -25,17 +25,41 @@ func causeNewFormat() string {
 
 // whyIgnored returns the cause and the remedy for a file whose name shows no format.
 func whyIgnored(name string) string {
-	switch strings.ToLower(path.Ext(name)) {
-	case ".xls", ".xlsb", ".ods", ".numbers":
-		return "this kind of workbook is not supported; save it as .xlsx or as CSV"
-	case ".tar", ".tgz", ".7z", ".rar", ".xz":
-		return "this kind of archive is not supported; unpack it, or use zip or gzip"
-	}
-	if filereader.HasParts(name) {
+	orLeaveOut := ", or leave it out with " + settingname.Of("input.file.pattern")
+	switch {
+	case isOtherWorkbook(name):
+		return "this kind of workbook is not supported; save it as .xlsx or as CSV" + orLeaveOut
+	case hasExtension(name, ".tar", ".tgz", ".7z", ".rar", ".xz"):
+		return "this kind of archive is not supported; unpack it, use zip or gzip" + orLeaveOut
+	case filereader.HasParts(name):
 		return causeNewFormat()
 	}
-	return "its name shows no format; give it an extension such as .csv, set " + settingname.Of("input.format") +
-		", or leave it out with " + settingname.Of("input.file.pattern")
+	return "its name shows no format; give it an extension such as .csv, set " + settingname.Of("input.format") + orLeaveOut
+}
+
+func isOtherWorkbook(name string) bool {
+	return hasExtension(name, ".xls", ".xlsb", ".ods", ".numbers")
+}
+
+func hasExtension(name string, extensions ...string) bool {
+	return slices.Contains(extensions, strings.ToLower(path.Ext(name)))
+}
+
+// addUnreadable pauses the tables that would lack the rows of a file in an unknown format. Such a file lies among the other files
+// of a table, or is a workbook whose table has no other file. Any other, such as a README beside the tables, only gets a warning.
+func (in *inbox) addUnreadable(l *listing) {
+	for _, f := range l.unread {
+		if f.entry.Size == 0 || filereader.HasParts(f.name) {
+			continue
+		}
+
+		id := in.tableID(f.table)
+		isAmongOthers := in.Table != "" || strings.Contains(f.name, "/")
+		if hasOthers := len(l.tables[id]) > 0; hasOthers && isAmongOthers || !hasOthers && isOtherWorkbook(f.name) {
+			problem := &filereader.Error{Err: fmt.Errorf("table %s would lack the rows of file %q: %s", id, f.name, f.cause)}
+			l.tables[id] = append(l.tables[id], inboxFile{Entry: f.entry, name: f.name, isSettled: true, problem: problem})
+		}
+	}
 }
 
 // isSetAside reports whether a file looks like data, and is taken for a work file only because of its first character.

@@ -1,24 +1,33 @@
 package files
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/filereader"
 )
 
 // revision counts the changes in how files are read. A table whose note has an earlier one is reviewed once.
-const revision = 1
+//
+//	1  reads LZ4, 16-bit floats and intervals in Parquet, and has workbooks, archives and JSON arrays.
+//	2  keeps values of CSV, JSON and workbooks that a guess has changed before, such as "", CRLF, NA and long numbers.
+const revision = 2
 
-// review looks at a table whose files are as an earlier release has left them. Only if that release has misread them, the
-// table is resynced. Otherwise it merely gets the checks and the warnings of this release.
-func (t *tables) review(next *table, known cdc.Version) (isSettled bool, err error) {
+// review looks at a table whose files are as a release with an earlier revision has left them. If that release may have misread
+// them, the table is loaded again. Otherwise it merely gets the checks and the warnings of this release.
+func (t *tables) review(next *table, known cdc.Version, earlier int) (isSettled bool, err error) {
 	isPaused := known.Problem != ""
-	if isPaused && t.readsNewFormats {
+	if isPaused && (t.readsNewFormats || earlier > 0) || !isPaused && slices.ContainsFunc(next.files, t.isText) {
 		return t.define(next)
 	}
 
 	err = t.describe(next)
+	if earlier > 0 {
+		next.correction = ""
+	}
 	if err == nil && isPaused {
 		err = scan{t.settings, next}.readFiles(t.ctx, func(*cdc.Table, *cdc.Row) error { return nil })
 	}
@@ -40,6 +49,12 @@ func (t *tables) review(next *table, known cdc.Version) (isSettled bool, err err
 		t.advance()
 	}
 	return true, nil
+}
+
+// isText reports whether a file is read as text, as a sheet is too.
+func (s *settings) isText(f inboxFile) bool {
+	format, _ := s.FormatOf(cmp.Or(f.part.Member, f.name))
+	return format != filereader.Parquet && format != filereader.Avro
 }
 
 func (t *tables) resyncMisread(next *table) {

@@ -2,8 +2,10 @@ package files
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,4 +43,18 @@ func TestFileIsNotSettledWhileItIsOpenForWriting(t *testing.T) {
 	}
 	must(t, writer.Close())
 	testenv.Eventually(t, time.Minute, "it is settled when it is closed", isSettled) // a child may still have it for a moment
+}
+
+func TestACopyRefusesAFileThatIsOpenForWriting(t *testing.T) {
+	writer, err := os.Create(filepath.Join(t.TempDir(), "a.csv"))
+	must(t, err)
+	defer writer.Close()
+	skipWithoutLeases(t, writer)
+	s := &settings{Config: Config{Copy: "alone"}, store: storage.Local{}}
+
+	_, err = s.readProfile(t.Context(), s.tableID("a"), inboxFile{Entry: storage.Entry{Path: writer.Name()}, name: "a.csv"}, true)
+
+	if !strings.Contains(fmt.Sprint(err), "open for writing") {
+		t.Errorf("got %v", err)
+	}
 }

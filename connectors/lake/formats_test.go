@@ -256,6 +256,17 @@ func TestARecordIsInAllPartsOrInNone(t *testing.T) {
 	wantContents(t, dir, "n,parity\n1,odd\n", "value\nk1\n")
 }
 
+func TestCSVQuotesARowThatEqualsItsHeader(t *testing.T) {
+	dir := t.TempDir()
+	h := newHarness(t, "location", dir, "format.class", "CsvFormat")
+
+	h.write(schemaless(0, `{"a":"a","b":"b"}`, `{"a":"a","b":"c"}`)...)
+	h.commit(true)
+
+	h.wantFailures()
+	wantContents(t, dir, "a,b\n\"a\",\"b\"\na,c\n")
+}
+
 func TestCSVEscapesFormulasIfItIsToldTo(t *testing.T) {
 	for escapes, want := range map[string]string{
 		"false": "=a,b\n=1+1,-1\n @x,-2\n-1.5,3\n\"-1+\"\"x\"\"\",4\na=b,5\n",

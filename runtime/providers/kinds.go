@@ -86,7 +86,15 @@ func (a allowedPaths) read(path string) (string, error) {
 	if len(content) > maxFileSize {
 		return "", fmt.Errorf("%s has more than the %d bytes that are read", path, maxFileSize)
 	}
-	return string(textfile.Decode(content)), err
+	if err != nil {
+		return "", err
+	}
+
+	text := textfile.Decode(content)
+	if err := textfile.CheckUTF8(text); err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return string(text), nil
 }
 
 // realPath returns an absolute path without links.

@@ -6,15 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/penstockio/penstock/internal/format/textfile"
 )
 
-// ParseProperties reads a file in Java's properties format. It is in UTF-8 or UTF-16, or else in Windows-1252, which has
-// all printable characters of ISO-8859-1, as Java writes it:
+// ParseProperties reads a file in Java's properties format. It is in UTF-8, unless it has a byte order mark:
 //
 //   - Lines that begin with # or ! are comments.
 //   - Key and value are separated by =, by a colon or by blanks.
@@ -46,8 +42,8 @@ func ParseSettings(text string) (map[string]string, error) {
 // parseProperties passes each value through trim before it resolves its escapes.
 func parseProperties(text string, trim func(key, value string) string) (map[string]string, error) {
 	decoded := textfile.Decode([]byte(text))
-	if !utf8.Valid(decoded) {
-		decoded, _ = charmap.Windows1252.NewDecoder().Bytes(decoded) // it takes every byte
+	if err := textfile.CheckUTF8(decoded); err != nil {
+		return nil, err
 	}
 
 	properties := map[string]string{}

@@ -25,7 +25,6 @@ func TestParseProperties(t *testing.T) {
 		{"the same key twice", "a.b=x\na.b=y", map[string]string{"a.b": "y"}},
 		{"a backslash at the end", "end=z\\", map[string]string{"end": "z"}},
 		{"a byte order mark", "\ufeffx=1", map[string]string{"x": "1"}},
-		{"Windows-1252", "x=\x80", map[string]string{"x": "€"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := ParseProperties(c.text)
@@ -96,11 +95,11 @@ func escapeAll(s string) string {
 	return b.String()
 }
 
-func TestPropertiesAreReadInUTF8AndInLatin1(t *testing.T) {
-	for _, text := range []string{"city=Köln", "city=K\xf6ln"} {
-		if got, err := ParseProperties(text); err != nil || got["city"] != "Köln" {
-			t.Errorf("%q was read as %q (%v)", text, got, err)
-		}
+func TestPropertiesInLatin1AreRefused(t *testing.T) {
+	got, err := ParseProperties("a=Köln\ncity=K\xf6ln")
+
+	if err == nil || !strings.Contains(err.Error(), "line 2, column 7: save it as UTF-8") {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 

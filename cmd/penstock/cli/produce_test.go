@@ -28,7 +28,6 @@ func TestProducedLinesArriveInUTF8(t *testing.T) {
 
 	for _, c := range []struct{ input, flags, want, warning string }{
 		{textfiletest.UTF16(binary.LittleEndian, "\uFEFF{\"id\":1} \r\n"), "", `{"id":1} `, ""},
-		{"M\xfcller\n", "", "M\xfcller", "line 1 is not in UTF-8"},
 		{"M\xfcller\n", "--encoding windows-1252", "Müller", ""},
 		{"10%\r20%\n", "", "10%\r20%", "--cr-ends-lines"},
 		{"10%\r20%", "", "10%\r20%", "--cr-ends-lines"},
@@ -55,9 +54,11 @@ func TestProducedLinesArriveInUTF8(t *testing.T) {
 	if code, notes := produceLines(cluster, "a\rb\r", ""); code != 0 || !strings.Contains(notes, "carriage returns end records") {
 		t.Errorf("lines that end with CR: exit code %d: %s", code, notes)
 	}
-	code, notes = produceLines(cluster, textfiletest.UTF16(binary.LittleEndian, "Привет\n"), "")
-	if code == 0 || !strings.Contains(notes, "UTF-16LE") || !strings.Contains(notes, "written: 0") {
-		t.Errorf("UTF-16 without a mark: exit code %d: %s", code, notes)
+	for _, input := range []string{"M\xfcller\n", textfiletest.UTF16(binary.LittleEndian, "no mark\n")} {
+		code, notes = produceLines(cluster, input, "")
+		if code == 0 || !strings.Contains(notes, "--encoding") || !strings.Contains(notes, "written: 0") {
+			t.Errorf("%q: exit code %d: %s", input, code, notes)
+		}
 	}
 }
 

@@ -2,17 +2,20 @@ package textfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
 )
 
-// HeadSize is how many bytes at the start of a file [Encoding.Detect] looks at.
+// HeadSize is how many bytes at the start of a file [Encoding.OrMarked] looks at.
 const HeadSize = 4
 
 const byteOrderMark = "\uFEFF"
@@ -25,10 +28,14 @@ type Encoding struct {
 	codec encoding.Encoding // nil for UTF-8, whose bytes are left as they are
 }
 
-// UTF8 is the encoding of text that shows no other.
-var UTF8 = &Encoding{LF: []byte("\n"), CR: []byte("\r")}
+// Default is the encoding of text without a byte order mark, unless the user names one. It is UTF-8 without NUL characters,
+// since UTF-16 would otherwise pass for UTF-8.
+var Default = &Encoding{LF: []byte("\n"), CR: []byte("\r")}
 
 var (
+	// namedUTF8 is UTF-8 that the user or a byte order mark has named.
+	namedUTF8 = &Encoding{LF: []byte("\n"), CR: []byte("\r")}
+
 	utf16LE = newEncoding(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM))
 	utf16BE = newEncoding(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM))
 	utf32LE = newEncoding(utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM))
@@ -48,12 +55,14 @@ var asRegistered = strings.NewReplacer(
 )
 
 // Lookup returns the encoding with a name that IANA has registered, such as windows-1252, or with a usual other spelling, such as
-// cp1252. An empty name stands for UTF-8.
+// cp1252. An empty name stands for [Default].
 func Lookup(name string) (*Encoding, error) {
 	registered := asRegistered.Replace(strings.ToLower(name))
 	switch registered {
-	case "", "utf-8", "utf8", "utf-8-sig":
-		return UTF8, nil
+	case "":
+		return Default, nil
+	case "utf-8", "utf8", "utf-8-sig":
+		return namedUTF8, nil
 	case "utf-16": // a byte order mark overrides this
 		return utf16LE, nil
 	}
@@ -69,13 +78,12 @@ func Lookup(name string) (*Encoding, error) {
 	return newEncoding(codec), nil
 }
 
-// Detect returns the encoding that the start of a file shows, and else e. A byte order mark shows one, and so do two
-// ASCII characters in UTF-16.
-func (e *Encoding) Detect(head []byte) *Encoding {
+// OrMarked returns the encoding that the byte order mark at the start of a file names, or e if the file has none.
+func (e *Encoding) OrMarked(head []byte) *Encoding {
 	beginsWith := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
 	switch {
 	case beginsWith(byteOrderMark):
-		return UTF8
+		return namedUTF8
 	case beginsWith("\xff\xfe\x00\x00"):
 		return utf32LE
 	case beginsWith("\x00\x00\xfe\xff"):
@@ -84,48 +92,67 @@ func (e *Encoding) Detect(head []byte) *Encoding {
 		return utf16LE
 	case beginsWith("\xfe\xff"):
 		return utf16BE
-	case len(head) < HeadSize:
-		return e
-	case isASCIIText(head[0]) && head[1] == 0 && isASCIIText(head[2]) && head[3] == 0:
-		return utf16LE
-	case head[0] == 0 && isASCIIText(head[1]) && head[2] == 0 && isASCIIText(head[3]):
-		return utf16BE
 	}
 	return e
 }
 
-func isASCIIText(c byte) bool { return ' ' <= c && c <= '~' || c == '\t' || c == '\n' || c == '\r' }
+// IsUTF8 reports whether text in this encoding needs no conversion.
+func (e *Encoding) IsUTF8() bool { return e.codec == nil }
 
-// ToUTF8 returns text in UTF-8, without byte order marks at its start. Text in UTF-8 is neither copied nor checked. In
-// other encodings, U+FFFD replaces what is not valid.
+// ToUTF8 returns text in UTF-8, without byte order marks at its start. Text in UTF-8 is neither copied nor checked. The result
+// is not valid UTF-8 if the text is not valid in its encoding.
 func (e *Encoding) ToUTF8(text []byte) []byte {
-	converted, _ := e.Convert(text)
-	return converted
-}
-
-// Convert is like [Encoding.ToUTF8], and also reports whether it has replaced anything.
-func (e *Encoding) Convert(text []byte) (converted []byte, hasReplaced bool) {
-	converted = text
-	if e.codec != nil {
-		converted, _ = e.codec.NewDecoder().Bytes(text) // decoders replace, and do not fail
-
-		// Some encodings have U+FFFD as a character of their own.
-		if bytes.Contains(converted, []byte("\uFFFD")) {
-			again, err := e.codec.NewEncoder().Bytes(converted)
-			hasReplaced = err != nil || !bytes.Equal(again, text)
-		}
+	if !e.IsUTF8() {
+		text, _, _ = transform.Bytes(e.newDecoder(), text) // decoders replace, and do not fail
 	}
 
-	for bytes.HasPrefix(converted, []byte(byteOrderMark)) {
-		converted = converted[len(byteOrderMark):]
+	for bytes.HasPrefix(text, []byte(byteOrderMark)) {
+		text = text[len(byteOrderMark):]
 	}
-	return converted, hasReplaced
+	return text
 }
 
 // NewReader returns a reader of the same text in UTF-8. Unlike [Encoding.ToUTF8], it keeps a byte order mark.
 func (e *Encoding) NewReader(r io.Reader) io.Reader {
-	if e.codec == nil {
+	if e.IsUTF8() {
 		return r
 	}
-	return e.codec.NewDecoder().Reader(r)
+	return transform.NewReader(r, e.newDecoder())
+}
+
+// ErrUndecodable is the error for a line that is not valid in its encoding.
+var ErrUndecodable = errors.New("the text is not valid in its encoding")
+
+// DecodeLine is like [Encoding.ToUTF8], but returns [ErrUndecodable] for a line that is not valid. [Default] allows NUL characters
+// only at the start of a line, where a log has them after it was truncated under its writer.
+func (e *Encoding) DecodeLine(line []byte) ([]byte, error) {
+	text := e.ToUTF8(line)
+	if !utf8.Valid(text) || e == Default && bytes.IndexByte(bytes.TrimLeft(text, "\x00"), 0) >= 0 {
+		return nil, ErrUndecodable
+	}
+	return text, nil
+}
+
+// strictDecoder is a decoder of x/text that hides no error. Those write U+FFFD for what they can't decode. It writes as many bytes
+// that are not UTF-8, so that the reader of the text can name the line and go on after it.
+type strictDecoder struct {
+	transform.Transformer
+	codec encoding.Encoding
+}
+
+func (e *Encoding) newDecoder() strictDecoder { return strictDecoder{e.codec.NewDecoder(), e.codec} }
+
+func (d strictDecoder) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	const replacement, invalid = "\uFFFD", "\xff\xff\xff"
+	written, read, err = d.Transformer.Transform(dst, src, atEOF)
+	text := dst[:written]
+	if !bytes.Contains(text, []byte(replacement)) {
+		return written, read, err
+	}
+
+	// Some encodings have U+FFFD as a character of their own.
+	if again, encodeErr := d.codec.NewEncoder().Bytes(text); encodeErr != nil || !bytes.Equal(again, src[:read]) {
+		copy(text, bytes.ReplaceAll(text, []byte(replacement), []byte(invalid)))
+	}
+	return written, read, err
 }

@@ -3,7 +3,6 @@ package textfile
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"io"
 )
 
@@ -68,9 +67,6 @@ func indexOfUnit(text, unit []byte, from int) int {
 	}
 }
 
-// ErrUndecodable is the error of a scanner for a line that is not valid in its encoding. Lines in UTF-8 are not checked.
-var ErrUndecodable = errors.New("the text is not valid in its encoding")
-
 // Scanner scans the lines of a stream.
 type Scanner struct {
 	*bufio.Scanner
@@ -82,9 +78,9 @@ func (s Scanner) HasAssumedCREnds() bool {
 	return s.splitter != nil && s.splitter.hasAssumedCREnds
 }
 
-// NewScanner returns a scanner for the lines of a stream, in UTF-8. The stream is in the given encoding, unless its start
-// shows another. A line is returned as soon as its end has arrived, and the last one needs none. A stream that ends with a
-// CR and has no LF is split at its CRs, also with [LFEnds].
+// NewScanner returns a scanner for the lines of a stream, in UTF-8. The stream is in the given encoding, unless it has a
+// byte order mark. A line is returned as soon as its end has arrived, and the last one needs none. A stream that ends with a
+// CR and has no LF is split at its CRs, also with [LFEnds]. A line that is not valid ends the scan with [ErrUndecodable].
 func NewScanner(stream io.Reader, e *Encoding, ends LineEnds) Scanner {
 	lines := Scanner{bufio.NewScanner(stream), &splitter{encoding: e, ends: ends}}
 	lines.Split(lines.splitter.split)
@@ -104,16 +100,13 @@ type splitter struct {
 func (s *splitter) split(data []byte, atEOF bool) (size int, line []byte, err error) {
 	e := s.encoding
 	if s.lineEnd == nil {
-		e = e.Detect(data)
+		e = e.OrMarked(data)
 		if atEOF && s.ends == LFEnds && bytes.HasSuffix(data, e.CR) && indexOfUnit(data, e.LF, 0) < 0 {
 			s.ends, s.hasAssumedCREnds = AllEnds, e.HasInnerCR(data)
 		}
 	}
 
 	line, size = e.CutLine(s.ends, s.lineEnd, data, 0)
-	if err := e.CheckLine(data, size); err != nil {
-		return 0, nil, err
-	}
 	if size == 0 {
 		if !atEOF || len(e.ToUTF8(data)) == 0 {
 			return 0, nil, nil
@@ -133,12 +126,9 @@ func (s *splitter) split(data []byte, atEOF bool) (size int, line []byte, err er
 
 // token returns a line for a scanner, which would skip a nil one.
 func (e *Encoding) token(line []byte) ([]byte, error) {
-	text, hasReplaced := e.Convert(line)
-	switch {
-	case hasReplaced:
-		return nil, ErrUndecodable
-	case text == nil:
+	text, err := e.DecodeLine(line)
+	if text == nil && err == nil {
 		return []byte{}, nil
 	}
-	return text, nil
+	return text, err
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -54,6 +56,23 @@ func TestTextInAnotherEncodingIsLocated(t *testing.T) {
 	}
 }
 
+func TestAFileInAnEncodingThatNothingNamesIsRefused(t *testing.T) {
+	for name, content := range map[string]string{
+		"Windows-1252":          "p\xe4ss\n",
+		"UTF-16 without a mark": textfiletest.UTF16(binary.LittleEndian, "pass\n"),
+		"half of a character":   "\xff\xfea\x00\x00\xd8b\x00",
+	} {
+		path := filepath.Join(t.TempDir(), "password")
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		if got, _, err := ReadSecret(path); !strings.Contains(fmt.Sprint(err), "save it as UTF-8") {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+}
+
 func scanAll(t *testing.T, stream io.Reader, e *Encoding, ends LineEnds) (lines []string) {
 	t.Helper()
 	scanner := NewScanner(stream, e, ends)
@@ -70,7 +89,7 @@ func scanAll(t *testing.T, stream io.Reader, e *Encoding, ends LineEnds) (lines 
 func wantLines(t *testing.T, content string, ends LineEnds, want ...string) {
 	t.Helper()
 	for _, stream := range []io.Reader{strings.NewReader(content), iotest.OneByteReader(strings.NewReader(content))} {
-		if got := scanAll(t, stream, UTF8, ends); !slices.Equal(got, want) {
+		if got := scanAll(t, stream, Default, ends); !slices.Equal(got, want) {
 			t.Errorf("line ends %d, %T: got %.20q, want %.20q", ends, stream, got, want)
 		}
 	}
@@ -87,6 +106,7 @@ func TestLinesWithACRDoNotDependOnBuffers(t *testing.T) {
 func TestUndecodableBytesAreAnError(t *testing.T) {
 	for name, content := range map[string]string{
 		"Shift_JIS": "M\xfcller\n", "US-ASCII": "M\xfcller", "UTF-16LE": "\x00\xd8a\x00\n\x00",
+		"UTF-8": "M\xfcller\n", "": textfiletest.UTF16(binary.LittleEndian, "no mark\n"),
 	} {
 		e, err := Lookup(name)
 		if err != nil {
@@ -121,11 +141,10 @@ func TestLinesOfUnusualStreams(t *testing.T) {
 	}{
 		{"", "10%\r20%\nb\rc", []string{"10%\r20%", "b\rc"}},
 		{"", "\uFEFF", nil},
-		{"", "ab\x00c\x00\nkey\x00value\x00\nxy\n\x00z\n", []string{"ab\x00c\x00", "key\x00value\x00", "xy", "\x00z"}},
+		{"UTF-8", "ab\x00c\x00\nkey\x00value\x00\nxy\n\x00z\n", []string{"ab\x00c\x00", "key\x00value\x00", "xy", "\x00z"}},
 		{"", "before\n\x00\x00\x00\x00\x00\n", []string{"before", "\x00\x00\x00\x00\x00"}}, // a hole, as after copytruncate
 		{"UTF-16LE", textfiletest.UTF16(binary.LittleEndian, "中午上不上\nਸਤਸਰਸਤਸਰਸਤਸਰਸਤ\n"), []string{"中午上不上", "ਸਤਸਰਸਤਸਰਸਤਸਰਸਤ"}},
 		{"", "\uFEFFa\n\uFEFFb\n", []string{"a", "b"}}, // two files, joined by cat
-		{"", "M\xfcller\n\x00\x01\x00\x02", []string{"M\xfcller", "\x00\x01\x00\x02"}},
 		{"Windows-1252", "M\xfcller \x80\r\n", []string{"Müller €"}},
 		{"windows-1252", "\uFEFFMüller\n", []string{"Müller"}},
 		{"Shift_JIS", "\x93\xfa\n", []string{"日"}},

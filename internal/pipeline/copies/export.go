@@ -1,6 +1,9 @@
 package copies
 
-import "strings"
+import (
+	"path/filepath"
+	"strings"
+)
 
 // ExportKey is the setting of the lake sink that has an [Export] as JSON. Only penstock copy sets it.
 const ExportKey = "replica.export"
@@ -39,6 +42,10 @@ type Export struct {
 
 // Extension returns what follows the name of a table in that of its file, such as .csv.gz.
 func (e Export) Extension() string { return strings.TrimSuffix("."+e.Format+"."+e.Compression, ".") }
+
+// EmptyRowsMarker returns the path of the file that the sink creates when it writes a row of CSV that has only separators. The
+// command then tells the user how to read such rows back.
+func (e Export) EmptyRowsMarker() string { return filepath.Join(e.WorkFolder, "empty-rows") }
 
 // HasCells reports whether the format is CSV or TSV.
 func (e Export) HasCells() bool { return e.Format == CSV || e.Format == TSV }

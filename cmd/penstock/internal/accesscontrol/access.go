@@ -10,7 +10,6 @@ import (
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
-	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -49,9 +48,6 @@ func (s *session) exportAccess(ctx context.Context, _ []string) error {
 
 func (s *session) importAccess(ctx context.Context, args []string) error {
 	text, err := s.ReadFile(ctx, args[0])
-	if err == nil {
-		err = textfile.CheckUTF8(text)
-	}
 	if err != nil {
 		return exit.UsageErrorf("reading the export: %w", err)
 	}

@@ -80,7 +80,7 @@ func (s *session) readNewPassword(ctx context.Context, user, file string) (passw
 	case isFile && term.IsTerminal(int(terminal.Fd())):
 		password, err = s.askForPassword(ctx, int(terminal.Fd()), user)
 	default:
-		lines := textfile.NewScanner(client.Interruptible(ctx, s.Stdin), textfile.UTF8, textfile.LFEnds)
+		lines := textfile.NewScanner(client.Interruptible(ctx, s.Stdin), textfile.Default, textfile.LFEnds)
 		lines.Scan()
 		password, err = strings.TrimRight(lines.Text(), "\r"), lines.Err()
 	}

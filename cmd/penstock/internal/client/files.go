@@ -36,5 +36,13 @@ func (s *Session) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	if len(content) > MaxFileSize {
 		return nil, fmt.Errorf("%s is larger than %d MB", path, MaxFileSize>>20)
 	}
-	return textfile.Decode(content), err
+	if err != nil {
+		return nil, err
+	}
+
+	text := textfile.Decode(content)
+	if err := textfile.CheckUTF8(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }

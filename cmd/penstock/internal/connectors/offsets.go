@@ -13,7 +13,6 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
-	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -87,9 +86,6 @@ func (e *offsetsEditor) setOffsetsCommand() *cobra.Command {
 
 func (e *offsetsEditor) readOffsets(ctx context.Context, path string) ([]api.OffsetInfo, error) {
 	content, err := e.ReadFile(ctx, path)
-	if err == nil {
-		err = textfile.CheckUTF8(content)
-	}
 	if err != nil {
 		return nil, exit.UsageErrorf("reading the offsets: %w", err)
 	}

@@ -170,6 +170,7 @@ func (r *copyRun) prepareAndCopy(ctx context.Context, command *cobra.Command, ar
 	if err := r.attemptCopy(ctx, command, file); err != nil {
 		return err
 	}
+	r.noteEmptyRows()
 	return r.printRows(ctx)
 }
 

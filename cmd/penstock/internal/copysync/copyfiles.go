@@ -267,3 +267,13 @@ func (r *copyRun) describeExports() (text string) {
 	}
 	return text
 }
+
+// noteEmptyRows tells how to read an export back if it has rows that look like the empty rows of a spreadsheet.
+func (r *copyRun) noteEmptyRows() {
+	for _, e := range r.exports {
+		if _, err := os.Stat(e.EmptyRowsMarker()); err == nil {
+			r.NoteOnce([]string{"the exported CSV has rows with only nulls, which look like empty rows. " +
+				"To read them back, add --keep-empty-rows"})
+		}
+	}
+}

@@ -27,8 +27,25 @@ type readFlags struct {
 	sheet, delimiter string
 	hasNoHeader      bool
 	encoding         string
-	skippedLines     uint
+	skippedLines     skipFlag
 	null             nullFlag
+
+	keepsEmptyRows, keepsFooter bool
+}
+
+// skipFlag is the number of lines above the header. 0 says that there is no title.
+type skipFlag struct {
+	lines uint64
+	isSet bool
+}
+
+func (f *skipFlag) String() string { return "" }
+func (f *skipFlag) Type() string   { return "uint" }
+
+func (f *skipFlag) Set(text string) (err error) {
+	f.lines, err = strconv.ParseUint(text, 10, 32)
+	f.isSet = true
+	return err
 }
 
 // nullFlag is the cell that stands for null. An empty one means something too, and a second one would be dropped in silence.
@@ -52,9 +69,11 @@ func (f *readFlags) addTo(flags *pflag.FlagSet) {
 	flags.StringVar(&f.sheet, "sheet", "", "`name` of the only sheet to read from a workbook")
 	flags.StringVar(&f.delimiter, "delimiter", "", "`character` between the cells of a CSV source, or tab (default: as the file shows)")
 	flags.BoolVar(&f.hasNoHeader, "no-header", false, "the first row of a CSV source is data")
-	flags.StringVar(&f.encoding, "encoding", "", "`name` of a source's encoding, such as latin1 or shift_jis (default: as the file shows)")
-	flags.UintVar(&f.skippedLines, "skip", 0, "`number` of lines above the header of a CSV source (default: a title is recognized)")
+	flags.StringVar(&f.encoding, "encoding", "", "`name` of a source's encoding, such as windows-1252 or shift_jis (default: UTF-8)")
+	flags.Var(&f.skippedLines, "skip", "`number` of lines above the header of a CSV source (default: a title is recognized)")
 	flags.Var(&f.null, "null", "`cell` that stands for null in a CSV source, such as NULL; with another source, in exported CSV")
+	flags.BoolVar(&f.keepsEmptyRows, "keep-empty-rows", false, "read a row of a CSV source that has only separators as a row of nulls")
+	flags.BoolVar(&f.keepsFooter, "keep-footer", false, "read what looks like a total or a note below a table as rows")
 }
 
 // These match the names of files for which a flag would have no effect.
@@ -92,18 +111,27 @@ func (f readFlags) applyTo(url string) (string, error) {
 		f.encoding = ""
 	}
 
-	switch describesCells := f.delimiter != "" || f.hasNoHeader || f.skippedLines > 0; {
+	switch describesCells := f.delimiter != "" || f.hasNoHeader || f.skippedLines.isSet || f.keepsEmptyRows || f.keepsFooter; {
 	case f.sheet != "" && (!isOfFiles || noWorkbookName.MatchString(u.Query["entry"])):
 		return "", exit.UsageErrorf("--sheet is for a source that is a workbook. Choose other tables with --tables")
 	case describesCells && (!isOfFiles || noCSVName.MatchString(u.Query["entry"])):
-		return "", exit.UsageErrorf("--delimiter, --no-header and --skip describe a source in CSV. %s", exportedCSVAdvice)
+		return "", exit.UsageErrorf("--delimiter, --no-header, --skip, --keep-empty-rows and --keep-footer describe a source in CSV. %s",
+			exportedCSVAdvice)
 	case f.encoding != "" && !isText:
 		return "", exit.UsageErrorf("--encoding describes a source in CSV or JSON. Exported text is always UTF-8; convert it with iconv")
 	}
 
 	parameters := map[string]string{"sheet": f.sheet, "separator": f.delimiter, "charset": f.encoding, "null": f.null.text}
-	if f.skippedLines > 0 {
-		parameters["skip_lines"] = strconv.FormatUint(uint64(f.skippedLines), 10)
+	if f.skippedLines.lines > 0 {
+		parameters["skip_lines"] = strconv.FormatUint(f.skippedLines.lines, 10)
+	} else if f.skippedLines.isSet {
+		parameters["find_title"] = "false"
+	}
+	if f.keepsEmptyRows {
+		parameters["keep_empty_rows"] = "true"
+	}
+	if f.keepsFooter {
+		parameters["keep_footer"] = "true"
 	}
 	if strings.EqualFold(f.delimiter, "tab") {
 		parameters["separator"] = `\t`

@@ -69,7 +69,7 @@ func (t *queryText) Type() string   { return "string" }
 func (t *queryText) Set(text string) error {
 	if path, isFile := strings.CutPrefix(text, "@"); isFile {
 		content, err := textfile.ReadFile(path)
-		if err := cmp.Or(err, textfile.CheckUTF8(content)); err != nil {
+		if err != nil {
 			return err
 		}
 		if text = strings.TrimSpace(string(content)); text == "" {

@@ -49,8 +49,9 @@ func (s *Settings) addProperties(file, text string) error {
 	s.merge(values, file)
 	s.warn(file, textfile.WarnOfQuotes(values)...)
 
-	// After a comment, the start of the file shows no encoding. So this is how versions without textfile have read it.
-	if undecoded, err := providers.ParseSettings("#\n" + text); err == nil && undecoded["data-dir"] != values["data-dir"] {
+	// After a comment, a byte order mark does not count. So this is how versions without textfile have read the file. In UTF-16
+	// they have found no settings.
+	if undecoded, _ := providers.ParseSettings("#\n" + text); undecoded["data-dir"] != values["data-dir"] {
 		s.formerDataDir = cmp.Or(undecoded["data-dir"], DefaultDataDir)
 	}
 

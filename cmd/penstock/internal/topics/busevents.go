@@ -18,7 +18,6 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
-	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/format/textfile/yamlfile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -30,7 +29,7 @@ func (s *session) decodeFile(ctx context.Context, path string, v any) error {
 		return err
 	}
 
-	if text, err = asJSON(textfile.Decode(text)); err == nil {
+	if text, err = asJSON(text); err == nil {
 		decoder := json.NewDecoder(bytes.NewReader(text))
 		decoder.DisallowUnknownFields()
 		err = decoder.Decode(v)
@@ -97,7 +96,7 @@ func (s *session) publishCommand() *cobra.Command {
 			return err
 		}
 		var events []json.RawMessage
-		for decoder := json.NewDecoder(bytes.NewReader(textfile.Decode(text))); ; {
+		for decoder := json.NewDecoder(bytes.NewReader(text)); ; {
 			var event json.RawMessage
 			if err := decoder.Decode(&event); errors.Is(err, io.EOF) {
 				break

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,8 +51,9 @@ func (s *session) produceCommand() *cobra.Command {
 	flags.StringVar(&p.keySeparator, "key-separator", "", "what ends the key in each line (default: records have no key)")
 	flags.BoolVar(&p.emptyIsNull, "tombstones", false, "write an empty value as null")
 	headers := flags.StringArray("header", nil, "a header of every record as `key=value`; may be repeated")
-	encoding := flags.String("encoding", "UTF-8",
-		"`name` of the input's encoding if it has no byte order mark, such as windows-1252; binary: write the bytes as they are")
+	encoding := flags.String("encoding", "",
+		"`name` of the input's encoding if it has no byte order mark, such as windows-1252; binary: write the bytes as they are "+
+			"(default: UTF-8 without NUL characters)")
 	crEndsLines := flags.Bool("cr-ends-lines", false, "a carriage return without a line feed also ends a line")
 	deliverAt := flags.String("deliver-at", "",
 		"when share groups of the bundled broker get the records: a `time` such as 2026-11-29T10:00, or +90m")
@@ -126,7 +126,7 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 
 	lines := p.scanLines(client.Interruptible(reading, s.Stdin))
 	lines.Buffer(nil, maxSize)
-	checksText, checksCR := p.encoding != nil, p.encoding != nil
+	checksCR := p.encoding != nil
 	count := 0
 	for lines.Scan() && reading.Err() == nil {
 		count++
@@ -134,14 +134,9 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 		if number == 1 && lines.HasAssumedCREnds() {
 			s.Notef("warning: the input has no line feed, so its carriage returns end records: --encoding binary keeps it whole")
 		}
-		if checksCR && textfile.UTF8.HasInnerCR(lines.Bytes()) {
+		if checksCR && textfile.Default.HasInnerCR(lines.Bytes()) {
 			s.Notef("warning: line %d has a carriage return, which stays in the record: %s", number, crAdvice)
 			checksCR = false
-		}
-		if checksText && !utf8.Valid(lines.Bytes()) {
-			s.Notef("warning: line %d is not in UTF-8, and is written as it is: set --encoding, such as to windows-1252 or binary",
-				number)
-			checksText = false
 		}
 
 		record, ok := p.record(lines.Bytes())
@@ -171,8 +166,8 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 		fail(exit.Errorf(exit.Refused, "a line is longer than %d bytes: see max.message.bytes of the topic, or %s", maxSize, crAdvice))
 	case errors.Is(err, bufio.ErrTooLong):
 		fail(exit.Errorf(exit.Refused, "a line is longer than %d bytes: see max.message.bytes of the topic", maxSize))
-	case errors.Is(err, textfile.ErrUndecodable), errors.Is(err, textfile.ErrOtherEncoding):
-		fail(exit.UsageErrorf("line %d: %w: set the right --encoding, such as windows-1252 or binary", count+1, err))
+	case errors.Is(err, textfile.ErrUndecodable):
+		fail(exit.UsageErrorf("line %d: %w: set the right --encoding, such as windows-1252, UTF-16LE or binary", count+1, err))
 	}
 
 	flushing, cancel := context.WithTimeout(ctx, s.Timeout)

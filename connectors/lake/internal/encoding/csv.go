@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -30,6 +31,8 @@ type csvLine struct {
 	layout    *Layout
 	documents map[*column]*table.JSONEncoder
 	text      []byte // of the present cell
+
+	names, quotedNames []byte // the header, and a row with the same texts
 }
 
 func (l *csvLine) newEncoder(out io.Writer) Encoder {
@@ -38,14 +41,11 @@ func (l *csvLine) newEncoder(out io.Writer) Encoder {
 }
 
 func (l *csvLine) header() string {
-	var header []byte
-	for i, c := range l.layout.columns {
-		if i > 0 {
-			header = append(header, ',')
-		}
-		header = l.appendText(header, []byte(c.name))
+	var names []string
+	for _, c := range l.layout.columns {
+		names = append(names, c.name)
 	}
-	return string(header) + "\n"
+	return string(l.setNames(names)) + "\n"
 }
 
 func (l *csvLine) append(dst []byte, v connectapi.Value, _ *connectapi.Record) (_ []byte, err error) {
@@ -53,7 +53,7 @@ func (l *csvLine) append(dst []byte, v connectapi.Value, _ *connectapi.Record) (
 		return l.appendCell(dst, l.layout.columns[0], v)
 	}
 
-	in := v.Reader()
+	in, start := v.Reader(), len(dst)
 	for i, c := range l.layout.columns {
 		if i > 0 {
 			dst = append(dst, ',')
@@ -62,7 +62,34 @@ func (l *csvLine) append(dst []byte, v connectapi.Value, _ *connectapi.Record) (
 			return nil, err
 		}
 	}
-	return dst, CheckEnd(&in)
+	return l.markAsData(dst, start), CheckEnd(&in)
+}
+
+// markAsData puts quotes around all cells of the row that begins at start, if that equals the header. A reader would otherwise take
+// the row for the header of a second file that was appended to the first.
+func (l *csvLine) markAsData(dst []byte, start int) []byte {
+	if !bytes.Equal(dst[start:], l.names) {
+		return dst
+	}
+	return append(dst[:start], l.quotedNames...)
+}
+
+// setNames returns the header for some columns, without its line break.
+func (l *csvLine) setNames(names []string) []byte {
+	l.names, l.quotedNames = nil, nil
+	for i, name := range names {
+		if i > 0 {
+			l.names, l.quotedNames = append(l.names, l.separator()), append(l.quotedNames, l.separator())
+		}
+
+		cell := l.appendText(nil, []byte(name))
+		l.names = append(l.names, cell...)
+		if cell[0] != '"' {
+			cell = slices.Concat([]byte{'"'}, cell, []byte{'"'})
+		}
+		l.quotedNames = append(l.quotedNames, cell...)
+	}
+	return l.names
 }
 
 func (l *csvLine) appendCell(dst []byte, c *column, v connectapi.Value) (_ []byte, err error) {

@@ -29,6 +29,7 @@ func (c *csvVectors) append(dst []byte, b *columns.Batch) (_ []byte, err error) 
 
 	separator := c.line.separator()
 	for row := range b.Rows {
+		start := len(dst)
 		for i, shortcut := range shortcuts {
 			if i > 0 {
 				dst = append(dst, separator)
@@ -47,7 +48,7 @@ func (c *csvVectors) append(dst []byte, b *columns.Batch) (_ []byte, err error) 
 				dst = c.line.appendText(dst, c.line.text)
 			}
 		}
-		dst = append(dst, lineBreak...)
+		dst = c.line.endRow(dst, start, len(shortcuts))
 	}
 	return dst, nil
 }

@@ -1,10 +1,10 @@
 package encoding
 
 import (
-	"bytes"
 	"encoding/hex"
 	"fmt"
 	"math"
+	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
@@ -29,6 +29,9 @@ type CSVOptions struct {
 	HasTabs         bool   // in the place of commas
 	NullText        string // the cell for null; a text that equals it gets quotes
 	EscapesFormulas bool
+
+	// OnEmptyRow is called for each row of several columns that has only separators. It may be nil.
+	OnEmptyRow func()
 }
 
 func (o CSVOptions) separator() byte {
@@ -42,14 +45,14 @@ func (o CSVOptions) separator() byte {
 func NewTableCSV(s *connectapi.Schema, options CSVOptions) TableText {
 	line, fields, separator := csvLine{CSVOptions: options}, table.TypeOf(s).Fields, options.separator()
 
-	var names [][]byte
+	var names []string
 	var cells []table.AppendFunc
 	for _, f := range fields {
-		names, cells = append(names, line.appendText(nil, []byte(f.Name))), append(cells, cellTextOf(f.Type))
+		names, cells = append(names, f.Name), append(cells, cellTextOf(f.Type))
 	}
 
 	appendRow := func(dst, row []byte) (_ []byte, err error) {
-		in := connectapi.NewReader(row)
+		in, start := connectapi.NewReader(row), len(dst)
 		for i, f := range fields {
 			if i > 0 {
 				dst = append(dst, separator)
@@ -65,13 +68,21 @@ func NewTableCSV(s *connectapi.Schema, options CSVOptions) TableText {
 			}
 			dst = line.appendText(dst, line.text)
 		}
-		return append(dst, lineBreak...), CheckEnd(&in)
+		return line.endRow(dst, start, len(fields)), CheckEnd(&in)
 	}
 	return TableText{
-		Header:        append(bytes.Join(names, []byte{separator}), lineBreak...),
+		Header:        slices.Concat(line.setNames(names), []byte(lineBreak)),
 		AppendRow:     appendRow,
 		AppendColumns: (&csvVectors{line: &line, fields: fields, texts: cells}).append,
 	}
+}
+
+// endRow ends the row of a table that begins at start.
+func (l *csvLine) endRow(dst []byte, start, columns int) []byte {
+	if columns > 1 && len(dst)-start == columns-1 && l.OnEmptyRow != nil {
+		l.OnEmptyRow()
+	}
+	return append(l.markAsData(dst, start), lineBreak...)
 }
 
 func cellTextOf(t *table.Type) table.AppendFunc {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -45,6 +46,9 @@ func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEnc
 	e = &textEncoder{}
 	if t.HasCells() {
 		options := encoding.CSVOptions{HasTabs: t.Format == copies.TSV, NullText: t.NullText, EscapesFormulas: t.EscapesFormulas}
+		options.OnEmptyRow = sync.OnceFunc(func() {
+			_ = os.WriteFile(t.EmptyRowsMarker(), nil, 0o600) // if the folder takes no files, the part fails too
+		})
 		e.TableText = encoding.NewTableCSV(s, options)
 	} else {
 		e.TableText = encoding.NewTableJSON(s)

@@ -9,8 +9,7 @@ import (
 	"unicode/utf16"
 )
 
-// Forms returns the contents of files that all stand for a text, by a description. The text begins with two ASCII
-// characters, and its lines end with LF.
+// Forms returns the contents of files that all stand for a text, by a description. The lines of the text end with LF.
 func Forms(text string) map[string]string {
 	withCRLF, withCR := strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r")
 	return map[string]string{
@@ -20,8 +19,7 @@ func Forms(text string) map[string]string {
 		"CR":                     withCR,
 		"UTF-16LE with BOM":      UTF16(binary.LittleEndian, "\uFEFF"+withCRLF),
 		"UTF-16BE with BOM":      UTF16(binary.BigEndian, "\uFEFF"+text),
-		"UTF-16LE without BOM":   UTF16(binary.LittleEndian, text),
-		"UTF-16BE with CR alone": UTF16(binary.BigEndian, withCR),
+		"UTF-16BE with CR alone": UTF16(binary.BigEndian, "\uFEFF"+withCR),
 	}
 }
 

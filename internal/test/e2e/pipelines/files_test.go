@@ -42,7 +42,7 @@ func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
 	must(t, err)
 	dir, folder := t.TempDir(), t.TempDir()
 	for name, content := range map[string]string{
-		"dotted.csv": "day\n01.02.2024\n", "roman.csv": "name\rM\x9fller\r", "old.xls": "x", "notes.pdf": "x",
+		"titled.csv": "Orders\n\nid,n\n1,2\n", "gaps.csv": "n\n1\nNA\n", "old.tar": "x", "notes.pdf": "x",
 	} {
 		must(t, os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600))
 	}
@@ -51,7 +51,7 @@ func TestSyncWarnsOfEachTableAndNamesEachFileThatItLeavesOut(t *testing.T) {
 	output, err := sync.CombinedOutput()
 
 	for _, want := range []string{
-		"set the URL's parameter date_order", "set the URL's parameter charset", `"old.xls" is not read`, `"notes.pdf" is not read`,
+		"set the URL's parameter skip_lines", "set the URL's parameter null", `"old.tar" is not read`, `"notes.pdf" is not read`,
 	} {
 		if err != nil || !strings.Contains(string(output), want) {
 			t.Errorf("%q is missing after %v: %s", want, err, output)

@@ -52,28 +52,55 @@ func TestMergedFilesGetTheTypeThatHoldsAllTheirNumbers(t *testing.T) {
 	g.expectRows("SELECT price FROM prices ORDER BY 1", "1234567890123456.75 9.50")
 }
 
-func TestNanosecondsFromFilesAreKeptOrRoundedWithAWarning(t *testing.T) {
+func TestDigitsFromFilesStayExact(t *testing.T) {
 	tier.In(t, tier.Full)
-	db, lake := newDatabase(t, postgres), newTarget(t, iceberg)
-	p := newPipelineOf(t, "", "files", targetIn(db), lake, &target{plugin: "lake"})
-	p.args = nil
-	const rows = "id,t\r\n1,2024-01-01T10:00:00.123456789Z\r\n2,2024-01-01T10:00:00.5Z\r\n"
-	p.writeFiles("t.csv", rows, "far.csv", rows+"3,0001-01-01T00:00:00Z\r\n")
+	p, g := newCopies(t, "files"), newSQLTarget(&database{t: t}, sqlite)
+	const times = "id,t\r\n1,2024-01-01T10:00:00.123456789Z\r\n2,2024-01-01T10:00:00.5Z\r\n3,0001-01-01T00:00:00Z\r\n"
+	p.writeFiles("times.csv", times, "in/e.csv", "n\n1234567890.123456789\n1E-07\n",
+		"in/j.jsonl", `{"n":1234567890.123456789}`+"\n"+`{"n":1e-7}`,
+		"in/both/1.csv", "n\n1234567890.123456789\n", "in/both/2.csv", "n\n1E-07\n")
 
-	p.copy(0, "2 rows", p.pathOf("t.csv"), p.pathOf("t.parquet"))
-	p.copy(0, "2 rows", p.pathOf("t.parquet"), p.pathOf("again.parquet"))
-	p.expectStdout(rows, p.pathOf("again.parquet"), "-")
-	if printed := p.output.String(); strings.Contains(printed, "Warning") {
-		t.Errorf("Parquet has kept the values, with a warning:\n%s", printed)
-	}
+	p.copy(0, "3 rows", p.pathOf("times.csv"), p.pathOf("times.parquet"))
+	p.copy(0, "stays text", p.pathOf("in"), g.url)
 
-	const warning = ": column t of far holds no nanoseconds"
-	args := []string{"copy", p.pathOf("far.csv"), db.url, lake.url, p.pathOf("far.parquet"), "parquet://" + p.pathOf("history")}
-	code, printed := p.run(args...)
-	if got := strings.Count(strings.ReplaceAll(printed, "public.", ""), warning); code != 0 || got != 4 {
-		t.Errorf("the copy has exited with %d, and %d of 4 targets have warned", code, got)
+	p.expectStdout(times, p.pathOf("times.parquet"), "-")
+	for _, name := range []string{"e", "j", "both"} {
+		g.expectRows("SELECT upper(replace(n, '-0', '-')) FROM "+name+" ORDER BY 1", "1234567890.123456789 1E-7")
 	}
-	p.expectStdout(strings.Replace(rows, "789Z", "Z", 1)+"3,0001-01-01T00:00:00Z\r\n", p.pathOf("far.parquet"), "-")
+}
+
+func TestExportedCSVComesBackAsItWas(t *testing.T) {
+	tier.In(t, tier.Full)
+	p := newCopies(t, "files")
+	source, g := newSQLTarget(&database{t: t}, sqlite), newSQLTarget(&database{t: t}, sqlite)
+	source.run(`CREATE TABLE t (a text, b text);
+		INSERT INTO t VALUES ('x', ''), (NULL, NULL), ('a', 'b'), ('l1' || char(13, 10) || 'l2', 'y'), ('', ''), (' ', NULL)`)
+	url, _, _ := strings.Cut(source.url, "?") // a source has no such parameters
+
+	p.copy(0, "add --keep-empty-rows", url, p.pathOf("t.csv"))
+	p.copy(0, "with 5 rows", p.pathOf("t.csv"), g.url, "--as", "valued")
+	p.copy(0, "with 6 rows", p.pathOf("t.csv"), g.url, "--keep-empty-rows")
+	p.copy(0, "with 6 rows", p.pathOf("t.csv"), p.pathOf("again.csv"), "--keep-empty-rows")
+	p.copy(0, "with 6 rows", p.pathOf("again.csv"), g.url, "--keep-empty-rows")
+
+	for _, name := range []string{"t", "again"} {
+		g.expectRows("SELECT iif(a IS NULL, '-', 'x' || hex(a)), quote(b) FROM "+name+" ORDER BY a",
+			"-,NULL x,'' x20,NULL x61,'b' x6C310D0A6C32,'y' x78,''")
+	}
+}
+
+func TestCopyNamesTheFlagThatEndsADoubt(t *testing.T) {
+	tier.In(t, tier.Full)
+	p := newCopies(t, "files")
+	p.writeFiles("polish.csv", "city\n\xa3\xf3d\x9f\n", "tags.csv", "tags\nred;blue\ngreen;grey\n", "sums.csv", "a,n\nx,1\nTotal,1\n")
+
+	p.copy(1, "--encoding", p.pathOf("polish.csv"), "-")
+	p.copy(1, "--skip", p.pathOf("tags.csv"), "-")
+	p.copy(1, "--keep-footer", p.pathOf("sums.csv"), "-")
+
+	p.expectStdout("city\r\nŁódź\r\n", p.pathOf("polish.csv"), "-", "--encoding", "windows-1250")
+	p.expectStdout("tags\r\nred;blue\r\ngreen;grey\r\n", p.pathOf("tags.csv"), "-", "--skip", "0")
+	p.expectStdout("a,n\r\nx,1\r\nTotal,1\r\n", p.pathOf("sums.csv"), "-", "--keep-footer")
 }
 
 func TestCopyTakesFlagsForTheFormOfFiles(t *testing.T) {

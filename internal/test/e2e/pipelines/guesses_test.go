@@ -44,8 +44,8 @@ func (p *pipeline) messagesOfCopy(args ...string) (stdout []byte, messages strin
 func TestCopyGivesTheSameRowsAndMessagesWithAGuess(t *testing.T) {
 	tier.In(t, tier.Full)
 	for name, c := range map[string]struct{ usualDay, lateCells, want string }{
-		"right":             {"01.02.2024", "7,01.02.2024,", "read with the day first"},
-		"with a warning":    {"01.02.2024", "0.5,02.13.2024,1", "<nil>"},
+		"right":             {"13.02.2024", "7,01.02.2024,", "<nil>"},
+		"with a warning":    {"2024-01-02", "NA,2024-01-02,1", "stays text"},
 		"ambiguous at once": {"01/02/2024", "7,13/02/2024,", "<nil>"},
 		"broken":            {"2024-01-02", "7", "line 35503: the row has 2 cells"},
 	} {
