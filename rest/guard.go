@@ -104,6 +104,8 @@ func (g *guardedCall) admit() error {
 
 	switch conn := connectionOf(connOf(g.c.Request)); {
 	case conn == nil:
+	case g.isFromStranger(): // the connection counts as a pending login until it is closed
+		g.c.Header("Connection", "close")
 	case g.isLoggedIn:
 		conn.ticket.EndLogin()
 	case isFromPublisher(g.c.Request): // of a webhook; a wrong signature closes the connection
@@ -112,6 +114,12 @@ func (g *guardedCall) admit() error {
 		return conn.anonymousCalls.Wait(g.c.Request.Context())
 	}
 	return nil
+}
+
+// isFromStranger reports whether an admitted call is from a local user whom the server does not serve, or asks for the health
+// without a login. Such callers must not hold the connections that others need.
+func (g *guardedCall) isFromStranger() bool {
+	return g.server.access.RefusalOf(g.session.Origin) != nil || !g.isLoggedIn && g.isForHealth()
 }
 
 // isPublic reports whether the call needs no login.

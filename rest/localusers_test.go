@@ -1,11 +1,15 @@
 package rest
 
 import (
+	"bufio"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
@@ -67,6 +71,57 @@ func TestTheTokenIsAskedForWhereTheLocalUserIsUnknown(t *testing.T) {
 		}
 		if status, _, body := send(line, token); status != http.StatusOK {
 			t.Errorf("%s with the token: %d %s", line, status, body)
+		}
+	}
+}
+
+// staysOpen sends a GET with some headers, and reports whether its connection then takes another request.
+func staysOpen(t *testing.T, s *Server, path, headers string) bool {
+	t.Helper()
+	conn, err := net.Dial("tcp", s.cfg.Listeners[0].Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+
+	in := bufio.NewReader(conn)
+	isAnswered := func() bool {
+		fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: localhost\r\n%s\r\n", path, headers)
+		response, err := http.ReadResponse(in, nil)
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	}
+	if !isAnswered() {
+		t.Fatalf("GET %s has failed", path)
+	}
+	return isAnswered()
+}
+
+func TestOnlyTheConnectionsOfStrangersAreClosedAfterAResponse(t *testing.T) {
+	guarded, _ := serveGuarded(t, accesstest.GuardAgainstAll())
+	own, _ := serveGuarded(t, nil)
+	withUsers := New(newSecuredConfig(t), &fakeWorker{isReady: true, isStarted: true})
+	serveUntilCleanup(t, withUsers)
+
+	guard := accesstest.GuardWithToken(t)
+	withToken, _ := serveGuarded(t, guard)
+	login := &http.Request{Header: http.Header{}}
+	login.SetBasicAuth("any", accesstest.WriteToken(t, guard, withToken.cfg.Listeners[0].Addr().String()))
+
+	for name, c := range map[string]struct {
+		server        *Server
+		path, headers string
+		want          bool
+	}{
+		"another user's health":  {guarded, "/health", "", false},
+		"another user's metrics": {guarded, "/metrics", "", false},
+		"without a login":        {withUsers, "/health", "", false},
+		"without the token":      {withToken, "/health", "", false},
+		"with the token":         {withToken, "/health", "Authorization: " + login.Header.Get("Authorization") + "\r\n", true},
+		"the owner":              {own, "/health", "", true},
+	} {
+		if got := staysOpen(t, c.server, c.path, c.headers); got != c.want {
+			t.Errorf("%s: that the connection stays open is %t", name, got)
 		}
 	}
 }
