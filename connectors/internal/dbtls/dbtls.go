@@ -116,6 +116,14 @@ func (p Policy) explain(secret string, err error) error {
 		"To trust the network instead, name a weaker mode in %s", secret, ErrUnverified, cause, p.AuthoritySetting, p.ModeSetting)
 }
 
+// Advise adds the remedy to an error about the authority of the server's certificate, and returns other errors as they are.
+func (p Policy) Advise(err error) error {
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return fmt.Errorf("%w. Name the file with the server's authority in %s", err, p.AuthoritySetting)
+	}
+	return err
+}
+
 // IsTLSNotOffered reports whether a driver has failed since the server has no TLS. The drivers say that only in their texts.
 func IsTLSNotOffered(err error) bool {
 	return err != nil && (strings.Contains(err.Error(), "does not support TLS") || strings.Contains(err.Error(), "server refused TLS"))

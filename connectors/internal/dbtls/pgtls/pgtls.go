@@ -105,5 +105,5 @@ func (c connector) Connect(ctx context.Context) (conn driver.Conn, err error) {
 		conn, err = stdlib.GetConnector(*cfg, c.options...).Connect(ctx)
 		return err
 	})
-	return conn, err
+	return conn, c.policy.Advise(err)
 }

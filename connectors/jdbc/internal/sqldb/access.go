@@ -63,7 +63,7 @@ func (as login) mySQLConnector(cfg *mysql.Config, policy dbtls.Policy) (driver.C
 	return mySQLConnector{connector, policy}, err
 }
 
-// mySQLConnector explains why a token is not sent. It needs only one attempt, since the driver sends no password as clear text.
+// mySQLConnector explains why a server is not trusted. It needs only one attempt, since the driver sends no password as clear text.
 type mySQLConnector struct {
 	driver.Connector
 	policy dbtls.Policy
@@ -75,5 +75,5 @@ func (c mySQLConnector) Connect(ctx context.Context) (conn driver.Conn, err erro
 		conn, err = c.Connector.Connect(ctx)
 		return err
 	})
-	return conn, err
+	return conn, c.policy.Advise(err)
 }

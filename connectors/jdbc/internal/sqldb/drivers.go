@@ -89,7 +89,7 @@ func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 	}
 	u.take("stringtype", "reWriteBatchedInserts", "tcpKeepAlive") // what they ask for is always done
 	connector := as.postgreSQLConnector(cfg, u.hosts[0], security.Policy)
-	return sql.OpenDB(postgreSQLConnector{connector, security.mode == dbtls.Preferred}), nil
+	return sql.OpenDB(postgreSQLConnector{connector, security.Policy, security.mode == dbtls.Preferred}), nil
 }
 
 func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {

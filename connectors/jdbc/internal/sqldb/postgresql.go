@@ -8,12 +8,15 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/penstockio/penstock/connectors/internal/dbtls"
 )
 
 // postgreSQLConnector opens connections, and puts the driver's error on one line, since a status shows only the first.
 // The driver writes a heading, and then a line for each attempt.
 type postgreSQLConnector struct {
 	driver.Connector
+	policy        dbtls.Policy
 	isTLSOptional bool
 }
 
@@ -32,7 +35,7 @@ func (c postgreSQLConnector) Connect(ctx context.Context) (driver.Conn, error) {
 			reasons = append(reasons, line)
 		}
 	}
-	return nil, &rewordedError{strings.Join(reasons, "; "), err}
+	return nil, c.policy.Advise(&rewordedError{strings.Join(reasons, "; "), failure})
 }
 
 // rewordedError is an error with another text.

@@ -195,6 +195,26 @@ func TestAClearPasswordGoesOnlyToAVerifiedServer(t *testing.T) {
 	}
 }
 
+func TestTheErrorAboutAWrongAuthorityNamesItsSetting(t *testing.T) {
+	authority, other := testenv.NewAuthority(t), testenv.NewAuthority(t)
+	postgres := testenv.StartPostgresWith(t, testenv.PostgresOptions{TLS: authority})
+	certificate := authority.Issue("localhost").File
+	mariaDB, err := testenv.StartMariaDB("--ssl-cert="+certificate, "--ssl-key="+certificate)
+	must(t, err)
+	t.Cleanup(mariaDB.Stop)
+
+	for setting, url := range map[string]string{
+		"sslrootcert": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres?user=postgres", postgres.Port),
+		"ssl-ca":      fmt.Sprintf("jdbc:mariadb://127.0.0.1:%d/?user=root", mariaDB.Port),
+	} {
+		err := connect(t, url+"&"+setting+"="+other.File).Ping()
+
+		if !strings.Contains(fmt.Sprint(err), "authority in the URL's "+setting) || Classify(err) != Refused {
+			t.Errorf("%s: got %v", url, err)
+		}
+	}
+}
+
 // The server makes itself a certificate without its name.
 func TestTLSOfMySQL(t *testing.T) {
 	server := testenv.SharedMySQL(t)
