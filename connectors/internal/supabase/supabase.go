@@ -16,8 +16,8 @@ FOR who IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl)
 		AND grantee IN (to_regrole('anon'), to_regrole('authenticated'))
 LOOP EXECUTE format('REVOKE ALL ON %%s FROM %%s', %[1]s::regclass, who); END LOOP; END`
 
-// CloseToAnonymous returns the statement that revokes the privileges of both roles on a table or a view. It works on any
-// PostgreSQL server.
+// CloseToAnonymous returns the statement that revokes the privileges of both roles on a table, a view or a sequence. It works
+// on any PostgreSQL server.
 func CloseToAnonymous(quoted string) string {
 	return "DO " + literal(fmt.Sprintf(revokeFromDataAPI, literal(quoted)))
 }

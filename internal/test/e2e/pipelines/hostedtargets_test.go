@@ -32,7 +32,8 @@ func TestCopiesInSupabaseKeepTheirRowSecurityAndAreClosedToAnon(t *testing.T) {
 func grantLikeSupabase(db *database) {
 	db.exec("DO 'BEGIN CREATE ROLE anon; EXCEPTION WHEN duplicate_object OR unique_violation THEN END'",
 		"DO 'BEGIN CREATE ROLE authenticated; EXCEPTION WHEN duplicate_object OR unique_violation THEN END'",
-		"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon, authenticated")
+		"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon, authenticated",
+		"ALTER DEFAULT PRIVILEGES GRANT ALL ON SEQUENCES TO anon, authenticated")
 }
 
 const countOpenTables = `SELECT count(DISTINCT oid) FROM pg_class, aclexplode(relacl)
@@ -55,12 +56,29 @@ func TestNewTablesInSupabaseAreClosedToAnon(t *testing.T) {
 	expectRows(t, copied.DB, countOpenTables, "1") // the user's own grant stays
 }
 
+func TestNewSequencesInSupabaseAreClosedToAnon(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
+	db.exec(`CREATE TABLE "patient's" (id SERIAL PRIMARY KEY, n INT GENERATED ALWAYS AS IDENTITY)`,
+		"CREATE SEQUENCE shared", "CREATE TABLE visits (id INT PRIMARY KEY DEFAULT nextval('shared'))")
+	grantLikeSupabase(copied)
+	copied.exec("CREATE SEQUENCE shared")
+	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
+	p.args = append(p.args, "--schema", "full")
+
+	p.once()
+
+	expectRows(t, copied.DB, "SELECT count(*) FROM pg_sequence", "3")
+	expectRows(t, copied.DB, countOpenTables, "1") // the user's own sequence keeps its grants
+}
+
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAWholeDatabaseInSupabaseGetsOnlyTheGrantsOfItsSource(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabase(t, postgres), newDatabase(t, postgres)
 	grantLikeSupabase(copied)
-	db.exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE VIEW v AS TABLE t", "CREATE MATERIALIZED VIEW m AS TABLE t",
+	db.exec("CREATE TABLE t (id SERIAL PRIMARY KEY, n INT GENERATED ALWAYS AS IDENTITY)", "CREATE SEQUENCE alone",
+		"CREATE VIEW v AS TABLE t", "CREATE MATERIALIZED VIEW m AS TABLE t",
 		"CREATE VIEW shown AS SELECT 1 AS n", "GRANT SELECT ON shown TO anon")
 	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
 	p.args = append(p.args, "--schema", "database")

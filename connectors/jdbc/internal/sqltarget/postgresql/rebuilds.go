@@ -169,9 +169,9 @@ func (c *dumpCheck) rebuildSQL(s *store.Store, table *fullschema.Expectation) st
 			beforeDrop = append(beforeDrop, "INSERT INTO "+savedSequences+" SELECT "+literal(sequence)+", last_value, is_called FROM "+sequence)
 		}
 		switch d.Kind {
-		case dbobjects.Table:
-			beforeRows = append(beforeRows, closed(d.SQL, strings.TrimPrefix(d.Subject, dbobjects.Table+" "))...)
-		case "table attach", dbobjects.Sequence:
+		case dbobjects.Table, dbobjects.Sequence:
+			beforeRows = append(beforeRows, closed(d.SQL, strings.TrimPrefix(d.Subject, d.Kind+" "))...)
+		case "table attach":
 			beforeRows = append(beforeRows, d.SQL)
 		default:
 			afterRows = append(afterRows, d.SQL)

@@ -165,7 +165,7 @@ func (r *restorer) create(ctx context.Context, o dbobjects.Object) (cause, err e
 		return r.try(ctx, useDatabaseSearchPath, o.SQL, dumpSettings)
 	case !r.present.Has(o) || o.Kind == "default acl":
 		statements := []string{o.SQL}
-		if slices.Contains([]string{dbobjects.Table, dbobjects.View, dbobjects.MaterializedView}, o.Kind) {
+		if slices.Contains([]string{dbobjects.Table, dbobjects.View, dbobjects.MaterializedView, dbobjects.Sequence}, o.Kind) {
 			statements = closed(o.SQL, o.Identity) // the source's own grants follow
 		}
 		if cause, err = r.try(ctx, statements...); o.IsDetail && serverError(cause).Code == duplicateObject {

@@ -90,7 +90,7 @@ func (d *Dialect) CreateTable(t *replica.Table) []string {
 	return append(closed(d.CreateWith(t, columns, key...), d.Quoted(t)), d.IndexOnHashes(t)...)
 }
 
-// closed returns a statement that creates a table, followed by those that keep anonymous users out of it.
+// closed returns a statement that creates a table, a view or a sequence, followed by those that keep anonymous users out of it.
 func closed(create, quoted string) []string {
 	return append([]string{create}, sqldb.PostgreSQL.CloseToAnonymous(quoted)...)
 }
