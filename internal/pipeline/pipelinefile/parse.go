@@ -14,6 +14,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/format/textfile/yamlfile"
 	"github.com/penstockio/penstock/rest/api"
@@ -85,10 +86,14 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) error {
 		return errorAt(n, "%.100s… is a cycle, or has too many levels: a field can't embed itself", path)
 	}
 
+	isMask := v.Kind() == reflect.String && (strings.HasPrefix(path, "mask.") || strings.HasPrefix(path, "tables.mask."))
 	switch kind := v.Kind(); {
 	case path == "tables.columns" && (n.Tag == "!!null" || n.Value == "" && len(n.Content) == 0): // that would let all columns through
 		return errorAt(n, "%s is empty, or has an empty name: name some columns, or leave the key out to take all", path)
-	case n.Tag == "!!null" && (kind != reflect.String || !strings.HasPrefix(path, "tables.mask.")): // there it names a mask
+	case n.Tag == "!!null" && n.Value != "" && isMask: // there it names a mask
+		v.SetString(tablestream.Nulled)
+		return nil
+	case n.Tag == "!!null":
 		return nil
 	case kind == reflect.Struct || kind == reflect.Map:
 		return d.decodeMapping(n, v, path)

@@ -185,3 +185,15 @@ func TestTheSecretOfMasksAndTunnelsAreChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNullOfYAMLNamesAMask(t *testing.T) {
+	for value, want := range map[string]string{"null": "null", "~": "null", "NULL": "null", "": ""} {
+		mask := "mask: {email: " + value + "}"
+
+		p, err := Parse([]byte(mask + "\ntables: [{match: t, " + mask + "}]"))
+
+		if err != nil || p.Mask["email"] != want || p.Tables[0].Mask["email"] != want || (checkHiding(p) == nil) != (want != "") {
+			t.Errorf("%s gives %v and %v: %v", mask, p.Mask, p.Tables, err)
+		}
+	}
+}
