@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -168,6 +169,9 @@ type Output struct {
 
 	key, columns []int
 	data, tuple  []byte
+
+	uncompared []int // the columns that are sent as null
+	compared   Row   // the present row with those nulls
 }
 
 // Begin prepares for the rows of a table, and returns the filter that they have to pass.
@@ -176,12 +180,42 @@ func (o *Output) Begin(d *tablestream.Definition) (_ *Filter, err error) {
 		return nil, err
 	}
 	o.key = d.Key
+	if isComparison := o.request.Op == OpDigests || o.request.Abbreviates; isComparison {
+		o.uncompared = uncomparedColumns(d)
+	}
 	return o.request.Filter(d, o.request.Where)
+}
+
+// uncomparedColumns returns the indexes of the columns that wait for an approval. The source sends null for them, while a target
+// keeps the values that it got before. A table without a key has none, since all its columns identify a row.
+func uncomparedColumns(d *tablestream.Definition) (indexes []int) {
+	if len(d.Key) == 0 {
+		return nil
+	}
+
+	for i, c := range d.Columns {
+		var waits, hasOtherValues bool // merged tables can differ in that
+		for _, h := range d.Hidden {
+			if h.HasName(c.NameInRules()) {
+				isWait := h.How == tablestream.Waiting && !h.IsPartial()
+				waits, hasOtherValues = waits || isWait, hasOtherValues || !isWait
+			}
+		}
+		if waits && !hasOtherValues && !slices.Contains(d.Key, i) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
 }
 
 // Add sends a row that has all columns.
 func (o *Output) Add(row *Row) error {
 	const messageBytes = 128 << 10
+	if len(o.uncompared) > 0 {
+		o.compared.copyWithNulls(row, o.uncompared)
+		row = &o.compared
+	}
+
 	o.tuple = row.AppendKey(o.tuple[:0], o.key)
 	o.data = connectapi.AppendBytes(o.data, o.tuple)
 

@@ -99,6 +99,22 @@ func (r *Row) AddNull() {
 	r.ends = append(r.ends, len(r.data))
 }
 
+// copyWithNulls makes the row a copy of another, with null in some columns.
+func (r *Row) copyWithNulls(from *Row, columns []int) {
+	r.Reset()
+	for column := range from.Len() {
+		if text := from.Text(column); text == nil || slices.Contains(columns, column) {
+			r.AddNull()
+		} else {
+			r.Add(append(r.Buffer(), text...))
+		}
+	}
+
+	if from.hasForms != nil {
+		r.SetExact(from.hasForms[:from.Len()], func(dst []byte, column int) []byte { return append(dst, from.exact.Text(column)...) })
+	}
+}
+
 // Len returns the number of texts.
 func (r *Row) Len() int { return len(r.ends) }
 

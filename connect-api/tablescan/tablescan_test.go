@@ -215,3 +215,51 @@ func TestTheTextOfADoubleIsThatOfItsValue(t *testing.T) {
 		}
 	}
 }
+
+func TestAWaitingColumnIsLeftOutOfComparisons(t *testing.T) {
+	sent := func(d *tablestream.Definition, r Request, note string, hasForms []bool) string {
+		var row Row
+		row.Add(append(row.Buffer(), '1'))
+		if note == "" {
+			row.AddNull()
+		} else {
+			row.Add(append(row.Buffer(), note...))
+		}
+		if hasForms != nil {
+			row.SetExact(hasForms, func(dst []byte, column int) []byte { return append(dst, row.Text(column)...) })
+		}
+
+		out := Output{request: &r}
+		if _, err := out.Begin(d); err != nil || out.Add(&row) != nil {
+			t.Fatalf("the row is not sent: %v", err)
+		}
+		return string(out.data)
+	}
+	hidden := func(how, shards string) tablestream.HiddenColumn {
+		return tablestream.HiddenColumn{Names: []string{"note"}, How: how, Shards: shards}
+	}
+	waiting, nulled := hidden(tablestream.Waiting, ""), hidden(tablestream.Nulled, "")
+	comparisons := []Request{{Op: OpDigests}, {Op: OpRows, Query: Query{Columns: []string{"note"}, Abbreviates: true}}}
+
+	for name, c := range map[string]struct {
+		hidden     []tablestream.HiddenColumn
+		key        []int
+		isCompared bool
+	}{
+		"waiting":                 {[]tablestream.HiddenColumn{waiting}, []int{0}, false},
+		"without a key":           {[]tablestream.HiddenColumn{waiting}, nil, true},
+		"masked":                  {[]tablestream.HiddenColumn{nulled}, []int{0}, true},
+		"masked in another shard": {[]tablestream.HiddenColumn{waiting, nulled}, []int{0}, true},
+		"sent by another shard":   {[]tablestream.HiddenColumn{hidden(tablestream.Waiting, "a")}, []int{0}, true},
+	} {
+		d := definitionWithKey(t, small)
+		d.Hidden, d.Key = c.hidden, c.key
+		for _, r := range comparisons {
+			for _, hasForms := range [][]bool{nil, {true, true}} {
+				if differs := sent(d, r, "", hasForms) != sent(d, r, "old", hasForms); differs != c.isCompared {
+					t.Errorf("%s: that the %s differ with the forms %v is %t", name, r.Op, hasForms, differs)
+				}
+			}
+		}
+	}
+}

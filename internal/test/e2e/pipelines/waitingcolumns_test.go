@@ -144,6 +144,9 @@ func TestAColumnThatBeginsToWaitStaysInItsTargetsAndGetsNoFurtherValues(t *testi
 	expectRows(t, copied, "SELECT email FROM orders ORDER BY id", "old NULL")
 	expectRows(t, copied, "SELECT n FROM visits", "2")
 
+	p.expectOf("verify shop orders --repair", 0, "it waits for an approval")
+	expectRows(t, copied, "SELECT email FROM orders ORDER BY id", "old NULL")
+
 	p.expectOf("approve shop * email", 0, "approved")
 	expectRows(t, copied, "SELECT email FROM orders ORDER BY id", "old new")
 
