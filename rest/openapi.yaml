@@ -2664,6 +2664,7 @@ components:
       required: [name, rows, bytes]
       properties:
         waiting_columns: {type: array, items: {$ref: "#/components/schemas/WaitingColumn"}}
+        more_waiting_columns: {type: integer, description: The number of waiting columns that waiting_columns has no room for}
         name: {type: string}
         sources: {type: array, items: {type: string}, description: "The tables of the source, if a rule renames, merges or joins them"}
         rows: {type: integer, description: "An estimate; -1: the source has none"}
@@ -2844,6 +2845,7 @@ components:
               topic: {type: string}
               server: {type: string, description: The one of several whose part of the table this is}
               waiting_columns: {type: array, items: {$ref: "#/components/schemas/WaitingColumn"}}
+              more_waiting_columns: {type: integer, description: The number of waiting columns that waiting_columns has no room for}
               source: {$ref: "#/components/schemas/TableState"}
               targets: {type: object, additionalProperties: {$ref: "#/components/schemas/TableState"}}
         resources:

@@ -68,7 +68,8 @@ type PlannedTable struct {
 	Problem string           `json:"problem,omitempty"` // why it would be paused or fail
 	Texts   *TextSample      `json:"texts,omitempty"`   // nil if it has no vectors, or no rows could be read
 
-	Waiting []tablestream.WaitingColumn `json:"waiting,omitempty"`
+	Waiting     []tablestream.WaitingColumn `json:"waiting,omitempty"`
+	MoreWaiting int                         `json:"more_waiting,omitempty"` // the number of waiting columns that Waiting lacks
 
 	Values *ValueSample `json:"values,omitempty"` // nil unless rows were read for it
 

@@ -62,6 +62,9 @@ func (h HiddenColumn) IsPartial() bool { return len(h.Fields) > 0 || h.Shards !=
 type ColumnReport struct {
 	Waiting []WaitingColumn `json:"waiting,omitempty"`
 
+	// MoreWaiting counts the waiting columns that [ColumnReport.Encode] has left out.
+	MoreWaiting int `json:"more_waiting,omitempty"`
+
 	// Renamed has the former names of columns by their present names, and FormerName that of the table. The changes that wait for
 	// a target may still have those names.
 	Renamed    map[string][]string `json:"renamed,omitempty"`
@@ -86,8 +89,8 @@ func (r *ColumnReport) AddWaiting(columns []WaitingColumn) {
 	}
 }
 
-// Encode returns the report for a status, or "" if it is empty. A report that is too long loses its last waiting columns, which
-// appear when the first ones are approved.
+// Encode returns the report for a status, or "" if it is empty. A report that is too long only counts its last waiting columns,
+// which appear when the first ones are approved.
 func (r ColumnReport) Encode() string {
 	if len(r.Waiting)+len(r.Renamed) == 0 && r.FormerName == (Name{}) {
 		return ""
@@ -99,7 +102,9 @@ func (r ColumnReport) Encode() string {
 		case len(text) <= maxReportBytes:
 			return string(text)
 		case len(r.Waiting) > 1:
-			r.Waiting = r.Waiting[:len(r.Waiting)/2]
+			kept := len(r.Waiting) / 2
+			r.MoreWaiting += len(r.Waiting) - kept
+			r.Waiting = r.Waiting[:kept]
 		case r.Renamed != nil:
 			r.Renamed = nil
 		default:

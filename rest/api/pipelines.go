@@ -328,7 +328,8 @@ type PipelineTable struct {
 	// With several servers, the part of each counts as a table, and has a name such as shop.orders@eu.
 	Server string `json:"server,omitempty"`
 
-	WaitingColumns []WaitingColumn `json:"waiting_columns,omitempty"` // the first ones, if there are very many
+	WaitingColumns     []WaitingColumn `json:"waiting_columns,omitempty"`      // the first ones, if there are very many
+	MoreWaitingColumns int             `json:"more_waiting_columns,omitempty"` // the number of the others
 }
 
 // TableState is the status of a table in the source or in one target.

@@ -71,7 +71,8 @@ type PlannedTable struct {
 	Columns []PlannedColumn `json:"columns,omitempty"`
 	Vectors []PlannedVector `json:"vectors,omitempty"`
 
-	WaitingColumns []WaitingColumn `json:"waiting_columns,omitempty"`
+	WaitingColumns     []WaitingColumn `json:"waiting_columns,omitempty"`      // the first ones, if there are very many
+	MoreWaitingColumns int             `json:"more_waiting_columns,omitempty"` // the number of the others
 
 	SlowLoad  string `json:"slow_load,omitempty"` // why its key or its rules make its loads pass rows, which is the slower way
 	Prefilter string `json:"prefilter,omitempty"` // the part of its rule's where that the source evaluates in a load, as SQL

@@ -143,7 +143,8 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
 	t.Topic, t.Definition, t.Domain, t.SlowLoad = s.route.Topic, s.definition, d.inventory.Domain, s.whyRows()
 	t.BaseEpoch = s.base
-	t.Hidden, t.Waiting = s.hidden, tablestream.DecodeColumnReport(s.columns).Waiting
+	report := tablestream.DecodeColumnReport(s.columns)
+	t.Hidden, t.Waiting, t.MoreWaiting = s.hidden, report.Waiting, report.MoreWaiting
 	if d.engine.Structures != nil {
 		t.Structure = d.engine.Structures.structureOf(s)
 	}

@@ -92,3 +92,20 @@ func TestAProposedTypeMatchesOnlyItsColumn(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRefusalOfACopyNamesTheTableAndItsWaitingColumns(t *testing.T) {
+	var f Forecast
+	f.File.Copy.Step = "load"
+	planned := tablescan.PlannedTable{
+		Name:        tablestream.Name{Namespace: "public", Table: "t"},
+		Waiting:     []tablestream.WaitingColumn{{Name: "a", Reason: "it is new"}, {Name: "b", Reason: "it is generated"}},
+		MoreWaiting: 3,
+	}
+
+	got := f.describeTable(planned)
+
+	const want = "table public.t may have hidden values: a (it is new), b (it is generated), and 3 more."
+	if !strings.Contains(got.Problem, want) || got.MoreWaitingColumns != 3 {
+		t.Errorf("the problem is %q, and %d columns are not listed", got.Problem, got.MoreWaitingColumns)
+	}
+}

@@ -119,11 +119,11 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 		SlowLoad:  t.SlowLoad,
 		Prefilter: t.Prefilter,
 
-		WaitingColumns: describeWaiting(t.Waiting),
+		WaitingColumns:     describeWaiting(t.Waiting),
+		MoreWaitingColumns: t.MoreWaiting,
 	}
 	if len(t.Waiting) > 0 && f.File.Copy.Step != "" && described.Problem == "" { // nobody can approve a column of a copy
-		described.Problem = fmt.Sprintf("column %s may have hidden values, since %s. Name it in allow, mask or exclude of the "+
-			"table's rule", t.Waiting[0].Name, t.Waiting[0].Reason)
+		described.Problem = describeWaitsInCopy(t)
 	}
 	if !slices.Equal(t.Sources, []string{described.Name}) {
 		described.Sources = t.Sources
@@ -147,6 +147,20 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 		}
 	}
 	return described
+}
+
+// describeWaitsInCopy returns why a table with waiting columns can't be copied.
+func describeWaitsInCopy(t tablescan.PlannedTable) string {
+	var columns []string
+	for _, c := range t.Waiting {
+		columns = append(columns, fmt.Sprintf("%s (%s)", c.Name, c.Reason))
+	}
+	if t.MoreWaiting > 0 {
+		columns = append(columns, fmt.Sprintf("and %d more", t.MoreWaiting))
+	}
+
+	return fmt.Sprintf("these columns of table %s may have hidden values: %s. Name them in allow, mask or exclude of the table's rule",
+		t.Name, strings.Join(columns, ", "))
 }
 
 // describeReplica returns the plan of a table in a target. A table that the source holds back is paused in each target.

@@ -37,7 +37,7 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		add("messages are missing in the source: %s. When you have dealt with that, run penstock pipeline acknowledge %s",
 			names, status.Name)
 	}
-	problems = append(problems, describeWaitingColumns(status)...)
+	problems = append(problems, status.DescribeWaitingColumns()...)
 
 	for _, target := range status.Targets {
 		for _, state := range []string{api.TableFailed, api.TablePaused} {
@@ -62,18 +62,6 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 			lag := time.Duration(target.StreamingLagMillis) * time.Millisecond
 			add("target %s is %s behind", target.Name, lag.Round(time.Second))
 		}
-	}
-	return problems
-}
-
-// describeWaitingColumns returns a problem for each of the first waiting columns, and one for all others.
-func describeWaitingColumns(status *api.PipelineStatus) (problems []string) {
-	const maxColumns = 10
-	for _, table := range status.Tables {
-		problems = append(problems, table.DescribeWaitingColumns(status.Name)...)
-	}
-	if more := len(problems) - maxColumns; more > 0 {
-		return append(problems[:maxColumns], fmt.Sprintf("%d more columns wait; penstock plan lists them", more))
 	}
 	return problems
 }

@@ -22,7 +22,8 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 		table.Server = f.ServerOf(topic)
 		if source, isListed := f.Source.Tables[topic]; isListed {
 			table.Source = new(describe(source))
-			table.WaitingColumns = describeWaiting(tablestream.DecodeColumnReport(source.Columns).Waiting)
+			report := tablestream.DecodeColumnReport(source.Columns)
+			table.WaitingColumns, table.MoreWaitingColumns = describeWaiting(report.Waiting), report.MoreWaiting
 		}
 
 		for _, target := range f.Targets {

@@ -201,7 +201,13 @@ func describeSize(bytes int64) string {
 
 // describeRules returns a line for each table that is not copied as it is.
 func describeRules(plan api.PipelinePlan) (lines []string) {
-	verbs := map[string]string{"exclude": "is left out", "hash": "is hashed", "null": "is set to null", "add": "is added"}
+	verbs := map[string]string{
+		"exclude": "is left out",
+		"hash":    "is hashed",
+		"null":    "is set to null",
+		"add":     "is added",
+		"wait":    "waits",
+	}
 	for _, table := range plan.Tables {
 		var effects []string
 		if len(table.Sources) > 0 {
@@ -323,16 +329,21 @@ func plannedColumns(plan api.PipelinePlan, listsAll bool) *client.Table {
 // describeWaitingColumns returns a line for each reason why columns would wait for an approval, and then the ways on.
 func describeWaitingColumns(plan api.PipelinePlan) []string {
 	columns := pipelineclient.GroupedNames{}
+	var unlisted []string
 	for _, table := range plan.Tables {
 		for _, c := range table.WaitingColumns {
 			columns.Add(c.Reason, table.Name+"."+c.Name)
+		}
+		if more := table.MoreWaitingColumns; more > 0 {
+			unlisted = append(unlisted, fmt.Sprintf("%s: %d more columns wait, %d in all",
+				client.OneLine(table.Name), more, len(table.WaitingColumns)+more))
 		}
 	}
 	if len(columns) == 0 {
 		return nil
 	}
 
-	return append(columns.Lines(pipelineclient.NamesFirst),
+	return append(slices.Concat(columns.Lines(pipelineclient.NamesFirst), unlisted),
 		"To send such a column, name it under allow in its table's rule, or run penstock pipeline approve.",
 		"To hide it, name it under mask or exclude: in that rule, or at the top of the file for all tables.")
 }

@@ -49,6 +49,10 @@ func tablesTable(status api.PipelineStatus, limit int) *client.Table {
 		}
 	}
 
+	for _, sentence := range status.DescribeWaitingColumns() {
+		approvals = append(approvals, client.OneLine(sentence))
+	}
+
 	if !slices.ContainsFunc(items, func(item api.TableInTarget) bool { return item.CommitIntervalMillis > 0 }) {
 		removeColumn(t, "INTERVAL") // only lakes have one
 	}

@@ -93,3 +93,14 @@ func TestTablesThatAreNotReportedYetAreCalledStarting(t *testing.T) {
 		}
 	}
 }
+
+func TestAStatusNamesAWaitingColumn(t *testing.T) {
+	status := withLockedTable(1)
+	status.Tables[0].WaitingColumns = []api.WaitingColumn{{Name: "city", Reason: "it is new"}}
+
+	footer := tablesTable(status, maxListedTables).Footer
+
+	if !strings.Contains(footer, "column city of table t0 waits") || !strings.Contains(footer, "penstock pipeline approve p t0 city\n") {
+		t.Errorf("the footer is %s", footer)
+	}
+}

@@ -180,7 +180,7 @@ func TestACopyRefusesAColumnThatWouldWait(t *testing.T) {
 		"CREATE TABLE users (id INT PRIMARY KEY, email TEXT, lowered TEXT GENERATED ALWAYS AS (lower(email)) STORED)",
 		"INSERT INTO users VALUES (1, 'secret')")
 
-	p.copy(1, "column lowered may have hidden values")
+	p.copy(1, ".users may have hidden values: lowered")
 	p.editFile("mask:", "exclude: [lowered], mask:")
 	p.copy(0, "")
 

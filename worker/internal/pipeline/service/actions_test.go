@@ -108,3 +108,21 @@ func TestAResyncDoesNotPassOverAServerThatIsDown(t *testing.T) {
 		w.contains(err, "Server us has not listed its tables")
 	})
 }
+
+func TestAColumnBeyondTheEndOfAReportCanBeApproved(t *testing.T) {
+	withShop(t, func(w *world) {
+		approve := func(table string) error {
+			return errorOf(w.leader.ApproveColumns(w.ctx, "shop", api.PipelineRequest{Tables: []string{table}, Columns: []string{"z"}}))
+		}
+		w.change(func() {
+			listed := []tablestream.WaitingColumn{{Name: "a"}}
+			w.tables["items"].Columns = tablestream.ColumnReport{Waiting: listed}.Encode()
+			w.tables["orders"].Columns = tablestream.ColumnReport{Waiting: listed, MoreWaiting: 200}.Encode()
+		})
+
+		w.equal("unlisted columns", w.status().Tables[1].MoreWaitingColumns, 200)
+		w.contains(approve("items"), `No column "z" waits`)
+		w.equal("approval", approve("orders"), nil)
+		w.equal("signals", w.happened("signal"), tablestream.ActionApprove)
+	})
+}

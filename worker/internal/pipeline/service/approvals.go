@@ -13,6 +13,7 @@ import (
 
 // ApproveColumns lets the targets get some columns that wait for an approval. That reveals values as an edit of the rules does, so
 // it needs the same permission. Each column must be waiting in one of the tables, so that nobody approves a later one unseen.
+// If a table's report does not list all its waiting columns, its source gets each name, and ignores those that do not wait.
 func (e *editor) ApproveColumns(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "approved"}
 	if len(request.Tables) == 0 || len(request.Columns) == 0 || len(request.Targets) > 0 {
@@ -32,10 +33,12 @@ func (e *editor) ApproveColumns(ctx context.Context, name string, request api.Pi
 		unknown := slices.Clone(request.Columns)
 		for _, table := range tables {
 			signal := tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{table.Topic}}
-			for _, c := range tablestream.DecodeColumnReport(table.Columns).Waiting {
-				if slices.Contains(request.Columns, c.Name) {
-					signal.Columns = append(signal.Columns, c.Name)
-					unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == c.Name })
+			report := tablestream.DecodeColumnReport(table.Columns)
+			for _, column := range request.Columns {
+				isListed := slices.ContainsFunc(report.Waiting, func(c tablestream.WaitingColumn) bool { return c.Name == column })
+				if isListed || report.MoreWaiting > 0 {
+					signal.Columns = append(signal.Columns, column)
+					unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == column })
 				}
 			}
 			if len(signal.Columns) > 0 {
