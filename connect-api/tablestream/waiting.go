@@ -39,8 +39,8 @@ type Skip struct {
 type Hiding struct {
 	ID string `json:"id"`
 
-	// Rules has only Match, To, Columns, Exclude, Mask, Allow, Add, Rename and Extract of each rule. Exclude and Mask include
-	// those for all tables.
+	// Rules has only Match, To, Columns, Exclude, Mask, Allow, NewColumns, Add, Rename and Extract of each rule. Exclude and Mask
+	// include those for all tables.
 	Rules []Rule `json:"rules"`
 
 	// Documents names the joined documents, whose fields may come from the table of any rule.
@@ -67,6 +67,22 @@ func (h *Hiding) RevealedIn(d *Definition) (columns []int) {
 	for i, c := range d.Columns {
 		if derived[i] || !isAdded(c) && record.reveals(d.Name.Table, c, !isMerged) {
 			columns = append(columns, i)
+		}
+	}
+	return columns
+}
+
+// UndecidedIn returns the columns that a definition has in clear although no rule names them, and that are no booleans.
+func (h *Hiding) UndecidedIn(d *Definition) (columns []Column) {
+	rules, revealed := h.rulesFor(d.Name), h.RevealedIn(d)
+	for i, c := range d.Columns {
+		name := c.NameInRules()
+		isHidden := func(hidden HiddenColumn) bool { return hidden.HasName(name) && !hidden.IsPartial() }
+		allows := func(r Rule) bool { return r.NewColumns == AllowNewColumns || isAmong(slices.Concat(r.Allow, r.Columns))(name) }
+
+		isExempt := isAdded(c) || c.ExtractedFrom != "" || c.Schema.Type() == connectapi.TypeBoolean
+		if !isExempt && !slices.Contains(revealed, i) && !slices.ContainsFunc(d.Hidden, isHidden) && !slices.ContainsFunc(rules, allows) {
+			columns = append(columns, c)
 		}
 	}
 	return columns

@@ -31,6 +31,9 @@ func hasPastRows(s contract.Survey) bool {
 // replaced. A table that has some is continued if new rows fit beside them, and is archived otherwise.
 func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
 	former := t.table.state
+	if err := t.checkWithheld(&former, d); err != nil {
+		return err
+	}
 	t.table.begin(topic, d.Name)
 
 	if !former.KeepsPastRows() {

@@ -133,7 +133,7 @@ func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) s
 		return "the target can't be verified"
 	case t.catalog.shared != nil, t.cfg.Copy != "", d.IsOnlyCopy:
 		return "its kind of source has no comparisons"
-	case t.state.Live == nil && t.formerShape.HasColumnThatWaitsIn(d): // a comparison would drop that column
+	case cmp.Or(t.state.Live, t.formerShape).KeepsWaitingColumnFor(d): // a comparison would drop that column
 		return "it has a column that waits for an approval"
 	case hidden != "" && hidden != t.state.Hidden:
 		// A comparison only replaces the rows that differ. A lake would keep the values that are hidden now in its files, and

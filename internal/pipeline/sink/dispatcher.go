@@ -213,7 +213,7 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 			return d.transactions.admit(t, r)
 		}
 		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
-		if err := t.replica.schema.takeOver(ctx, origin, r.Definition, time.Since(t.waitsFrom) < patience); err != nil {
+		if err := t.replica.schema.takeOver(ctx, origin, r, time.Since(t.waitsFrom) < patience); err != nil {
 			// The rename may have taken effect despite the error. The replica is discarded, so that the next attempt inspects
 			// the target again.
 			t.replica = nil
@@ -227,7 +227,7 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 		unrenamed := *r.Definition
 		unrenamed.FormerTopic = ""
 		if t.replica, err = d.openReplica(ctx, t, origin, &unrenamed); err == nil {
-			err = t.replica.schema.takeOver(ctx, origin, r.Definition, false)
+			err = t.replica.schema.takeOver(ctx, origin, r, false)
 		}
 		if err != nil {
 			t.replica = nil

@@ -158,10 +158,16 @@ func (t *replica) purgeClearVersions(ctx context.Context, r *tablestream.Record)
 	}
 
 	isResynced := s.IsCurrent() && !s.IsComparing && s.Live != nil && s.Live.Epoch == r.Definition.Epoch
-	if s.Live == nil || s.HasLoad() || !isResynced && !s.IsDropped {
+	isGone := s.IsDropped && s.MovedTo == "" // a renamed table is resynced under its new name
+	if s.Live == nil || s.HasLoad() || !isResynced && !isGone {
 		return nil
 	}
+
+	// The target purges nothing until it has stored that the load has ended.
 	if err := t.writer.flushRows(ctx); err != nil {
+		return err
+	}
+	if err := t.table.write(ctx, *s, nil); err != nil {
 		return err
 	}
 	return t.table.purgeVersions(ctx)

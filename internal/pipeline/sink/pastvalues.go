@@ -26,11 +26,12 @@ import (
 // definition hides, and the user has not chosen to keep them.
 func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 	d, s := r.Definition, &t.table.state
-	if d == t.reviewed && r.Kind != tablestream.Drop || d.IsProvisional || len(d.Hidden) == 0 && s.Past == nil {
+	if d == t.reviewed && r.Kind != tablestream.Drop || d.IsProvisional {
 		return nil
 	}
 
 	switch s.Past = s.Past.Within(s.Live, d.Hidden); {
+	case len(d.Hidden) == 0 && s.Past == nil:
 	case !t.table.exists && !t.table.isContinued && !matchesAny(t.cfg.Adopted, d.Name): // an adoption may have left an archive
 		s.Past = s.Past.Settled(d.Hidden)
 	case t.cfg.PastValues == tablestream.KeepPastValues:
@@ -43,6 +44,12 @@ func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 			return err
 		}
 		s.Past = s.Past.Settled(d.Hidden)
+	}
+
+	if t.target.Rewriter != nil && s.Mode == contract.Mirror {
+		if names := s.Live.NamesDroppedIn(d); len(names) > 0 {
+			s.Past = s.Past.WithDropped(names)
+		}
 	}
 	t.reviewed = d
 	return nil
@@ -73,9 +80,17 @@ func (t *replica) settlePast(ctx context.Context, r *tablestream.Record) error {
 	if err != nil {
 		return err
 	}
-	if t.keepsOldRows(r) {
+	switch {
+	case t.keepsOldRows(r):
 		tables = append(tables, t.table)
-	} else {
+	case slices.ContainsFunc(hidden, s.Past.HasDropped):
+		const cause = "its files have a dropped column that a rule now hides"
+		if err := t.writer.abandonRanges(cause); err != nil {
+			return err
+		}
+		t.table.awaitLoad(func() { s.NeedLoad(cause) })
+		t.table.noteClearVersions(true)
+	default:
 		t.table.noteClearVersions(!mayBeClean && t.table.hasColumnOf(hidden))
 	}
 
@@ -85,6 +100,29 @@ func (t *replica) settlePast(ctx context.Context, r *tablestream.Record) error {
 		}
 	}
 	return nil
+}
+
+// checkWithheld returns an error if the adoption of a table would send a column that its former pipeline has hidden or held back.
+// A new pipeline does not know which columns the source has added or renamed, so only the file can allow such a column.
+func (t *replica) checkWithheld(former *tablestate.State, d *tablestream.Definition) error {
+	if t.waiting.hiding == nil || former.Past == nil || former.Live == nil {
+		return nil
+	}
+
+	var names []string
+	for _, c := range t.waiting.hiding.UndecidedIn(d) {
+		name := c.NameInRules()
+		isNew := len(d.Hidden) > 0 && former.Live.ColumnsOf(tablestream.HiddenColumn{Names: []string{name}}) == nil
+		if isNew || former.Past.Hides(name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return &contract.BlockedError{Err: fmt.Errorf("table %s is not adopted, since its former pipeline has not sent these columns in "+
+		"clear, and they may have hidden values: %.500s. Name them in allow, mask or exclude of the table's rule",
+		t.table.name, strings.Join(names, ", "))}
 }
 
 // hasColumnOf reports whether the table has one of some hidden columns.

@@ -288,20 +288,26 @@ var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it wait
 //
 // If replica.tables has had only one of the two names at a time, the task has skipped records. The table is then renamed and
 // resynced.
-func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition, mayWait bool) error {
+func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, r *tablestream.Record, mayWait bool) error {
+	d := r.Definition
 	for _, name := range sc.designer.TableNames(d.FormerName) {
 		former, err := sc.catalog.inspect(ctx, name)
-		s, keepsName := former.state, sc.catalog.isSameName(name, sc.table.name)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+
+		// A table that has yet to get the rename may be in an earlier epoch, as after a new mask. It must not be left behind.
+		s, keepsName := former.state, sc.catalog.isSameName(name, sc.table.name)
+		getsRename := origin.Offset == 0 && s.Position.Compare(r.Position) < 0 && !sc.catalog.ignores(d.FormerName) &&
+			sc.catalog.beganAt[d.FormerTopic] <= s.Offset
+		switch {
 		case sc.table.awaitsName && !keepsName:
 			// The wanted name belongs to a third table, and not to this former one, so the rename would collide.
 			continue
 		case !former.exists || s.Owner != sc.cfg.Owner || s.Topic != d.FormerTopic || s.Live == nil || s.Mode != sc.cfg.Mode:
 			continue
 		case s.MovedTo == sc.table.state.Topic:
-		case s.IsDropped || s.Live.Epoch != d.Epoch:
+		case s.IsDropped || s.Live.Epoch != d.Epoch && !getsRename:
 			continue
 		case sc.catalog.ignores(d.FormerName):
 		case origin.Offset > 0 && keepsName:

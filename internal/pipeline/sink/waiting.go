@@ -87,7 +87,7 @@ func shellWord(text string) string {
 // waitingDecisions is what a user has decided about the records that wait.
 type waitingDecisions struct {
 	skips  map[string]tablestream.Skip // by topic
-	hiding *tablestream.Hiding         // nil unless the rules were edited
+	hiding *tablestream.Hiding         // nil unless the rules were edited, or the target adopts tables
 
 	exclusions *tablestream.Hiding // hiding without its masks
 }

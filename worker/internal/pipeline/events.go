@@ -134,7 +134,7 @@ func (in Input) compileFollower(sink *features.Part) (map[string]string, error) 
 		runtime.OwnerKey:             "",
 		tablestream.EnabledKey:       "",
 		eventspec.FollowerKey:        "true",
-		tablestream.HidingKey:        in.encodedHiding(),
+		tablestream.HidingKey:        encodeHiding(in.hiding()),
 
 		"consumer.override.bootstrap.servers": "",
 

@@ -44,7 +44,7 @@ func hidingOf(file api.Pipeline) *tablestream.Hiding {
 	h.ID = hex.EncodeToString(sum[:6])
 
 	for i, r := range rules { // an edit of these hides nothing, so they are no part of the ID
-		h.Rules[i].Rename, h.Rules[i].Allow = r.Rename, r.Allow
+		h.Rules[i].Rename, h.Rules[i].Allow, h.Rules[i].NewColumns = r.Rename, r.Allow, r.NewColumns
 	}
 	if slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Columns)+len(r.Extract) > 0 }) {
 		h.Tables = map[string]string{}
@@ -153,12 +153,17 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 		return
 	}
 
-	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], in.encodedHiding()
+	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], encodeHiding(in.hiding())
+
+	// An adoption needs the rules too. Without an ID they take no record for an older one.
+	if h := hidingOf(in.File); h != nil && !in.HasOlderRules && len(sink.Target.Adopt) > 0 {
+		h.ID, h.Rules = "", withNamespace(h.Rules, in.Namespace)
+		fixed[tablestream.HidingKey] = encodeHiding(h)
+	}
 }
 
-// encodedHiding returns the value of tablestream.HidingKey.
-func (in Input) encodedHiding() string {
-	h := in.hiding()
+// encodeHiding returns the value of tablestream.HidingKey. h may be nil.
+func encodeHiding(h *tablestream.Hiding) string {
 	if h == nil {
 		return ""
 	}

@@ -131,7 +131,22 @@ func (c Column) waitsIn(d *tablestream.Definition) bool {
 	return slices.ContainsFunc(d.Hidden, waits) && !slices.ContainsFunc(d.Columns, isSent)
 }
 
-// HasColumnThatWaitsIn reports whether a definition lacks one of the columns because that waits for an approval. s may be nil.
-func (s *Shape) HasColumnThatWaitsIn(d *tablestream.Definition) bool {
-	return s != nil && slices.ContainsFunc(s.SourceColumns(), func(c Column) bool { return c.waitsIn(d) })
+// KeepsWaitingColumnFor reports whether a definition of another epoch lacks one of the columns because that waits for an approval.
+// s may be nil.
+func (s *Shape) KeepsWaitingColumnFor(d *tablestream.Definition) bool {
+	return s != nil && s.Epoch != d.Epoch && slices.ContainsFunc(s.SourceColumns(), func(c Column) bool { return c.waitsIn(d) })
+}
+
+// NamesDroppedIn returns the names of the source's columns that a definition lacks. s may be nil.
+func (s *Shape) NamesDroppedIn(d *tablestream.Definition) (names []string) {
+	if s == nil {
+		return nil
+	}
+
+	for i, successor := range s.successorsIn(d) {
+		if successor < 0 {
+			names = append(names, s.Columns[i].NameInRules())
+		}
+	}
+	return names
 }

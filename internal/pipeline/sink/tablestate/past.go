@@ -1,6 +1,7 @@
 package tablestate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,9 @@ import (
 type Past struct {
 	Clean  []string `json:"clean,omitempty"`  // the hidden columns of which the table has no clear value, as keysOf names them
 	Hashed []string `json:"hashed,omitempty"` // the columns that may have hashes, beside any clear values
+
+	// Dropped has the last columns that a lake's mirror has dropped before they were hidden. Its files may still have their values.
+	Dropped []string `json:"dropped,omitempty"`
 
 	// HasClearVersions says that earlier versions of a lake's table have clear values of hidden columns.
 	HasClearVersions bool `json:"clear_versions,omitempty"`
@@ -71,7 +75,7 @@ func (p *Past) HasHashesIn(h tablestream.HiddenColumn) bool { return hasAny(p.Ha
 func (p *Past) Following(hidden []tablestream.HiddenColumn) *Past {
 	next := &Past{}
 	if p != nil {
-		next.Hashed, next.HasClearVersions = p.Hashed, p.HasClearVersions
+		next.Hashed, next.Dropped, next.HasClearVersions = p.Hashed, p.Dropped, p.HasClearVersions
 	}
 
 	for _, h := range hidden {
@@ -98,6 +102,27 @@ func (p *Past) Settled(hidden []tablestream.HiddenColumn) *Past {
 func (p *Past) WithHashesIn(h tablestream.HiddenColumn) *Past {
 	next := *p
 	next.Hashed = withKeys(p.Hashed, h)
+	return &next
+}
+
+// Hides reports whether the table has followed rules that hide a column. p may be nil.
+func (p *Past) Hides(column string) bool {
+	h := tablestream.HiddenColumn{Names: []string{column}}
+	return p != nil && (hasAny(p.Clean, h) || hasAny(p.Hashed, h))
+}
+
+// HasDropped reports whether a hidden column is among Dropped.
+func (p *Past) HasDropped(h tablestream.HiddenColumn) bool {
+	return slices.ContainsFunc(p.Dropped, h.HasName)
+}
+
+// WithDropped returns the past of a table that drops some columns. p may be nil.
+func (p *Past) WithDropped(names []string) *Past {
+	const maxNames = 200
+	next := *cmp.Or(p, &Past{})
+	isRepeated := func(name string) bool { return slices.Contains(names, name) }
+	all := append(slices.DeleteFunc(slices.Clone(next.Dropped), isRepeated), names...)
+	next.Dropped = all[max(len(all)-maxNames, 0):]
 	return &next
 }
 

@@ -198,3 +198,47 @@ func TestErasingLeavesTheColumnsThatAPreparedTableHasOfItsOwn(t *testing.T) {
 
 	expectRows(t, openTarget(t, p.targets[0]), "SELECT note FROM users", "mine")
 }
+
+func TestALaterMaskReachesTheFilesOfARenamedTableAndOfADroppedColumn(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, mariaDB, []string{iceberg, delta + ", mode: soft_delete, past_values: erase"})
+	db.exec("CREATE TABLE users (id INT PRIMARY KEY, phone TEXT)", "INSERT INTO users VALUES (1, 'secret1')",
+		"CREATE TABLE staff (id INT PRIMARY KEY, phone TEXT)", "INSERT INTO staff VALUES (1, 'secret2')")
+	p.useFile(db, file+"  - {match: '*'}\n")
+	p.once()
+	db.exec("ALTER TABLE staff DROP phone")
+	p.once()
+
+	db.exec("RENAME TABLE users TO clients")
+	p.editFile("tables:", "mask: {phone: hash}\ntables:")
+	p.once()
+
+	for _, g := range p.targets {
+		expectNoValueInParquet(t, g.folder(), "secret")
+	}
+	p.expectVerified()
+}
+
+func TestATableThatIsRenamedAndMaskedDuringAnOutageLeavesNoClearCopy(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newHidingShop(t, mariaDB, "tables: [{match: '*'}]",
+		"CREATE TABLE users (id INT PRIMARY KEY, phone TEXT)", "INSERT INTO users VALUES (1, 'secret')")
+	p.once()
+	copied := openTarget(t, p.targets[0])
+	expectRows(t, copied, "SELECT phone FROM users", "secret")
+
+	// The sink gets the records of both names at once, since it can't write while the source sends them.
+	lock, err := copied.Begin()
+	must(t, err)
+	_, err = lock.Exec("UPDATE users SET id = id")
+	must(t, err)
+	db.exec("RENAME TABLE users TO clients")
+	p.editFile("tables:", "mask: {phone: hash}\ntables:")
+	p.start()
+	p.awaitOutput("clients")
+	must(t, lock.Rollback())
+	p.expectOf("wait shop", 0, "")
+
+	expectRows(t, copied, "SELECT name FROM sqlite_schema WHERE name IN ('users', 'clients')", "clients")
+	expectRows(t, copied, "SELECT length(phone) FROM clients", "64")
+}

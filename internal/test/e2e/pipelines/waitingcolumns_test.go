@@ -208,3 +208,23 @@ func TestWaitingChangesLoseAColumnThatWasRenamedAndThenHidden(t *testing.T) {
 	expectRows(t, openTarget(t, p.targets[0]), "SELECT count(*) FROM a WHERE _op = 'c'", "1")
 	expectNowhere(t, filepath.Dir(p.targets[0].folder()), "secret")
 }
+
+func TestAnAdoptionSendsNothingThatTheFormerPipelineHasWithheld(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newHidingShop(t, mariaDB, "mask: {phone: hash}\ntables: [{match: users}, {match: staff}]",
+		"CREATE TABLE users (id INT PRIMARY KEY, phone TEXT)", "INSERT INTO users VALUES (1, 'secret1')",
+		"CREATE TABLE staff (id INT PRIMARY KEY, phone TEXT)", "INSERT INTO staff VALUES (1, 'secret2')")
+	p.once()
+	db.exec("ALTER TABLE users ADD e164 TEXT, ADD city TEXT", "UPDATE users SET e164 = phone, city = 'Oslo'",
+		"ALTER TABLE staff RENAME COLUMN phone TO tel")
+	p.expectFailure("column e164")
+
+	p.loseDataDirectory()
+	p.args = append(p.args, "--adopt")
+	p.expectFailure("may have hidden values: e164, city", "may have hidden values: tel")
+	p.editFile("[{match: users}, {match: staff}]", "[{match: users, exclude: [e164], allow: [city]}, {match: staff, mask: {tel: hash}}]")
+	p.once()
+
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT city, length(tel) FROM users, staff", "Oslo,64")
+	expectNowhere(t, filepath.Dir(p.targets[0].folder()), "secret")
+}
