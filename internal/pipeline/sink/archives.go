@@ -54,6 +54,10 @@ func (c *catalog) findWithArchives(
 
 // findArchives returns the tables that were archived under the name of a table.
 func (c *catalog) findArchives(ctx context.Context, t *storedTable) (found []*storedTable, _ error) {
+	if c.cfg.Copy != "" { // it archives nothing, and for an export every name exists
+		return nil, nil
+	}
+
 	for number, misses := 1, 0; misses <= maxDroppedArchives; number++ {
 		archived, err := c.inspect(ctx, t.archiveName(number))
 		if err != nil {
