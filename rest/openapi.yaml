@@ -2414,6 +2414,7 @@ components:
               exclude: {type: array, items: {type: string}}
               allow: {type: array, items: {type: string}, description: Columns that are sent although they would wait for an approval}
               new_columns: {type: string, enum: [wait, allow]}
+              on_error: {type: string, enum: [stop, set_null]}
               mask: {type: object, additionalProperties: {enum: [hash, "null"]}}
               add: {type: object, additionalProperties: {type: string}}
               key: {type: array, items: {type: string}}

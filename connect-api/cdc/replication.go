@@ -20,7 +20,6 @@ import (
 const (
 	CodeTablePaused      = source.CodeTablePaused      // no rows of a table are sent until a user has done something
 	CodeTableFailed      = source.CodeTableFailed      // a table can't be read, and is tried again with exponential backoff
-	CodeExpressionFailed = source.CodeExpressionFailed // where or add has failed on some rows
 	CodeCascadeMissed    = source.CodeCascadeMissed    // the cascades into a table can't be repaired, since it has only histories
 	CodeSchemaUnreadable = source.CodeSchemaUnreadable // the full schema can't be read from the source
 )

@@ -59,6 +59,9 @@ type Rule struct {
 	Allow      []string `json:"allow,omitempty"`
 	NewColumns string   `json:"new_columns,omitempty"`
 
+	// OnError says what follows if Where, Add or Extract fails on a row.
+	OnError string `json:"on_error,omitempty"`
+
 	// IsCommon marks the rule whose Exclude and Mask apply to all tables, beside the rule that each table follows. It
 	// selects no table, and has no other members.
 	IsCommon bool `json:"common,omitempty"`
@@ -79,6 +82,12 @@ type Rule struct {
 const (
 	WaitForNewColumns = "wait"
 	AllowNewColumns   = "allow"
+)
+
+// These are the values of [Rule.OnError]. The first is the default.
+const (
+	StopOnError    = "stop"
+	SetNullOnError = "set_null"
 )
 
 // Extraction makes a column from a field in JSON.

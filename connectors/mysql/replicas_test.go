@@ -207,7 +207,7 @@ func TestReplicasLoseNoValues(t *testing.T) {
 func TestRulesShapeReplicas(t *testing.T) {
 	const rules = `[
 		{"match": "orders_*", "to": "orders", "where": "row.state != 'draft'"},
-		{"match": "people", "exclude": ["password"], "mask": {"note": "null"},
+		{"match": "people", "exclude": ["password"], "mask": {"note": "null"}, "on_error": "set_null",
 			"add": {"domain": "row.email.split('@')[1]", "twice": "row.id + row.id"}},
 		{"match": "links", "key": ["a"]}]`
 
@@ -219,7 +219,6 @@ func TestRulesShapeReplicas(t *testing.T) {
 			"INSERT INTO people VALUES (1, 'a@b', 'secret', 'secret'), (2, 'none', 'secret', 'secret')",
 			"CREATE TABLE links (a int, b int)", "INSERT INTO links VALUES (1, 1)", "CREATE TABLE other (id int)")
 		r.Want("people", "id,email,note,domain,twice", "1,a@b,NULL,b,2", "2,none,NULL,NULL,4")
-		f.AwaitCondition(cdc.CodeExpressionFailed, connectapi.Subject{Table: f.database + ".people", Column: "domain"})
 
 		r.apply("UPDATE orders_0 SET state = IF(id = 1, 'draft', 'sent')", "ALTER TABLE orders_1 ADD n int, MODIFY id bigint",
 			"UPDATE orders_1 SET n = 5", "UPDATE links SET b = 2", "ALTER TABLE people CHANGE password pw text, CHANGE email mail text",

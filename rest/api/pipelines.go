@@ -95,6 +95,7 @@ type TableRule struct {
 
 	Allow      []string `json:"allow,omitempty"`       // columns that are sent although they would wait for an approval
 	NewColumns string   `json:"new_columns,omitempty"` // wait or allow
+	OnError    string   `json:"on_error,omitempty"`    // stop or set_null
 
 	Columns []string              `json:"columns,omitempty"` // none: all
 	Rename  map[string]string     `json:"rename,omitempty"`  // new names, by those in the source

@@ -41,6 +41,8 @@ func checkHiding(p api.Pipeline) error {
 		checkMasks(rule.Mask, "tables: the mask of column %.60q in rule %d", i+1)
 		problems = append(problems, checkChoice(fmt.Sprintf("tables: new_columns in rule %d", i+1), rule.NewColumns,
 			tablestream.WaitForNewColumns, tablestream.AllowNewColumns))
+		problems = append(problems, checkChoice(fmt.Sprintf("tables: on_error in rule %d", i+1), rule.OnError,
+			tablestream.StopOnError, tablestream.SetNullOnError))
 
 		if at := slices.IndexFunc(rule.Allow, common.HidesName); at >= 0 {
 			problems = append(problems, fmt.Errorf("tables: rule %d allows the column %.60q, which the file hides in all tables. "+

@@ -109,8 +109,9 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"to": {"the table's name", "The name of the table in the targets. If the rule matches several tables of one database or " +
 			"schema, they are [merged](../pipelines/README.md#merged-tables). To merge tables across databases or schemas, name one, as in `all.orders`."},
 		"where": {"all rows", "A condition in the Common Expression Language (CEL), such as `row.status != \"draft\"`. A row that " +
-			"stops meeting it is deleted from the targets. If the condition fails on a row, as when it compares null with a " +
-			"number, the row is left out and the status warns."},
+			"stops meeting it is deleted from the targets. A row for which the condition is null, as when it compares null " +
+			"with a number, is left out."},
+		"on_error":     {"`stop`", "What follows if `where`, `add` or `extract` [fails on a row](../pipelines/columns.md#when-a-rule-fails): `stop` or `set_null`."},
 		"freshness":    {"", "How often a lake [commits](../pipelines/layouts.md#freshness) the table, from `1s` to `1h`, in place of the target's freshness."},
 		"partition_by": {"", "How Iceberg, Delta Lake and ClickHouse [partition](../pipelines/layouts.md) the table, as in `[\"month(created_at)\"]`."},
 		"cursor":       {"", "For polling: a column that grows whenever a row is written, such as `updated_at`. See [Cursors](../pipelines/polling.md#cursors)."},
@@ -126,7 +127,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"secret that the pipeline stores, or with `mask_secret`, so equal values get equal hashes. A column of the key can " +
 			"only be hashed."},
 		"add": {"", "New columns, each with an expression in CEL, as in `{domain: 'row.email.split(\"@\")[1]'}`. An expression " +
-			"sees the values before they are masked. If it fails on a row, the column is null there and the status warns."},
+			"sees the values before they are masked."},
 		"key": {"", "The columns that identify a row, for a table that has neither a primary key nor a unique index without " +
 			"nulls. Each load checks that they are unique, and pauses the table otherwise. If a duplicate is inserted later, it " +
 			"replaces the earlier row in the targets, and `penstock verify` reports that."},

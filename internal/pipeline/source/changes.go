@@ -125,11 +125,19 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 		return nil
 	}
 
-	wasThere := c.Operation != Insert && (!isBeforeWhole || p.Matches(before))
-	isThere := c.Operation != Delete && p.Matches(after)
-	removes := wasThere && (!isThere || hasNewKey)
-
 	var err error
+	wasThere, isThere := c.Operation != Insert, c.Operation != Delete
+	if wasThere && isBeforeWhole {
+		wasThere, err = p.MayHaveMatched(before)
+	}
+	if isThere && err == nil {
+		isThere, err = p.Matches(after)
+	}
+	if err != nil {
+		return err
+	}
+
+	removes := wasThere && (!isThere || hasNewKey)
 	if removes {
 		encode, originalsOf := p.AppendRow, w.settings.OriginalsOf
 		if p.HasKey() {

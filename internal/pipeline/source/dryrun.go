@@ -295,8 +295,8 @@ func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStre
 	t := s.members[0]
 	source := &documents.Table{Table: t.Table, Number: t.Number, Note: t.Note}
 	return readFirstRows(ctx, reader, source, sample, func(row *rules.Row) error {
-		if !t.projection.Matches(row) {
-			return nil
+		if matches, err := t.projection.Matches(row); !matches {
+			return err
 		}
 		encoded, err := t.projection.AppendRow(nil, row)
 		if err != nil {

@@ -29,8 +29,9 @@ func (w *ChangeWriter) mirrorChange(t *sourceTable, c *Change, removes, adds boo
 	d := t.stream.definition
 
 	var before connectapi.Value
-	if old := c.Before; old != nil && !c.IsBeforePartial && len(old.Unavailable) == 0 && t.projection.Matches(old) {
-		if row, err := t.projection.AppendRow(nil, old); err == nil {
+	if old := c.Before; old != nil && !c.IsBeforePartial && len(old.Unavailable) == 0 {
+		matches, _ := t.projection.Matches(old) // an old row on which a rule fails was never sent
+		if row, err := t.projection.AppendRow(nil, old); err == nil && matches {
 			before = connectapi.NewValue(d.RowSchema(), row)
 		}
 	}

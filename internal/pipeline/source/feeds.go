@@ -51,8 +51,8 @@ func versionOf(d *tablestream.Definition) string {
 // Project encodes a row and its key, and reports false if the rules leave the row out.
 func (f *Feed) Project(row *rules.Row, whole, key *tablestream.Change) (isSent bool, err error) {
 	p, settings := f.projection, f.out.settings
-	if !p.Matches(row) {
-		return false, nil
+	if matches, err := p.Matches(row); !matches {
+		return false, err
 	}
 
 	whole.Originals = settings.OriginalsOf(whole.Originals, p, row)

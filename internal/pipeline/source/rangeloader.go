@@ -316,14 +316,6 @@ func (s scheduledStream) Note(topic string, text json.RawMessage) {
 	}
 	s.host.AddCounters(notes.Counters)
 
-	for member, failures := range notes.Failures {
-		if member < 0 || member >= len(stream.members) {
-			continue
-		}
-		for column, count := range failures {
-			stream.members[member].projection.Failures[column] += count
-		}
-	}
 	if stream.document != nil {
 		stream.document.LeftOut.Add(notes.LeftOut)
 	}

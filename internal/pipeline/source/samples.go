@@ -136,8 +136,11 @@ func (s *sampler) add(l *tableread.Layout, row *rules.Row) error {
 
 	s.rowsRead, s.bytesRead = s.rowsRead+1, s.bytesRead+len(row.Data)
 	s.paths.Add(row)
-	if len(s.columns) == 0 || !s.table.projection.Matches(row) {
+	if len(s.columns) == 0 {
 		return nil
+	}
+	if matches, err := s.table.projection.Matches(row); !matches {
+		return err
 	}
 	fields, err := s.table.projection.AppendColumns(nil, row, s.columns)
 	if err != nil {

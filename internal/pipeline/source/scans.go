@@ -277,8 +277,8 @@ func (s *scanSession) read(
 			if !m.Fits(t) {
 				return tablescan.ErrChanged
 			}
-			if !m.Projection.Matches(row) {
-				return nil
+			if matches, err := m.Projection.Matches(row); !matches {
+				return err
 			}
 
 			encoded.Originals = m.Projection.AppendOriginals(encoded.Originals[:0], row)

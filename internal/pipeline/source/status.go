@@ -17,9 +17,8 @@ import (
 
 // These are the codes of the conditions about a table stream, besides those of package tablestream.
 const (
-	CodeTablePaused      = "table-paused"      // no rows of a table are sent until a user has done something
-	CodeTableFailed      = "table-failed"      // a table can't be read, and is tried again with exponential backoff
-	CodeExpressionFailed = "expression-failed" // where or add has failed on some rows
+	CodeTablePaused = "table-paused" // no rows of a table are sent until a user has done something
+	CodeTableFailed = "table-failed" // a table can't be read, and is tried again with exponential backoff
 )
 
 // StatusTable publishes the status of the tables.
@@ -107,9 +106,6 @@ func (st *StatusTable) Publish() {
 			st.addBacklog(s.document, &status)
 		}
 		tables = append(tables, status)
-		for _, t := range s.members {
-			st.showFailures(t)
-		}
 	}
 
 	st.showUnmatchedRules()
@@ -184,34 +180,6 @@ func (st *StatusTable) describeRanges(s *tableStream, status *connectapi.TableSt
 	if s.load.isRepeated {
 		status.State, status.Cause = connectapi.TableResyncing, loads.Reason
 	}
-}
-
-// showFailures reports on how many rows a table's expressions have failed. It omits the errors, since they may quote values.
-func (st *StatusTable) showFailures(t *sourceTable) {
-	if t.projection == nil {
-		return
-	}
-
-	for column, count := range t.projection.Failures {
-		if c, isExtracted := st.rules.DescribeOtherTypes(t.Name, column, count); isExtracted {
-			st.status.Add(c)
-			continue
-		}
-
-		effect := "where has failed on some rows, which are left out"
-		if column != "" {
-			effect = fmt.Sprintf("the expression of column %s has failed on some rows, which have null there", column)
-		}
-		st.status.Add(connectapi.Condition{
-			Code:     CodeExpressionFailed,
-			Subject:  connectapi.Subject{Table: t.Name.String(), Column: column},
-			Severity: connectapi.SeverityWarning,
-			Message: fmt.Sprintf("table %s: %s. It may have met null, which it can test for as in row.a != null && row.a > 0, "+
-				"or a value of another type", t.Name, effect),
-			Count: count,
-		})
-	}
-	clear(t.projection.Failures)
 }
 
 func (st *StatusTable) showUnmatchedRules() {

@@ -482,7 +482,7 @@ func (set *Streams) KeyOf(name tablestream.Name) (columns []string, encode func(
 		return nil, nil
 	}
 
-	alone := set.rules.ApplyAlone(&t.Table) // its projection counts failures apart from that of the stream
+	alone := set.rules.ApplyAlone(&t.Table) // its projection shares no buffer with that of the stream
 	if alone.Definition == nil || len(alone.Definition.Key) == 0 {
 		return nil, nil
 	}
@@ -492,8 +492,8 @@ func (set *Streams) KeyOf(name tablestream.Name) (columns []string, encode func(
 
 	p := alone.Projections[0]
 	return columns, func(dst []byte, row *rules.Row) ([]byte, bool, error) {
-		if !p.Matches(row) {
-			return dst, false, nil
+		if matches, err := p.Matches(row); !matches {
+			return dst, false, err
 		}
 		key, err := p.AppendKey(dst, row)
 		return key, true, err

@@ -102,7 +102,11 @@ func (b *Builder) Add(source *rules.Row) (err error) {
 	if r.key, err = b.projections[0].AppendKey(nil, source); err != nil {
 		return err
 	}
-	if b.projections[0].Matches(source) {
+	matches, err := b.projections[0].Matches(source)
+	if err != nil {
+		return err
+	}
+	if matches {
 		if r.row, err = b.newRow(b.plan.nodes[0], source); err != nil {
 			return err
 		}
@@ -285,8 +289,11 @@ func (b *Builder) readRows(ctx context.Context, n *node, f foundRows) (all []*ro
 		isWanted := n.matcher(q.Values)
 		err := b.reader.Read(ctx, q, func(source *rules.Row) error {
 			value := b.texts.tupleOf(n, n.columns, source)
-			if b.embeddedBytes > maxEmbeddedBytes || !isWanted(value) || !b.projections[n.index].Matches(source) {
+			if b.embeddedBytes > maxEmbeddedBytes || !isWanted(value) {
 				return nil
+			}
+			if matches, err := b.projections[n.index].Matches(source); !matches {
+				return err
 			}
 			r, err := b.newRow(n, source)
 			if err != nil {

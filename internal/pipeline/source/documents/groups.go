@@ -139,8 +139,11 @@ func (s *groupScan) eachRow(ctx context.Context, q Query, each func(*row, []*tal
 				return ErrStopped
 			}
 		}
-		if s.isFull() || !b.projections[n.index].Matches(source) {
+		if s.isFull() {
 			return nil
+		}
+		if matches, err := b.projections[n.index].Matches(source); !matches {
+			return err
 		}
 
 		r, err := b.newRow(n, source)

@@ -87,17 +87,29 @@ func (f *Field) Append(dst, document []byte) (_ []byte, fits bool) {
 	return dst, true
 }
 
-// textOf returns the text of a value for the field's type, and reports whether the value is of that kind.
+// textOf returns the text of a value for the field's type, and reports whether the type can stand for a value of that kind. A
+// string counts as the number or the boolean that it spells in JSON, so "7" is a number, and "007" is none.
 func (f *Field) textOf(value gjson.Result) (_ string, fits bool) {
 	wanted := f.Type.Kind
 	if wanted == table.JSON {
 		return value.Raw, true
 	}
 
-	switch kind, text := classify(value); {
+	kind, text := classify(value)
+	if kind == table.String && (wanted.IsNumber() || wanted == table.Bool) && gjson.Valid(text) {
+		kind, text = classify(gjson.Parse(text))
+	}
+
+	switch {
 	case kind == table.Float64 && wanted == table.Float64: // some programs print more digits than a double has
 		nearest, err := strconv.ParseFloat(text, 64)
 		return strconv.FormatFloat(nearest, 'g', -1, 64), err == nil
+	case kind == table.JSON:
+		return value.Raw, wanted == table.String
+	case wanted == table.String:
+		return text, kind != table.Bytes
+	case kind.IsNumber() && wanted == table.Bool:
+		return strconv.FormatBool(text == "1"), text == "0" || text == "1"
 	case kind.IsNumber():
 		return text, wanted.IsNumber()
 	case kind == table.String: // JSON has no other form for times and UUIDs
@@ -105,7 +117,7 @@ func (f *Field) textOf(value gjson.Result) (_ string, fits bool) {
 	case kind == table.Instant:
 		return text, wanted.HasDate()
 	default:
-		return text, wanted == kind || kind == table.UUID && wanted == table.String
+		return text, wanted == kind
 	}
 }
 

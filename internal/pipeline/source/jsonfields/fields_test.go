@@ -27,17 +27,28 @@ func read(t *testing.T, document, path, typeName string) string {
 	}
 }
 
-func TestAFieldHasItsTypeOrIsNull(t *testing.T) {
+func TestAFieldIsConvertedOnlyWithoutALoss(t *testing.T) {
 	for _, c := range []struct{ value, typeName, want string }{
 		{`"K\u00f6ln"`, "text", "Köln"},
 		{`""`, "text", ""},
 		{`null`, "json", "null"},
-		{`7`, "text", "misfit"},
-		{`"7"`, "int", "misfit"},
-		{`{}`, "text", "misfit"},
+		{`7.50`, "text", "7.50"},
+		{`"7"`, "int", "7"},
+		{`"19.90"`, "decimal(9,2)", "19.9"},
+		{`"0.1"`, "double", "0.1"},
+		{`"007"`, "int", "misfit"},
+		{`"7.5"`, "int", "misfit"},
+		{`"\"7\""`, "int", "misfit"},
+		{`"null"`, "int", "misfit"},
+		{`""`, "int", "misfit"},
+		{`"true"`, "boolean", "true"},
+		{`false`, "text", "false"},
+		{`{"a": 1}`, "text", `{"a": 1}`},
+		{`{}`, "int", "misfit"},
 		{`[1, 2]`, "json", "[1,2]"},
 		{`true`, "boolean", "true"},
-		{`1`, "boolean", "misfit"},
+		{`1`, "boolean", "true"},
+		{`2`, "boolean", "misfit"},
 		{`3.0`, "int", "3"},
 		{`3.5`, "int", "misfit"},
 		{`9007199254740993`, "bigint", "9007199254740993"},

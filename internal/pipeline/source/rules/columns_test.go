@@ -60,11 +60,16 @@ func describeRow(t *testing.T, result *Result, row *Row) string {
 	if result.Problem != nil {
 		return result.Problem.Error()
 	}
-	if !result.Projections[0].Matches(row) {
+	if matches, err := result.Projections[0].Matches(row); err != nil {
+		return err.Error()
+	} else if !matches {
 		return "filtered"
 	}
 	encoded, err := result.Projections[0].AppendRow(nil, row)
-	if err := cmp.Or(err, result.Definition.Seal()); err != nil {
+	if err != nil {
+		return err.Error()
+	}
+	if err := result.Definition.Seal(); err != nil {
 		t.Fatal(err)
 	}
 
@@ -113,22 +118,22 @@ func TestRulesChooseRenameAndExtractColumns(t *testing.T) {
 	}
 }
 
-func TestExtractCountsOtherTypesOnceAndLeavesUnchangedValuesOut(t *testing.T) {
+func TestExtractGivesNullForAMissingFieldAndLeavesUnchangedValuesOut(t *testing.T) {
 	source := newOrders()
 	source.Columns[1].Name = "city" // the extracted column takes its place
 	result := applyRule(t, `"columns": ["id"], "where": "row.city == 'a' || row.id == '1'", `+city, source)
 	p := result.Projections[0]
 
-	for _, document := range []string{`{"address": {"city": 5}}`, `no JSON`, `{}`, `{"address": null}`} {
+	for _, document := range []string{`[]`, ` `, `{}`, `{"address": null}`} {
 		if got := describeRow(t, result, rowOf("1", "x", "y", document)); got != "[id=1 city=]" {
 			t.Errorf("%s gives %s", document, got)
 		}
 	}
 
 	lacking := p.AppendUnavailable(nil, &Row{Unavailable: []int{3}})
-	got := fmt.Sprint(p.Failures, p.RuleInputs(), lacking, p.Prefilter(source, tablestream.MySQL))
-	if want := "map[city:2] [0 3] [1]"; got != want {
-		t.Errorf("the failures, the inputs, the unavailable columns and the prefilter are %s, want %s", got, want)
+	got := fmt.Sprint(p.RuleInputs(), lacking, p.Prefilter(source, tablestream.MySQL))
+	if want := "[0 3] [1]"; got != want {
+		t.Errorf("the inputs, the unavailable columns and the prefilter are %s, want %s", got, want)
 	}
 }
 
@@ -353,7 +358,7 @@ func TestACopyOfAPausedTablePausesUnderARuleOfItsOwn(t *testing.T) {
 	expectPause(t, set, copied, "email")
 }
 
-func TestExtractFromANumberPausesATableAndCountsInATopic(t *testing.T) {
+func TestExtractFromANumberPausesATableAndGivesNullInATopic(t *testing.T) {
 	set, _ := parseRule(`"columns": ["id"], ` + city)
 	source, row := newOrders(), rowOf("1", "x", "y")
 	source.Columns[3].Schema.Schema = connectapi.Int64Schema
@@ -364,7 +369,7 @@ func TestExtractFromANumberPausesATableAndCountsInATopic(t *testing.T) {
 
 	set.SplitsFields = true
 	result := set.ApplyAlone(source)
-	if got := describeRow(t, result, row); got != "[id=1 city=]" || result.Projections[0].Failures["city"] != 1 {
-		t.Errorf("a topic gives %s, and counts %v", got, result.Projections[0].Failures)
+	if got := describeRow(t, result, row); got != "[id=1 city=]" {
+		t.Errorf("a topic gives %s", got)
 	}
 }

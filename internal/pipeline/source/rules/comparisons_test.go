@@ -64,7 +64,7 @@ func TestMySQLBooleansCompareWithBooleansAndNumbers(t *testing.T) {
 
 		var taken []any
 		for _, value := range []any{int16(0), int16(1), int16(2), nil} {
-			if result.Projections[0].Matches(rowWithValue(t, mySQLBoolean, value)) {
+			if matches, _ := result.Projections[0].Matches(rowWithValue(t, mySQLBoolean, value)); matches {
 				taken = append(taken, value)
 			}
 		}

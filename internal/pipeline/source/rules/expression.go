@@ -121,6 +121,7 @@ func (e *expression) findColumns(checked *cel.Ast) {
 // evaluator evaluates an expression on the rows of one table.
 type evaluator struct {
 	*expression
+	subject string // what a message calls it
 	inputs  []input
 	missing string // a required column that the table lacks
 	values  map[string]any
@@ -135,11 +136,11 @@ type input struct {
 	extracted *extractor // if it is set, column is the one with the JSON, or -1
 }
 
-func (in input) fieldIn(row *Row) []byte {
+func (in input) fieldIn(row *Row) ([]byte, error) {
 	if in.extracted != nil {
 		return in.extracted.fieldIn(row)
 	}
-	return row.Value(in.column)
+	return row.Value(in.column), nil
 }
 
 func (e *expression) bind(t *Table) *evaluator {
@@ -180,15 +181,23 @@ func (v *evaluator) ResolveName(name string) (any, bool) {
 // Parent implements [cel.Activation].
 func (v *evaluator) Parent() cel.Activation { return nil }
 
+// evaluate returns the result for a row. After a failure that is null.
 func (v *evaluator) evaluate(row *Row) (ref.Val, error) {
 	defer clear(v.values)
 	for _, in := range v.inputs {
-		reader := connectapi.NewReader(in.fieldIn(row))
-		v.values[in.name] = valueOf(in.typ, reader.Value(in.typ.Schema))
+		if field, err := in.fieldIn(row); err != nil {
+			v.values[in.name] = types.WrapErr(err) // it only counts if the result depends on it
+		} else {
+			reader := connectapi.NewReader(field)
+			v.values[in.name] = valueOf(in.typ, reader.Value(in.typ.Schema))
+		}
 	}
 
 	result, _, err := v.program.Eval(v)
-	return result, err
+	if err != nil {
+		return v.outcomeOf(err)
+	}
+	return result, nil
 }
 
 // celTypeOf returns the type that expressions see for a column. What has no other is its text.
@@ -316,7 +325,7 @@ func (v *evaluator) appendResult(dst []byte, schema *connectapi.Schema, row *Row
 
 	extended, err := connectapi.AppendField(dst, schema, value)
 	if err != nil {
-		return connectapi.AppendNull(dst), err
+		return connectapi.AppendNull(dst), v.fail("its result has another type than its column")
 	}
 	return extended, nil
 }

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -14,9 +15,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
 )
-
-// CodeOtherType is the code of the condition which counts the values that an extracted column does not hold.
-const CodeOtherType = "extract-mismatch"
 
 // extractedPrefix begins the ID of an extracted column.
 const extractedPrefix = "extract:"
@@ -87,8 +85,7 @@ type extractor struct {
 	source int // -1 if the table lacks the column with the JSON
 	from   *table.Type
 
-	// failures is that of the projection. Only the first of an extractor's users has it, so that a value counts once.
-	failures map[string]int64
+	misfit error // the failure for a value that the column does not hold, or nil if the rule wants null for that
 
 	text, value, field []byte // reused
 }
@@ -96,23 +93,23 @@ type extractor struct {
 // forUser returns a copy of the extractor for an expression or an output.
 func (e *extractor) forUser() *extractor {
 	own := *e
-	own.value, e.failures = []byte{}, nil
+	own.value = []byte{}
 	return &own
 }
 
 // fieldIn returns the encoded field for a row. It is valid until the next call.
-func (e *extractor) fieldIn(row *Row) []byte {
+func (e *extractor) fieldIn(row *Row) ([]byte, error) {
 	value, fits := e.valueIn(row)
-	if !fits && e.failures != nil {
-		e.failures[e.name]++
+	if !fits {
+		return null, e.misfit
 	}
 	if value == nil {
-		return null
+		return null, nil
 	}
 
 	e.value = value
 	e.field, _ = connectapi.AppendNested(e.field[:0], connectapi.NewValue(e.Type.Schema, value)) // only null could fail
-	return e.field
+	return e.field, nil
 }
 
 func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
@@ -123,18 +120,15 @@ func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
 	return e.Append(e.value[:0], document)
 }
 
-// documentIn returns the JSON of a row, or nil. It reports false if the row has a value there that is no JSON.
+// documentIn returns the JSON of a row, or nil. It reports false if the row has a text there that is no JSON.
 func (e *extractor) documentIn(row *Row) (_ []byte, fits bool) {
 	if e.source < 0 || slices.Contains(row.Unavailable, e.source) {
 		return nil, true
 	}
 	in := connectapi.NewReader(row.Value(e.source))
 	document := in.Value(e.from.Schema)
-	if document.IsNull() {
+	if document.IsNull() || !canHoldJSON(e.from) {
 		return nil, true
-	}
-	if !canHoldJSON(e.from) {
-		return nil, false
 	}
 
 	text := document.Encoded()
@@ -146,7 +140,7 @@ func (e *extractor) documentIn(row *Row) (_ []byte, fits bool) {
 		text = e.text
 	}
 	if e.from.Kind != table.JSON && !json.Valid(text) {
-		return nil, false
+		return nil, len(bytes.TrimSpace(text)) == 0
 	}
 	return text, true
 }
@@ -175,7 +169,7 @@ func (t extendedTable) extractorOf(column int) *extractor {
 }
 
 // extend returns a table with the columns that its rule extracts. They take the place of the source's columns with their names.
-func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable {
+func (s *Set) extend(p *Result, t *Table) extendedTable {
 	r := s.ruleFor(t.Name)
 	if len(r.Extract) == 0 {
 		return extendedTable{Table: t}
@@ -203,14 +197,17 @@ func (s *Set) extend(p *Result, projection *Projection, t *Table) extendedTable 
 	for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
 		given := r.Extract[name]
 		e := &extractor{Field: r.fields[name], name: name, hidden: hidingOf(name)}
-		e.source, e.failures = t.Find(given.From), projection.Failures
+		if e.source = t.Find(given.From); r.OnError != tablestream.SetNullOnError {
+			e.misfit = failure(fmt.Sprintf("column %s is no JSON, or has a value at %s that the type %s of column %s does not hold",
+				given.From, given.Path, given.Type, name))
+		}
 		p.identity = append(p.identity, name, given.Path, given.Type, e.hidden)
 		if e.source >= 0 {
 			e.from = table.TypeOf(t.Columns[e.source].Schema.Schema)
 			p.identity = append(p.identity, t.Columns[e.source].ID, textForm(e.from))
 		}
 
-		// In a topic, one odd message may have given the column its type. So its values only count as mismatches.
+		// In a topic, one odd message may have given the column its type. Its values then have no fields.
 		if e.source >= 0 && !canHoldJSON(e.from) && !s.SplitsFields {
 			p.note(fmt.Errorf("table %s: extract reads %s from column %s, whose type %s can't hold JSON. Name a column "+
 				"with JSON or text in from, or compute the value with add", t.Name, name, given.From, e.from))
@@ -253,19 +250,6 @@ func (s *Set) ExtractsFrom(t *Table, column int) bool {
 	return false
 }
 
-// DescribeOtherTypes returns the warning for an entry of [Projection.Failures], if its column is an extracted one.
-func (s *Set) DescribeOtherTypes(name tablestream.Name, column string, count int64) (_ connectapi.Condition, isExtracted bool) {
-	e, isExtracted := s.ruleFor(name).Extract[column]
-	return connectapi.Condition{
-		Code:     CodeOtherType,
-		Subject:  connectapi.Subject{Table: name.String(), Column: column},
-		Severity: connectapi.SeverityWarning,
-		Message: fmt.Sprintf("table %s: column %s is null where %s has a value at %s that the type %s does not hold. "+
-			"Choose another type in extract; json holds all values", name, column, e.From, e.Path, e.Type),
-		Count: count,
-	}, isExtracted
-}
-
 // PathCheck looks for the paths of extract in some rows of a table. A missing field is null, so a misspelled path would
 // otherwise only show as an empty column.
 type PathCheck struct {
@@ -277,7 +261,7 @@ type PathCheck struct {
 
 // NewPathCheck returns a check that has seen no rows.
 func (s *Set) NewPathCheck(t *Table) *PathCheck {
-	extractors := s.extend(&Result{}, &Projection{}, t).extractors
+	extractors := s.extend(&Result{}, t).extractors
 	return &PathCheck{table: t.Name, rule: s.ruleFor(t.Name), missing: extractors, counts: map[string]int{}}
 }
 

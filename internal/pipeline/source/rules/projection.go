@@ -32,10 +32,6 @@ func (r *Row) Value(column int) []byte {
 
 // Projection turns the rows of a source table into those of a replicated table. It is not safe for concurrent use.
 type Projection struct {
-	// Failures counts the rows on which an expression has failed, or whose extracted value has another type, by column.
-	// The entry of where has no name. The caller may clear it.
-	Failures map[string]int64
-
 	Warnings         []connectapi.Condition // about its expressions, whatever the rows are
 	ConvertsBooleans bool                   // an expression uses MySQL's BOOLEAN as a boolean
 
@@ -46,6 +42,7 @@ type Projection struct {
 	mac     hash.Hash
 	text    []byte // reused
 
+	setsNull       bool // see failures.go
 	sendsOriginals bool
 	isKeyEnforced  bool // the source keeps the key unique, which it does not for a key that a rule names
 
@@ -178,17 +175,36 @@ func (p *Projection) HasFilter() bool {
 	return p.where != nil
 }
 
-// Matches reports whether a row passes the filter. One on which that fails does not.
-func (p *Projection) Matches(row *Row) bool {
+// Matches reports whether a row passes the filter.
+func (p *Projection) Matches(row *Row) (bool, error) {
+	matches, err := p.MatchesInputs(row)
+	if err != nil {
+		return false, p.withRow(err, row)
+	}
+	return matches, nil
+}
+
+// MatchesInputs is like Matches for a row that has only its [Projection.RuleInputs]. Its error does not name the row.
+func (p *Projection) MatchesInputs(row *Row) (bool, error) {
 	if p.where == nil {
-		return true
+		return true, nil
 	}
 
 	result, err := p.where.evaluate(row)
-	if err != nil || result.Type() != types.BoolType && result != types.NullValue {
-		p.Failures[""]++
+	if err == nil && result.Type() != types.BoolType && result != types.NullValue {
+		err = p.where.fail("its result is neither true nor false")
 	}
-	return result == types.True
+	return result == types.True, p.unlessAllowed(err)
+}
+
+// MayHaveMatched is like Matches for the old row of a change. If the filter fails on that, a target may have its key, so a change
+// that corrects the row is no failure.
+func (p *Projection) MayHaveMatched(old *Row) (bool, error) {
+	matches, err := p.Matches(old)
+	if err != nil && p.HasKey() {
+		return true, nil
+	}
+	return matches, err
 }
 
 // HaveEqualKeys reports whether two rows have the same key.
@@ -265,10 +281,14 @@ func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
 		dst = append(dst, row.Data[row.Ends[o.source]-len(row.Value(o.source)):end]...)
 		i += run
 	}
-	if p.vectors != nil && err == nil {
+	if err != nil {
+		return dst, p.withRow(err, row)
+	}
+
+	if p.vectors != nil {
 		dst = p.vectors.Append(dst, start, p.AppendUnavailable(nil, row))
 	}
-	return dst, err
+	return dst, nil
 }
 
 // findRuns returns for each output how many, from it on, are successive fields of the source as they are.
@@ -291,7 +311,16 @@ func (p *Projection) AppendKey(dst []byte, row *Row) ([]byte, error) {
 }
 
 // AppendColumns appends some columns of the replicated row as an encoded struct.
-func (p *Projection) AppendColumns(dst []byte, row *Row, columns []int) (_ []byte, err error) {
+func (p *Projection) AppendColumns(dst []byte, row *Row, columns []int) ([]byte, error) {
+	dst, err := p.AppendFromInputs(dst, row, columns)
+	if err != nil {
+		return dst, p.withRow(err, row)
+	}
+	return dst, nil
+}
+
+// AppendFromInputs is like AppendColumns for a row that has only its [Projection.RuleInputs]. Its error does not name the row.
+func (p *Projection) AppendFromInputs(dst []byte, row *Row, columns []int) (_ []byte, err error) {
 	for i := 0; i < len(columns) && err == nil; i++ {
 		dst, err = p.appendField(dst, &p.outputs[columns[i]], row)
 	}
@@ -303,18 +332,19 @@ func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err
 	case o.constant != nil:
 		return append(dst, o.constant...), nil
 	case o.computed != nil:
-		if dst, err = o.computed.appendResult(dst, o.Schema.Schema, row); err != nil {
-			p.Failures[o.Name]++
-		}
-		return dst, nil
+		dst, err = o.computed.appendResult(dst, o.Schema.Schema, row)
+		return dst, p.unlessAllowed(err)
 	}
 
-	field, isOptional := input{column: o.source, extracted: o.extracted}.fieldIn(row), o.Schema.Optional()
+	field, err := input{column: o.source, extracted: o.extracted}.fieldIn(row)
+	if err != nil {
+		return dst, err
+	}
 	if o.isUnchanged() {
 		return append(dst, field...), nil
 	}
 
-	reader := connectapi.NewReader(field)
+	reader, isOptional := connectapi.NewReader(field), o.Schema.Optional()
 	if o.from.Schema.Optional() && !reader.Union() {
 		if original, _ := p.keyOriginal(o, row); original.Loss != "" {
 			return appendStandIn(dst, o.Schema.Schema), nil

@@ -201,7 +201,8 @@ func (p *Result) note(problem error) {
 // project returns the projection of a table by itself.
 func (s *Set) project(p *Result, t *Table) *Projection {
 	r := s.ruleFor(t.Name)
-	projection := &Projection{Failures: map[string]int64{}, mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
+	projection := &Projection{mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
+	projection.setsNull = r.OnError == tablestream.SetNullOnError
 	p.identity = append(p.identity, t.Epoch, r.Where, r.Add)
 	p.noteExclusion(s.describeLists(t)...)
 	p.hidings = append(p.hidings, s.describeLists(t)...)
@@ -248,7 +249,7 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 
 	p.rename(projection, r, t)
 
-	extended := s.extend(p, projection, t)
+	extended := s.extend(p, t)
 	p.addFilter(projection, r, extended)
 	p.addExtracted(projection, extended)
 	p.addComputed(projection, r, extended)
@@ -307,9 +308,8 @@ func (p *Result) bind(projection *Projection, e *expression, t extendedTable, co
 		}
 	}
 
-	subject := "where"
-	if column != "" {
-		subject = "the expression of column " + column
+	if v.subject = "where"; column != "" {
+		v.subject = "the expression of column " + column
 	}
 	for i, m := range found.mismatches {
 		if e.isCondition && m.letsRowsThrough {
@@ -319,7 +319,7 @@ func (p *Result) bind(projection *Projection, e *expression, t extendedTable, co
 				Code:     CodeNeverEqual,
 				Subject:  connectapi.Subject{Table: t.Name.String(), Column: column},
 				Severity: connectapi.SeverityWarning,
-				Message:  fmt.Sprintf("table %s: %s compares %s", t.Name, subject, m.text),
+				Message:  fmt.Sprintf("table %s: %s compares %s", t.Name, v.subject, m.text),
 			})
 		}
 	}
@@ -331,7 +331,7 @@ func (p *Result) bind(projection *Projection, e *expression, t extendedTable, co
 	if converted, err := compileWith(e.text, found.conversions); err == nil {
 		v.expression = converted
 	} else {
-		p.note(fmt.Errorf("table %s: %s: %w. Compare its BOOLEAN columns with 0 or 1", t.Name, subject, err))
+		p.note(fmt.Errorf("table %s: %s: %w. Compare its BOOLEAN columns with 0 or 1", t.Name, v.subject, err))
 	}
 	return v
 }

@@ -133,6 +133,8 @@ func (r *rule) compile(hasSecret bool) (err error) {
 		return errors.New("key has a column twice")
 	case r.NewColumns != "" && r.NewColumns != tablestream.WaitForNewColumns && r.NewColumns != tablestream.AllowNewColumns:
 		return fmt.Errorf(`new_columns is %q, but must be "wait" or "allow"`, r.NewColumns)
+	case r.OnError != "" && r.OnError != tablestream.StopOnError && r.OnError != tablestream.SetNullOnError:
+		return fmt.Errorf(`on_error is %q, but must be "stop" or "set_null"`, r.OnError)
 	}
 
 	for _, column := range slices.Sorted(maps.Keys(r.Mask)) {

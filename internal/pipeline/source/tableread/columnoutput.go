@@ -64,8 +64,8 @@ func (o *ColumnOutput) EndRow(isComplete bool) (isTaken bool, err error) {
 	isWanted := true
 	if p := o.member.Projection; len(o.derived) > 0 || p.HasFilter() {
 		if isComplete = isComplete && o.encodeInputs(); isComplete {
-			isWanted = p.Matches(&o.row)
-			isComplete = !isWanted || o.derive()
+			matches, err := p.MatchesInputs(&o.row) // the row path reports the error
+			isWanted, isComplete = matches, err == nil && (!matches || o.derive())
 		}
 		o.inputs.Reset()
 	}
@@ -114,7 +114,7 @@ func (o *ColumnOutput) encodeInputs() (isEncoded bool) {
 func (o *ColumnOutput) derive() bool {
 	for i, column := range o.derived {
 		var err error
-		o.scratch, err = o.member.Projection.AppendColumns(o.scratch[:0], &o.row, o.derived[i:i+1])
+		o.scratch, err = o.member.Projection.AppendFromInputs(o.scratch[:0], &o.row, o.derived[i:i+1])
 		if err != nil || !o.batch.Vectors[column].AppendField(o.scratch) {
 			return false
 		}

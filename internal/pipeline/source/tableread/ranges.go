@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -92,10 +91,9 @@ func DigestOfRows(d *tablestream.Definition) string {
 
 // RangeNotes is what a reader tells the source's task about a range.
 type RangeNotes struct {
-	Conditions []connectapi.Condition   `json:"conditions,omitempty"`
-	Counters   map[string]float64       `json:"counters,omitempty"`
-	Failures   map[int]map[string]int64 `json:"failures,omitempty"` // of expressions, by member and column
-	LeftOut    documents.LeftOutKeys    `json:"left_out,omitzero"`
+	Conditions []connectapi.Condition `json:"conditions,omitempty"`
+	Counters   map[string]float64     `json:"counters,omitempty"`
+	LeftOut    documents.LeftOutKeys  `json:"left_out,omitzero"`
 }
 
 // NewRangeReader returns the session in which a worker reads ranges and previews documents. openJoin is nil unless the source can
@@ -278,7 +276,7 @@ func (r *RangeReader) failureOf(err error) *load.Failure {
 
 // takeNotes returns what is new since the last range, or nil.
 func (r *RangeReader) takeNotes(leftOut documents.LeftOutKeys) json.RawMessage {
-	notes := RangeNotes{LeftOut: leftOut, Counters: map[string]float64{}, Failures: map[int]map[string]int64{}}
+	notes := RangeNotes{LeftOut: leftOut, Counters: map[string]float64{}}
 	now := r.source.Notes()
 	for _, c := range now.Conditions {
 		isSame := func(old connectapi.Condition) bool { return old.Code == c.Code && old.Subject == c.Subject }
@@ -296,13 +294,6 @@ func (r *RangeReader) takeNotes(leftOut documents.LeftOutKeys) json.RawMessage {
 		}
 	}
 	r.noted = now
-
-	for i, m := range r.members {
-		if m.Projection != nil && len(m.Projection.Failures) > 0 {
-			notes.Failures[i] = maps.Clone(m.Projection.Failures)
-			clear(m.Projection.Failures)
-		}
-	}
 
 	if text, _ := json.Marshal(notes); string(text) != "{}" { // texts and numbers can always be encoded
 		return text
@@ -444,7 +435,11 @@ func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) err
 			return tablescan.ErrChanged
 		}
 
-		if m.Projection.Matches(row) {
+		matches, err := m.Projection.Matches(row)
+		if err != nil {
+			return err
+		}
+		if matches {
 			size, err := r.appendToRange(r.out, m.Projection, row)
 			if err != nil {
 				return err

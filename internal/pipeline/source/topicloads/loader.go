@@ -87,8 +87,8 @@ func (w *Writer) AddRow(layout *tableread.Layout, row *rules.Row, origin connect
 
 	w.out.Count()
 	p := w.table.Projection
-	if !p.Matches(row) {
-		return nil
+	if matches, err := p.Matches(row); !matches {
+		return err
 	}
 
 	w.row.Originals = w.settings.OriginalsOf(w.row.Originals, p, row)

@@ -53,9 +53,17 @@ func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 		return nil, err
 	}
 
-	isThere, gone := after != nil && p.Matches(after), before
+	wasThere, isThere, gone := true, after != nil, before
+	if !p.HasKey() && before != nil {
+		wasThere, err = p.Matches(before)
+	}
+	if isThere && err == nil {
+		isThere, err = p.Matches(after)
+	}
 	switch {
-	case !p.HasKey() && before != nil && !p.Matches(before), isThere && !hasNewKey:
+	case err != nil:
+		return nil, err
+	case !wasThere, isThere && !hasNewKey:
 		gone = nil
 	case before == nil && !isNew && e.op != table.Read: // it may have matched the filter until now
 		gone = after
@@ -206,27 +214,4 @@ func (t *Table) NoteLater(e *Event) {
 		effect = "has no key, so it may have its rows twice"
 	}
 	t.report(t.conditionf(CodeSnapshotRepeated, "", "has got another snapshot. It %s", effect))
-}
-
-// Failures returns a condition for each expression that has failed on rows since the last call.
-func (t *Table) Failures() (conditions []connectapi.Condition) {
-	if t.projection == nil {
-		return nil
-	}
-
-	for column, count := range t.projection.Failures {
-		if c, isExtracted := t.settings.rules.DescribeOtherTypes(t.Name, column, count); isExtracted {
-			conditions = append(conditions, c)
-			continue
-		}
-
-		c := t.conditionf("expression-failed", column, "has null in the column %s where its expression has failed", column)
-		if column == "" {
-			c = t.conditionf(c.Code, "", "lacks the rows on which the expression in where has failed")
-		}
-		c.Count = count
-		conditions = append(conditions, c)
-	}
-	clear(t.projection.Failures)
-	return conditions
 }

@@ -82,18 +82,8 @@ func TestDuckDBGroupsACollectionByANestedField(t *testing.T) {
 
 	lake := p.targets[0]
 	lake.expectInLake(t, "shop/orders", "SELECT address_city, sum(total)::text FROM @ GROUP BY 1 ORDER BY 1",
-		"[[Bonn 0.300000000] [Rome 5.000000000] [NULL 1.000000000]]")
+		"[[7 1.000000000] [Bonn 0.300000000] [Rome 5.000000000]]")
 	lake.expectInLake(t, "shop/orders", "SELECT DISTINCT buyer, epoch_ms(placed_at) FROM @", fmt.Sprint([][]any{{buyer.Hex(), at.UnixMilli()}}))
-	p.expectOutput("column address_city is null where")
-
-	p.start()
-	p.awaitStreaming()
-	insert(8, "1")
-	insert(true, "1")
-	testenv.Eventually(t, patience, "the status counts the values", func() bool {
-		_, printed := p.run("pipeline", "status", "shop")
-		return strings.Contains(printed, "with extract-mismatch: 2")
-	})
 	p.expectVerified()
 }
 

@@ -64,6 +64,7 @@ var keyEntries = []keyEntry{
 		name: "tables.columns", top: "tables: [{match: loose, columns: [ROWKEY]}]",
 		effect: selects("min(name != 'document') FROM pragma_table_info('loose')"),
 	},
+	{name: "tables.on_error", rule: "add: {n: 'int(row.document)'}, on_error: set_null", effect: selects("n IS NULL FROM people")},
 	{name: "tables.rename", rule: "rename: {document: body}", effect: selects("body LIKE '%secret%' FROM people")},
 	{name: "tables.extract", rule: "extract: {n: {from: document, path: nothing, type: int}}", effect: selects("n IS NULL FROM people")},
 	{

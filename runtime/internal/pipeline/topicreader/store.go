@@ -226,7 +226,7 @@ func (w *store) takeBatch() batch {
 	k := w.task
 	b := batch{states: w.letters, records: map[*stream][]*kgo.Record{}, tables: k.listTables()}
 	for _, s := range k.streams {
-		if s.reportFailures(); s.Losses != nil && time.Since(s.lossAt) > lossTime {
+		if s.Losses != nil && time.Since(s.lossAt) > lossTime {
 			s.forgetLosses()
 		}
 		if !s.isDirty {

@@ -80,7 +80,6 @@ func (s *stream) define() {
 		return
 	}
 
-	s.reportFailures()
 	if whyLoad, err := s.Define(s.task.Settings, s.whyPartial()); err != nil {
 		s.pause(err)
 	} else if whyLoad != "" {
@@ -388,16 +387,4 @@ func (s *stream) noteLoss(c connectapi.Condition) {
 
 func (s *stream) forgetLosses() {
 	s.Losses, s.isDirty = nil, s.isDirty || s.Losses != nil
-}
-
-func (s *stream) reportFailures() {
-	for _, t := range s.Tables {
-		for _, c := range t.Failures() {
-			if c.Severity == connectapi.SeverityDataLoss {
-				s.noteLoss(c)
-			} else {
-				s.task.status.Add(c)
-			}
-		}
-	}
 }

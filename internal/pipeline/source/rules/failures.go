@@ -1,0 +1,95 @@
+package rules
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+	"cel.dev/cel-go/common/types/traits"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table"
+)
+
+// A row on which where, add or extract fails stops its table, unless the rule has on_error: set_null. An expression that only
+// fails because an input is null gives null, as in SQL. The messages name the row by its key, and quote no other value.
+
+// failure says what has gone wrong with a row, in a clause without its values.
+type failure string
+
+func (f failure) Error() string { return string(f) }
+
+var (
+	// These are the errors that CEL has for an operand that is null.
+	errorsOfNull = regexp.MustCompile(`(?i)no such overload|null|^no such key`)
+
+	// These parts of CEL's errors have no values.
+	knownErrors = regexp.MustCompile(`(division|modulus) by zero|overflow|no such overload|no such key|index out of (bounds|range)|` +
+		`type conversion error|cost limit exceeded`)
+)
+
+// outcomeOf returns the result of an expression that has failed on the present values.
+func (v *evaluator) outcomeOf(err error) (ref.Val, error) {
+	if ofExtract, isOfExtract := errors.AsType[failure](err); isOfExtract {
+		return types.NullValue, ofExtract
+	}
+
+	isNull := func(in input) bool { return hasNull(v.values[in.name]) }
+	if errorsOfNull.MatchString(err.Error()) && slices.ContainsFunc(v.inputs, isNull) {
+		return types.NullValue, nil
+	}
+	return types.NullValue, v.fail(cmp.Or(knownErrors.FindString(err.Error()), "a value that it can't use"))
+}
+
+func (v *evaluator) fail(cause string) error {
+	return failure(fmt.Sprintf("%s has failed (%s)", v.subject, cause))
+}
+
+// hasNull reports whether a value of an expression is null, or a list with such a value.
+func hasNull(value any) bool {
+	if list, isList := value.(traits.Lister); isList {
+		for all := list.Iterator(); all.HasNext() == types.True; {
+			if hasNull(all.Next()) {
+				return true
+			}
+		}
+	}
+	return value == types.NullValue
+}
+
+// unlessAllowed returns an error, or nil if it is a failure for which the rule wants null.
+func (p *Projection) unlessAllowed(err error) error {
+	if _, isFailure := errors.AsType[failure](err); isFailure && p.setsNull {
+		return nil
+	}
+	return err
+}
+
+// withRow adds the key of a row and the remedy to a failure. It returns other errors as they are.
+func (p *Projection) withRow(err error, row *Row) error {
+	if _, isFailure := errors.AsType[failure](err); !isFailure {
+		return err
+	}
+
+	var key []string
+	for _, i := range p.key {
+		o := &p.outputs[i]
+		if field, err := p.appendField(nil, o, row); err == nil {
+			in := connectapi.NewReader(field)
+			text, _ := table.TypeOf(o.Schema.Schema).AppendText(nil, in.Value(o.Schema.Schema)) // the row is still named by the rest
+			key = append(key, fmt.Sprintf("%s=%.100s", o.Name, text))
+		}
+	}
+
+	place := "a row"
+	if len(key) > 0 {
+		place = "the row " + strings.Join(key, ", ")
+	}
+	return fmt.Errorf("in %s, %w. Correct the row or the table's rule. With on_error: set_null in that rule, a failure gives null, "+
+		"and where then leaves the row out", place, err)
+}
