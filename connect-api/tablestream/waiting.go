@@ -78,7 +78,9 @@ func (h *Hiding) UndecidedIn(d *Definition) (columns []Column) {
 	for i, c := range d.Columns {
 		name := c.NameInRules()
 		isHidden := func(hidden HiddenColumn) bool { return hidden.HasName(name) && !hidden.IsPartial() }
-		allows := func(r Rule) bool { return r.NewColumns == AllowNewColumns || isAmong(slices.Concat(r.Allow, r.Columns))(name) }
+		allows := func(r Rule) bool {
+			return r.NewColumns == AllowNewColumns || isAmong(slices.Concat(r.Allow, r.Columns))(name)
+		}
 
 		isExempt := isAdded(c) || c.ExtractedFrom != "" || c.Schema.Type() == connectapi.TypeBoolean
 		if !isExempt && !slices.Contains(revealed, i) && !slices.ContainsFunc(d.Hidden, isHidden) && !slices.ContainsFunc(rules, allows) {

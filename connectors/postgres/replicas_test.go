@@ -279,7 +279,7 @@ func TestReplicasLoseNoValues(t *testing.T) {
 }
 
 func TestMasksOfReplicasFollowRenames(t *testing.T) {
-	r := replicate(t, settings{"replica.rules": `[{"match": "people", "exclude": ["email"]}, {"match": "*"}]`},
+	r := replicate(t, settings{"replica.rules": `[{"match": "people", "exclude": ["email"]}, {"match": "*", "allow": ["b"]}]`},
 		"CREATE TABLE people (id int PRIMARY KEY, email text, a int)", "INSERT INTO people VALUES (1, 'secret', 1)")
 
 	r.applyWhileDown("ALTER TABLE people RENAME email TO mail", "ALTER TABLE people DROP a, ADD b int",

@@ -160,8 +160,9 @@ func (h *Herder) Run(ctx context.Context) {
 
 	h.loop.run()
 
+	// Before the next run, an edit learns from the last reports what the source has renamed. A copy of a state in a bucket shows them.
+	h.statusWriter.keepTables()
 	if h.cfg.HasRemoteState && !h.cfg.OnlyPlans {
-		h.statusWriter.keepTables() // until the next run, the status comes from a copy that runs no task
 		h.TrimTopics(context.WithoutCancel(ctx))
 	}
 	h.stopRunners()

@@ -202,7 +202,9 @@ func TestCascadesPassThroughWhatIsNotReplicated(t *testing.T) {
 	s, copied := startServer(db), openTarget(t, target)
 	s.file.Targets["copy"] = api.PipelineTarget{URL: target.url}
 	s.file.Tables = []api.TableRule{
-		{Match: "masked", Mask: map[string]string{"id": "hash"}}, {Match: "filtered", Where: "row.id > 2"}, {Match: "leaves"},
+		{Match: "masked", Mask: map[string]string{"id": "hash"}},
+		{Match: "filtered", Where: "row.id > 2", Allow: []string{"id"}},
+		{Match: "leaves", Allow: []string{"id"}},
 	}
 	s.apply()
 	s.awaitIDs(copied, "leaves", 3, 1+2+3)

@@ -130,7 +130,7 @@ func TestARenamedTableGoesOnWhileTheNewTableWithItsFormerNameIsPaused(t *testing
 	expectRows(t, openTarget(t, p.targets[0]), "SELECT group_concat(_op, '') FROM (SELECT _op FROM old ORDER BY id)", "rc")
 }
 
-func TestCopiesPauseThatOneLookFindsTogetherWithARename(t *testing.T) {
+func TestTheColumnsOfCopiesWaitThatOneLookFindsTogetherWithARename(t *testing.T) {
 	tier.In(t, tier.Full)
 	const file = `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0'}},
   tables: [{match: users, mask: {email: hash}}, {match: "shard_*", to: shards, mask: {phone: hash}}, {match: "*"}]}`
@@ -143,9 +143,9 @@ func TestCopiesPauseThatOneLookFindsTogetherWithARename(t *testing.T) {
 
 	db.exec(`ALTER TABLE users RENAME email TO mail; CREATE TABLE backup (LIKE users INCLUDING ALL); INSERT INTO backup TABLE users;
 		CREATE TABLE shard_2 (id INT PRIMARY KEY, mobile TEXT); INSERT INTO shard_2 VALUES (2, 'secret')`)
-	p.expectFailure("table public.backup is paused")
+	p.expectFailure("column mail of table public.backup waits", "column mobile of table public.shards waits")
 
 	copied := openTarget(t, p.targets[0])
-	expectRows(t, copied, "SELECT count(*) FROM sqlite_schema WHERE name = 'backup'", "0")
-	expectRows(t, copied, "SELECT count(*) FROM shards", "0")
+	expectRows(t, copied, "SELECT * FROM backup", "1")
+	expectRows(t, copied, "SELECT * FROM shards", "shard_2,2,NULL")
 }

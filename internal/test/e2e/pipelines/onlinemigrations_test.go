@@ -88,6 +88,9 @@ func TestGhostLoadsNoRows(t *testing.T) {
 
 func testMigrationLoadsNoRows(t *testing.T, db *database, tool func(port, database string) *exec.Cmd) {
 	m := startMigrated(t, db)
+	m.file.Tables[0].NewColumns = "allow"
+	m.apply()
+	m.awaitBarrier()
 	migrate := func(alter string) {
 		command := tool(strconv.Itoa(portOf(t, m.db.url)), m.db.name)
 		command.Args = append(command.Args, "--execute", "--alter", alter)
@@ -158,9 +161,9 @@ func TestAMigrationIsVerifiedAcrossRestarts(t *testing.T) {
 
 	t.Log("A new column may have the values of a hidden one that was dropped.")
 	m.db.exec(createShadow+"DROP email, ADD address TEXT", "INSERT INTO _t_gho SELECT * FROM t", swapShadow)
-	if cause := m.awaitState("t", api.TablePaused).Cause; !strings.Contains(cause, "lacks the column email") {
-		t.Errorf("the table is paused since %s", cause)
-	}
+	m.await("the new column waits", func(status api.PipelineStatus) bool {
+		return strings.Contains(fmt.Sprint(status.Problems), "column address of table public.t waits")
+	})
 }
 
 func TestSyncOnceRepairsWhatEarlierMigrationsHaveLost(t *testing.T) {

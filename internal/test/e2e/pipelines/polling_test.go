@@ -318,14 +318,15 @@ func TestPollingPausesTablesUntilAUserResumesThem(t *testing.T) {
 	db.exec(`DELETE FROM large WHERE id > 1499; DELETE FROM keyless; DELETE FROM half WHERE id > 1500;
 		ALTER TABLE users RENAME pin TO code; ALTER TABLE users ADD pin TEXT`)
 	for range 2 { // a restart is no approval
-		p.expectFailure("1501 of the 3000 rows of table main.large", "table main.keyless are gone", "columns of table main.users have changed")
+		p.expectFailure("1501 of the 3000 rows of table main.large", "table main.keyless are gone", "column code of table main.users waits")
 	}
 	copied := openTarget(t, p.targets[0])
 	const counts = "SELECT (SELECT count(*) FROM large), (SELECT count(*) FROM keyless), (SELECT count(*) FROM half), * FROM users"
 	expectRows(t, copied, counts, "3000,3000,1500,1")
 
 	db.exec("UPDATE users SET code = 'open'")
-	p.expectPrinted([]string{"pipeline", "resume", "shop"}, 0, "shop")
+	p.expectPrinted([]string{"pipeline", "resume", "shop"}, 1, "column code of table main.users waits")
+	p.expectOf("approve shop users code", 0, "approved")
 	p.once()
 	expectRows(t, copied, counts, "1499,0,1500,1,open")
 

@@ -26,11 +26,11 @@ func newRestorable(db *database, further ...*target) *restorable {
 	r := &restorable{db: db, mirror: newDatabase(t, postgres), history: newDatabase(t, postgres)}
 	r.pipeline = newPipelineOf(t, db.url, db.either(mySQL, postgres), append([]*target{targetIn(r.mirror), historyIn(r.history)}, further...)...)
 
-	file := "name: shop\nsource: {url: 'SOURCE'}\ntargets:\n  copy: {url: 'TARGET0'}\n  past: {url: 'TARGET1', mode: history}\n"
+	file := "name: shop\nsource: {url: 'SOURCE'}\ntargets:\n  copy: {url: 'TARGET0'}\n  past: {url: 'TARGET1', mode: history, past_values: keep}\n"
 	for i := range further {
 		file += fmt.Sprintf("  further%d: {url: 'TARGET%d'}\n", i, i+2)
 	}
-	r.useFile(db, file+"tables:\n  - {match: quiet}\n  - {match: t}\n")
+	r.useFile(db, file+"tables:\n  - {match: quiet, allow: [pin]}\n  - {match: t}\n")
 	r.once()
 	r.update(1)
 	r.once()
@@ -116,7 +116,7 @@ func restoreOnlineBackup(t *testing.T, source, target string) {
 	r.update(5, 6)
 	must(t, os.RemoveAll(r.pathOf("state")))
 	r.expect(0, []string{"restore", filepath.Join(backups, "night")})
-	r.expect(1, []string{"pipeline", "resume", "shop"}, "Apply your present file first")
+	r.expect(4, []string{"pipeline", "resume", "shop"}, "Apply your present file first")
 	r.expect(0, []string{"pipeline", "apply", "-f", r.args[1]})
 	r.expect(0, []string{"pipeline", "resume", "shop"})
 	r.update(7)

@@ -23,19 +23,26 @@ func TestHashesAndMasksAreTheSameInColumnsAsInChanges(t *testing.T) {
 				return t.declared == "real[]" || t.declared == "double precision[]"
 			})
 			w, p := newThreeWays(db, seed, types, 1), newPipeline(db, iceberg)
-			var rules []string
+			var rules, columns []string
+			for column := range threeWaysWidth {
+				columns = append(columns, fmt.Sprint("c", column))
+			}
+			allowed := "allow: [" + strings.Join(columns, ", ") + "]"
 			for i := range w.rows {
-				var masks []string
+				var masks, shown []string
 				for column := range min(len(types)-i*threeWaysWidth, threeWaysWidth) {
 					if strings.Contains(strings.Join(w.rows[i], ""), fmt.Sprintf(" c%d)", column)) {
 						masks = append(masks, fmt.Sprintf("c%d: hash", column))
+					} else {
+						shown = append(shown, columns[column])
 					}
 				}
-				rule := fmt.Sprintf(`mask: {%s}, where: "row.n %% 50 != 0", add: {copy: "row.n * 2"}`, strings.Join(masks, ", "))
+				rule := fmt.Sprintf(`mask: {%s}, allow: [%s], where: "row.n %% 50 != 0", add: {copy: "row.n * 2"}`,
+					strings.Join(masks, ", "), strings.Join(shown, ", "))
 				rules = append(rules, fmt.Sprintf("{match: fast%d, %s}, {match: late%[1]d, %[2]s}", i, rule))
 			}
 			p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0'}}, loads: {readers: 4},
-				tables: [`+strings.Join(rules, ", ")+`, {match: "slow*"}]}`)
+				tables: [`+strings.Join(rules, ", ")+`, {match: "slow*", `+allowed+`}]}`)
 			p.args = append(p.args, "--log-level", "info")
 
 			w.fill(fastWay, rowsWay)

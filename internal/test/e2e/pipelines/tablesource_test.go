@@ -76,7 +76,7 @@ func TestTheExampleSourceRunsInAPipeline(t *testing.T) {
 	p.useFile(&database{url: p.args[0]}, `
 name: shop
 source: {url: 'SOURCE'}
-tables: [{match: customers, exclude: [email]}]
+tables: [{match: customers, exclude: [email], allow: [city]}]
 targets: {copy: {url: 'TARGET0'}}`)
 
 	expectActions(t, p.plan(), "customers:create")

@@ -141,7 +141,7 @@ func TestACopyWithOtherColumnsOrUnmaskedValuesIsReplaced(t *testing.T) {
 	copied.exec("CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (1)",
 		"CREATE TABLE secret (id INT PRIMARY KEY, v TEXT); INSERT INTO secret VALUES (1, 'a')")
 	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
-	p.useFile(db, "name: shop\nsource: {url: 'SOURCE'}\ntables: [{match: secret, mask: {v: 'null'}}, {match: '*'}]\n"+
+	p.useFile(db, "name: shop\nsource: {url: 'SOURCE'}\ntables: [{match: secret, mask: {v: 'null'}}, {match: '*', allow: [v]}]\n"+
 		"targets: {copy: {url: 'TARGET0', adopt: ['*']}}")
 
 	_, plan := p.run("plan", "-f", p.args[1])

@@ -79,7 +79,8 @@ func TestVerifyFindsDifferencesInAllRangesFromPostgreSQL(t *testing.T) {
 		CREATE TABLE texts (id text PRIMARY KEY, v int); INSERT INTO texts SELECT n, 0` + rows)
 	p := newPipeline(db, postgres)
 	p.useFile(db, rangesFile+`targets: {copy: {url: 'TARGET0', mode: soft_delete}}
-tables: [{match: filtered, where: "row.v == 1"}, {match: masked, mask: {id: hash}}, {match: rekeyed, key: [v]}, {match: "*"}]`)
+tables: [{match: filtered, where: "row.v == 1", allow: [id]}, {match: masked, mask: {id: hash}},
+  {match: rekeyed, key: [v], allow: [id]}, {match: "*", allow: [id]}]`)
 	p.once()
 
 	p.targets[0].exec(`UPDATE small SET id = -5 WHERE id = 32767; UPDATE parts SET v = 1 WHERE day IN (449, 600);
