@@ -235,7 +235,7 @@ func TestATableThatIsRenamedAndMaskedDuringAnOutageLeavesNoClearCopy(t *testing.
 	db.exec("RENAME TABLE users TO clients")
 	p.editFile("tables:", "mask: {phone: hash}\ntables:")
 	p.start()
-	p.awaitOutput("clients")
+	p.awaitOutput("database is locked")
 	must(t, lock.Rollback())
 	p.expectOf("wait shop", 0, "")
 
