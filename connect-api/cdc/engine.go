@@ -271,6 +271,7 @@ func (v *Version) forEngine(sendsOriginals bool) source.Version {
 		TableRef:    source.TableRef{Name: v.ID.name(), Number: v.Number},
 		Key:         v.Key,
 		Absent:      v.Absent,
+		Later:       rules.LaterNames{Table: convertAll(v.LaterIDs, TableID.name), Columns: v.LaterNames},
 		IsRewritten: v.IsRewritten,
 		IsGuessed:   v.IsGuessed,
 		Problem:     v.Problem,

@@ -80,6 +80,11 @@ type Version struct {
 	// lack, and that may therefore have been renamed.
 	Absent []string
 
+	// LaterIDs are the names that the table gets in the part of the log that is not read yet. LaterNames has those of its columns,
+	// by their IDs. The rules may have been written after these renames, so they hide columns under these names too.
+	LaterIDs   []TableID
+	LaterNames map[string][]string
+
 	// Problem says why the log lacks changes of the table, and Statement what a user can run about it. The table is paused
 	// until it has a version without one.
 	Problem, Statement string

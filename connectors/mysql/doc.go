@@ -26,6 +26,9 @@
 // the task first finds out which definitions are valid there (movedoffset.go), and which renames lie in between
 // (skippedrenames.go).
 //
+// A pipeline's rules may hide a column under a name that it gets after the offset, so the task looks for such renames before
+// it sends a change (laternames.go).
+//
 // The packages under internal are these:
 //
 //	config     the settings

@@ -66,7 +66,9 @@ func (t *task) defineReplica(table *schema.Table, alteration *captures.Alteratio
 		t.replicas.Define(cdc.Version{ID: id, Problem: err.Error(), Note: known.Note})
 		return
 	}
-	t.replicas.Define(capture.NextVersion(known, alteration))
+	v := capture.NextVersion(known, alteration)
+	t.addLaterNames(&v, table)
+	t.replicas.Define(v)
 	t.tables.Release(table.ID) // of thousands of tables, most have no changes
 }
 

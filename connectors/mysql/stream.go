@@ -90,6 +90,9 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	if err := t.readForeignKeys(); err != nil {
 		return err
 	}
+	if err := t.findUnreadRenames(ctx, request); err != nil {
+		return t.explainStreamError(err)
+	}
 	parser, err := t.conn.QueryParser()
 	if err != nil {
 		return err
@@ -159,6 +162,7 @@ func (s *stream) ReadNext(ctx context.Context, patience time.Duration) error {
 	s.isIdle = step.IsHeartbeat
 
 	if step.Transaction != nil {
+		s.unreadRenames.pass(s.conn.Order, step.Transaction.End)
 		if err := s.handleTransaction(ctx, step.Transaction); err != nil {
 			return err
 		}

@@ -43,7 +43,8 @@ type task struct {
 	tables  *captures.Tables
 	history *history.Topic
 
-	estimates rowEstimates
+	estimates     rowEstimates
+	unreadRenames unreadRenames
 
 	definedCatalog *schema.Catalog                        // see defineCatalog
 	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the replicator needs none
@@ -143,6 +144,7 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
+	t.unreadRenames = unreadRenames{}
 	t.offset = offsets.Offset{Extension: offsets.Extension{SnapshotState: t.offset.Cleared(), DueSnapshots: t.offset.DueSnapshots}}
 }
 

@@ -467,8 +467,17 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	}
 	v.Table, table.capture.Key = table.capture.Events, v.Key
 	addFills(v, known, &catalog, table.capture)
+	s.addLaterNames(&v, &catalog)
 	s.defineFromStream(v)
 	return s.replicas.Wants(table.id, oid), nil
+}
+
+// addLaterNames gives a version from the stream the names that its table and its columns have in the catalog, if these differ.
+func (s *stream) addLaterNames(v *cdc.Version, catalog *versions.Catalog) {
+	if present := s.coverage.Table(v.Number); present != nil && present.ID != v.ID {
+		v.LaterIDs = []cdc.TableID{present.ID}
+	}
+	v.LaterNames = catalog.LaterNames(v.Columns)
 }
 
 // skipReplicaRow handles the error of reading a row of the stream. It returns nil if only the table is concerned.

@@ -53,6 +53,7 @@ type Version struct {
 	Columns []rules.Column // nil if they are not known
 	Key     []string
 	Absent  []string
+	Later   rules.LaterNames
 
 	IsRewritten, IsGuessed   bool
 	Problem, Statement, Note string
@@ -92,6 +93,8 @@ type sourceTable struct {
 	checked    *tableread.Layout // the last layout that matched the columns
 	isChanged  bool
 	digest     string // see shardVersion; empty after a change
+
+	laterNames []tablestream.Name // those of FormerNames that it has not had yet, as far as this task knows
 
 	isOfOldFormat bool // it was read from a record before waitsStoreVersion
 }
@@ -193,6 +196,7 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 	}
 	before, _ := json.Marshal(t)
 
+	c.noteLaterNames(t, v.Later) // so that a column which is added beside a hidden one waits
 	if v.Columns != nil {
 		c.rules.Alter(&t.Table, v.Columns, v.IsGuessed)
 		c.rules.NoteAbsent(&t.Table, v.Absent)
@@ -205,6 +209,7 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 	if isNew || t.IsGone || t.Name != v.Name {
 		c.occupy(t, v.Name)
 	}
+	c.noteLaterNames(t, v.Later)
 
 	if t.MayBeCopy {
 		c.copies.noteOriginals(&t.Table)
@@ -215,6 +220,18 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 		c.touch(t)
 	}
 	return isChanged
+}
+
+func (c *Catalog) noteLaterNames(t *sourceTable, later rules.LaterNames) {
+	t.laterNames = append(t.laterNames, c.rules.NoteLaterNames(&t.Table, later)...)
+}
+
+// asPredecessor returns the table as the next one with its name inherits it, which is without the rules for its later names.
+func (t *sourceTable) asPredecessor() rules.Table {
+	isLater := func(name tablestream.Name) bool { return slices.Contains(t.laterNames, name) }
+	predecessor := t.Table
+	predecessor.FormerNames = slices.DeleteFunc(slices.Clone(t.FormerNames), isLater)
+	return predecessor
 }
 
 func (c *Catalog) add(name tablestream.Name, number uint32) *sourceTable {
@@ -234,16 +251,17 @@ func (c *Catalog) add(name tablestream.Name, number uint32) *sourceTable {
 func (c *Catalog) occupy(t *sourceTable, name tablestream.Name) {
 	if old := t.Name; old != name && c.byName[old] == t { // a copy stays, for the next table with that name
 		left := c.add(old, 0)
-		left.Table, left.Stream, left.Namesakes, left.IsGone = t.Table, t.Stream, t.Namesakes, true
+		left.Table, left.Stream, left.Namesakes, left.IsGone = t.asPredecessor(), t.Stream, t.Namesakes, true
 		c.byName[old] = left
 		c.touch(left)
 	}
 	if t.Name != name {
 		c.rules.Rename(&t.Table, name)
+		t.laterNames = slices.DeleteFunc(t.laterNames, func(later tablestream.Name) bool { return later == name })
 	}
 
 	if predecessor := c.byName[name]; predecessor != nil && predecessor != t {
-		c.rules.Succeed(&t.Table, &predecessor.Table)
+		c.rules.Succeed(&t.Table, new(predecessor.asPredecessor()))
 		t.Suspension = cmp.Or(t.Suspension, predecessor.Suspension)
 		predecessor.IsGone = true
 		c.touch(predecessor)

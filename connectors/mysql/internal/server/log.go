@@ -276,14 +276,31 @@ func (c *Conn) scanLogWhile(ctx context.Context, from, to binlog.Position, each 
 	if !c.Order.IsBefore(from, to) {
 		return nil
 	}
+	return c.scanRequestedWhile(ctx, binlog.Request{From: from}, to, each)
+}
+
+// ScanRequestedLog is like ScanLog for the transactions that a request asks for, which may be by their GTIDs.
+func (c *Conn) ScanRequestedLog(ctx context.Context, request binlog.Request, to binlog.Position, each func(*binlog.Transaction)) error {
+	return c.scanRequestedWhile(ctx, request, to, func(t *binlog.Transaction) bool {
+		each(t)
+		return true
+	})
+}
+
+func (c *Conn) scanRequestedWhile(
+	ctx context.Context, request binlog.Request, to binlog.Position, each func(*binlog.Transaction) bool,
+) error {
 	parser, err := c.QueryParser()
 	if err != nil {
 		return err
 	}
 
-	return c.ReadLog(ctx, binlog.Request{From: from}, func(r *binlog.Reader) error {
+	return c.ReadLog(ctx, request, func(r *binlog.Reader) error {
 		for scanner := binlog.NewScanner(r, parser); !scanner.HasReached(to); {
 			step, err := scanner.Next()
+			if err == io.EOF && request.After != nil { // the server has skipped the last transactions, or is shutting down
+				return c.Exec("DO 1")
+			}
 			if err == io.EOF {
 				return fmt.Errorf("%w: the server has stopped sending its binlog before %s", mysql.ErrBadConn, to)
 			}

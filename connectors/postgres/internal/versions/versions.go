@@ -417,6 +417,23 @@ func (c *Catalog) Settle(r *pgoutput.Relation, known cdc.Version) (_ cdc.Version
 	return v, hasKey
 }
 
+// LaterNames returns the value for [cdc.Version.LaterNames]: the names that the catalog has for those of some columns that were
+// renamed since.
+func (c *Catalog) LaterNames(columns []cdc.ColumnVersion) map[string][]string {
+	if c.Storage == nil {
+		return nil
+	}
+
+	later := map[string][]string{}
+	for _, column := range columns {
+		number, _ := strconv.ParseInt(column.ID, 10, 64)
+		if name := c.Storage.Columns[number].Name; name != "" && name != column.Name {
+			later[column.ID] = []string{name}
+		}
+	}
+	return later
+}
+
 // addedSince returns the columns after a number that are not generated, and whether no such column is dropped or generated.
 func (c *Catalog) addedSince(last int64) (added []int64, areAllThere bool) {
 	for _, column := range c.Definition.Columns {
