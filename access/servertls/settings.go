@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -146,13 +147,13 @@ func readRevoked(path string) (map[serial]bool, error) {
 	if path == "" {
 		return nil, nil
 	}
-	content, err := textfile.ReadFile(path)
+	content, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
 
 	var lists [][]byte
-	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(textfile.Decode(content)); block != nil; block, rest = pem.Decode(rest) {
 		lists = append(lists, block.Bytes)
 	}
 	if lists == nil {

@@ -38,7 +38,8 @@ func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 		s.Past = s.Past.Following(d.Hidden).WithClearVersions(false)
 	case !t.waiting.isOfPresentRules(r): // the user may have taken the mask back
 		s.Past = s.Past.Following(d.Hidden)
-		t.table.noteClearVersions(!t.keepsOldRows(r) && t.table.hasColumnOf(s.Past.Unsettled(d.Hidden)))
+		stillHides := t.waiting.hiding != nil && t.waiting.hiding.ID != ""
+		t.table.noteClearVersions(stillHides && !t.keepsOldRows(r) && t.table.hasColumnOf(s.Past.Unsettled(d.Hidden)))
 	default:
 		if err := t.settlePast(ctx, r); err != nil {
 			return err

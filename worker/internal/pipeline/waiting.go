@@ -24,11 +24,15 @@ const MaxSkips = 1000
 
 // hidingOf returns what the rules of a file hide, or nil if they hide nothing.
 func hidingOf(file api.Pipeline) *tablestream.Hiding {
-	rules := pipelinefile.HidingRules(file)
-	if !slices.ContainsFunc(rules, func(r api.TableRule) bool { return sourceRule(r).HidesColumns() }) {
+	if !slices.ContainsFunc(pipelinefile.HidingRules(file), func(r api.TableRule) bool { return sourceRule(r).HidesColumns() }) {
 		return nil
 	}
+	return describeRules(file)
+}
 
+// describeRules is like hidingOf, but also describes rules that hide nothing.
+func describeRules(file api.Pipeline) *tablestream.Hiding {
+	rules := pipelinefile.HidingRules(file)
 	h := &tablestream.Hiding{Documents: slices.Sorted(maps.Keys(file.Documents))}
 	for _, r := range rules {
 		rule := tablestream.Rule{
@@ -156,7 +160,8 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], encodeHiding(in.hiding())
 
 	// An adoption needs the rules too. Without an ID they take no record for an older one.
-	if h := hidingOf(in.File); h != nil && !in.HasOlderRules && len(sink.Target.Adopt) > 0 {
+	if !in.HasOlderRules && len(sink.Target.Adopt) > 0 && !pipelinefile.KindOf(in.File).IsCopy() {
+		h := describeRules(in.File)
 		h.ID, h.Rules = "", withNamespace(h.Rules, in.Namespace)
 		fixed[tablestream.HidingKey] = encodeHiding(h)
 	}

@@ -101,7 +101,7 @@ func (f *Field) textOf(value gjson.Result) (_ string, fits bool) {
 	}
 
 	switch {
-	case kind == table.Float64 && wanted == table.Float64: // some programs print more digits than a double has
+	case kind == table.Float64 && wanted == table.Float64 && value.Type != gjson.String: // some programs print too many digits
 		nearest, err := strconv.ParseFloat(text, 64)
 		return strconv.FormatFloat(nearest, 'g', -1, 64), err == nil
 	case kind == table.JSON:

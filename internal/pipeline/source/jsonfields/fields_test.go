@@ -36,6 +36,7 @@ func TestAFieldIsConvertedOnlyWithoutALoss(t *testing.T) {
 		{`"7"`, "int", "7"},
 		{`"19.90"`, "decimal(9,2)", "19.9"},
 		{`"0.1"`, "double", "0.1"},
+		{`"0.12345678901234567890123"`, "double", "misfit"},
 		{`"007"`, "int", "misfit"},
 		{`"7.5"`, "int", "misfit"},
 		{`"\"7\""`, "int", "misfit"},

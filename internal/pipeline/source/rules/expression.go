@@ -95,18 +95,10 @@ func compileCondition(text string) (*expression, error) {
 
 func (e *expression) findColumns(checked *cel.Ast) {
 	var tested []string
-	isRow := func(node ast.NavigableExpr) bool { return node.AsIdent() == rowVariable }
 	for _, row := range ast.MatchDescendants(ast.NavigateAST(checked.NativeRep()), isRow) {
-		var name string
-		switch parent, hasParent := row.Parent(); {
-		case !hasParent:
-		case parent.Kind() == ast.SelectKind:
-			if name = parent.AsSelect().FieldName(); parent.AsSelect().IsTestOnly() {
-				tested = append(tested, name)
-			}
-		case parent.Kind() == ast.CallKind && parent.AsCall().FunctionName() == operators.Index:
-			literal, _ := parent.AsCall().Args()[1].AsLiteral().(types.String)
-			name = string(literal)
+		name, use := columnAt(row)
+		if name != "" && use.Kind() == ast.SelectKind && use.AsSelect().IsTestOnly() {
+			tested = append(tested, name)
 		}
 
 		if name == "" {
@@ -116,6 +108,21 @@ func (e *expression) findColumns(checked *cel.Ast) {
 		}
 	}
 	e.required = slices.DeleteFunc(slices.Clone(e.columns), func(name string) bool { return slices.Contains(tested, name) })
+}
+
+func isRow(node ast.NavigableExpr) bool { return node.AsIdent() == rowVariable }
+
+// columnAt returns the column that a use of the row names, and the node that reads it. The name is empty for any other use.
+func columnAt(row ast.NavigableExpr) (name string, use ast.NavigableExpr) {
+	switch parent, hasParent := row.Parent(); {
+	case !hasParent:
+	case parent.Kind() == ast.SelectKind:
+		return parent.AsSelect().FieldName(), parent
+	case parent.Kind() == ast.CallKind && parent.AsCall().FunctionName() == operators.Index:
+		literal, _ := parent.AsCall().Args()[1].AsLiteral().(types.String)
+		return string(literal), parent
+	}
+	return "", nil
 }
 
 // evaluator evaluates an expression on the rows of one table.

@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/limits/cellimits"
 )
 
 // A row on which where, add or extract fails stops its table, unless the rule has on_error: set_null. An expression that only
@@ -39,11 +42,42 @@ func (v *evaluator) outcomeOf(err error) (ref.Val, error) {
 		return types.NullValue, ofExtract
 	}
 
-	isNull := func(in input) bool { return hasNull(v.values[in.name]) }
-	if errorsOfNull.MatchString(err.Error()) && slices.ContainsFunc(v.inputs, isNull) {
+	if at, isOfNode := errors.AsType[*types.Err](err); isOfNode && errorsOfNull.MatchString(err.Error()) && v.getsNull(at.NodeID()) {
 		return types.NullValue, nil
 	}
 	return types.NullValue, v.fail(cmp.Or(knownErrors.FindString(err.Error()), "a value that it can't use"))
+}
+
+// getsNull reports whether a part of the expression reads a column that is null, and does not compare it with null itself.
+func (v *evaluator) getsNull(nodeID int64) bool {
+	part := ast.NavigateAST(v.tree) // the error of a macro has no node
+	if found := ast.MatchDescendants(part, func(node ast.NavigableExpr) bool { return node.ID() == nodeID }); len(found) > 0 {
+		part = found[0]
+	}
+
+	// The body of a macro such as all gets the elements of its list.
+	for outer, exists := part.Parent(); exists; outer, exists = outer.Parent() {
+		if outer.Kind() == ast.ComprehensionKind {
+			part = outer
+		}
+	}
+
+	var read, tested []string
+	for _, row := range ast.MatchDescendants(part, isRow) {
+		if name, use := columnAt(row); hasNull(v.values[name]) && isComparedWithNull(use) {
+			tested = append(tested, name)
+		} else if hasNull(v.values[name]) {
+			read = append(read, name)
+		}
+	}
+	return len(without(read, tested...)) > 0
+}
+
+func isComparedWithNull(use ast.NavigableExpr) bool {
+	call, exists := use.Parent()
+	isNull := func(operand ast.Expr) bool { return operand.AsIdent() == cellimits.NullVariable }
+	return exists && slices.Contains([]string{operators.Equals, operators.NotEquals}, call.AsCall().FunctionName()) &&
+		slices.ContainsFunc(call.AsCall().Args(), isNull)
 }
 
 func (v *evaluator) fail(cause string) error {

@@ -60,10 +60,12 @@ func TestAnExpressionThatOnlyFailsOnNullGivesNull(t *testing.T) {
 	}
 
 	for where, want := range map[string]string{
-		"row.doc > 'x'":                              "filtered",
-		"row.doc > 'x' || row.a == '0'":              "[id=7",
-		"row.doc == null && 1 / int(row.a) > 1":      "division by zero",
-		"(row.doc == null ? 1 : 2) / int(row.a) > 1": "division by zero",
+		"row.doc > 'x'":                                  "filtered",
+		"row.doc > 'x' || row.a == '0'":                  "[id=7",
+		"row.doc == null && row.a > 1":                   "no such overload",
+		"(row.doc == null ? 1 : row.doc) + row.a == 'x'": "no such overload",
+		"row.doc == null && 1 / int(row.a) > 1":          "division by zero",
+		"(row.doc == null ? 1 : 2) / int(row.a) > 1":     "division by zero",
 	} {
 		if got := describeRow(t, applyRule(t, `"where": "`+where+`"`, newOrders()), row); !strings.Contains(got, want) {
 			t.Errorf("%s gives %s, want %s", where, got, want)

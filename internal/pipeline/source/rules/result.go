@@ -204,6 +204,9 @@ func (s *Set) project(p *Result, t *Table) *Projection {
 	projection := &Projection{mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
 	projection.setsNull = r.OnError == tablestream.SetNullOnError
 	p.identity = append(p.identity, t.Epoch, r.Where, r.Add)
+	if projection.setsNull { // without it, those nulls are wrong
+		p.identity = append(p.identity, r.OnError)
+	}
 	p.noteExclusion(s.describeLists(t)...)
 	p.hidings = append(p.hidings, s.describeLists(t)...)
 
