@@ -253,21 +253,25 @@ func TestMasksOfReplicasFailClosed(t *testing.T) {
 
 		r.apply("CREATE TABLE backup SELECT * FROM people", "ALTER TABLE people CHANGE email mail text",
 			"CREATE TABLE later SELECT * FROM people")
-		r.WantState("later", connectapi.TablePaused, "may be a copy")
+		r.Want("later", "id", "1") // its other column waits
 		f.Restart()
 		r.apply("CREATE TABLE _people_gho (id int PRIMARY KEY, address text)", "INSERT INTO _people_gho SELECT * FROM people",
 			"RENAME TABLE people TO former, _people_gho TO people", "UPDATE people SET address = 'secret2'")
 		r.Want("former", "id,mail", hash)
-		r.WantState("backup", connectapi.TablePaused, "may be a copy")
+		r.Want("backup", "id", "1")
 		paused := r.WantState("people", connectapi.TablePaused, "lacks the column email")
 		r.apply("CREATE TABLE latest SELECT * FROM people")
-		r.WantState("latest", connectapi.TablePaused, "lacks the column email")
-		r.WantNowhere("secret")
+		r.Want("latest", "id", "1")
 
 		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{paused.Topic}})
 		r.Sync()
+		r.Want("people", "id", "1")
+		r.WantNowhere("secret")
+
+		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{paused.Topic}, Columns: []string{"address"}})
+		r.Sync()
 		r.wantEqual("people")
-		r.WantState("backup", connectapi.TablePaused, "may be a copy")
+		r.Want("backup", "id", "1")
 	})
 }
 

@@ -247,9 +247,10 @@ func (f *follower) compareTable(id TableID, definition string, m *replication.Ta
 // allFields is a table without the method Equal, which cmp would use.
 type allFields Table
 
-// looseComparison ignores what only the server knows, and how it spells defaults.
+// looseComparison ignores what only the server knows, and how it spells defaults and expressions.
 var looseComparison = cmp.Options{
 	cmpopts.IgnoreFields(allFields{}, "Engine", "Constraints"),
+	cmpopts.IgnoreFields(Column{}, "Inputs"),
 
 	cmp.Transformer("kind", func(d Default) DefaultKind {
 		if d.Kind == NumberDefault || d.Kind == BinaryDefault {
