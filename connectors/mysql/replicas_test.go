@@ -261,7 +261,7 @@ func TestMasksOfReplicasFailClosed(t *testing.T) {
 		r.Want("backup", "id", "1")
 		paused := r.WantState("people", connectapi.TablePaused, "lacks the column email")
 		r.apply("CREATE TABLE latest SELECT * FROM people")
-		r.Want("latest", "id", "1")
+		r.WantState("latest", connectapi.TablePaused, "lacks the column email")
 
 		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{paused.Topic}})
 		r.Sync()
@@ -447,13 +447,13 @@ func TestReplicasAreLoadedWhenTheirStateIsLost(t *testing.T) {
 	}
 }
 
-func TestAnotherSpellingOfAMaskedColumnPausesAMergedTable(t *testing.T) {
+func TestAnotherSpellingOfAMaskedColumnWaitsInAMergedTable(t *testing.T) {
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
 	r := f.replicate(`[{"match": "people_*", "to": "people", "mask": {"email": "null"}}]`,
 		"CREATE TABLE people_1 (id int PRIMARY KEY, email text)", "INSERT INTO people_1 VALUES (1, 'secret')")
 
 	r.apply("CREATE TABLE people_2 (id int PRIMARY KEY, E_Mail text)", "INSERT INTO people_2 VALUES (2, 'secret')")
-	r.WantState("people", connectapi.TablePaused, "has the column E_Mail")
+	r.Want("people", "_shard,id,email", "people_1,1,NULL", "people_2,2,NULL")
 
 	f.Config["replica.rules"] = `[{"match": "people_*", "to": "people", "mask": {"email": "null", "E_Mail": "null"}}]`
 	f.Restart()
