@@ -71,7 +71,7 @@ func (t *replica) settlePast(ctx context.Context, r *tablestream.Record) error {
 	// rules, and only its rows can tell whether it had other rules before.
 	mayBeClean := s.Past == nil && s.Live != nil && s.Live.Epoch == d.Epoch && !d.IsOnlyCopy
 	if s.Past == nil {
-		s.Past = guessPast(s, hidden)
+		s.Past = guessPast(s, hidden, mayBeClean)
 	}
 	if err := t.settlePrepared(ctx, d, hidden); err != nil {
 		return err
@@ -132,11 +132,13 @@ func (t *storedTable) hasColumnOf(hidden []tablestream.HiddenColumn) bool {
 	return slices.ContainsFunc(hidden, func(h tablestream.HiddenColumn) bool { return shape.ColumnsOf(h) != nil })
 }
 
-// guessPast returns the past of a table that has none in its state. Its hashed columns show in their types.
-func guessPast(s *tablestate.State, hidden []tablestream.HiddenColumn) *tablestate.Past {
+// guessPast returns the past of a table that has none in its state. It has hashes where it has followed a rule that hashes,
+// and other hashed columns show in their types.
+func guessPast(s *tablestate.State, hidden []tablestream.HiddenColumn, hasFollowedRules bool) *tablestate.Past {
 	past := &tablestate.Past{}
 	for _, h := range hidden {
-		if slices.ContainsFunc(s.Live.ColumnsOf(h), func(id int) bool { return s.Live.LooksHashed(s.Live.IndexOf(id)) }) {
+		looksHashed := func(id int) bool { return s.Live.LooksHashed(s.Live.IndexOf(id)) }
+		if hasFollowedRules && h.How == tablestream.Hashed || slices.ContainsFunc(s.Live.ColumnsOf(h), looksHashed) {
 			past = past.WithHashesIn(h)
 		}
 	}
@@ -176,7 +178,7 @@ func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestr
 		return nil
 	}
 	if p.state.Past == nil {
-		p.state.Past = guessPast(&p.state, hidden)
+		p.state.Past = guessPast(&p.state, hidden, p.mayBeClean)
 	}
 
 	for _, h := range hidden {

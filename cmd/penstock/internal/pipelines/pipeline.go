@@ -92,6 +92,12 @@ The server resolves the references in the file.`,
 		if err := s.printPipelineResult(s.Worker.ApplyPipeline(ctx, file)); err != nil {
 			return err
 		}
+
+		if s.OwnServer != nil {
+			if status, err := s.Worker.PipelineStatus(ctx, file.Name); err != nil || status.IsPaused { // a user wants it to wait
+				return err
+			}
+		}
 		return s.catchUpIfOwn(ctx, file.Name)
 	})
 }

@@ -50,7 +50,16 @@ CREATE TABLE "t" ("id" BIGINT NOT NULL,
 	"iso_time" TIME,
 	"iso_stamp" TIMESTAMP,
 	PRIMARY KEY ("id",
-	"name"))
+	"name")); DO E'DECLARE who regrole; BEGIN
+FOR who IN SELECT DISTINCT grantee FROM pg_class,
+	aclexplode(relacl)
+	WHERE oid = E''"t"''::regclass AND pg_has_role(relowner,
+	''USAGE'') AND grantee <> relowner
+		AND grantee IN (to_regrole(''anon''),
+	to_regrole(''authenticated''))
+LOOP EXECUTE format(''REVOKE ALL ON %s FROM %s'',
+	E''"t"''::regclass,
+	who); END LOOP; END'
 
 ALTER TABLE "t" ADD "n" BIGINT
 

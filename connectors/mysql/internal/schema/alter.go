@@ -403,7 +403,6 @@ func implicitVersionColumns() []Column {
 		Length:      NoLength,
 		Scale:       6,
 		IsGenerated: true,
-		Inputs:      []string{"row_start"}, // no other column
 		IsHidden:    true,
 	}
 

@@ -130,7 +130,7 @@ func TestKeysThatATargetWouldMergePauseTheTable(t *testing.T) {
 	db.exec(`CREATE TABLE loaded (month date PRIMARY KEY, total int); CREATE TABLE streamed LIKE loaded; CREATE TABLE hashed LIKE loaded;
 		INSERT INTO loaded VALUES ('2001-01-00', 1), ('2001-02-00', 2)`)
 	p, targets := newSQLPipeline(db, mySQL, postgres)
-	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, tables: [{match: hashed, mask: {month: hash}}, {match: '*'}],
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, tables: [{match: hashed, mask: {month: hash}}, {match: '*', allow: [month]}],
 		targets: {same: {url: 'TARGET0'}, other: {url: 'TARGET1'}}}`)
 	p.expectFailure("paused", "column month of its key has the value '2001-01-00'")
 
