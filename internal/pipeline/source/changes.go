@@ -39,14 +39,6 @@ type Change struct {
 	IsRepeated      bool // it was sent before a restart in the middle of its transaction
 }
 
-// fullBefore returns the old row, or nil if the log has only its identifying columns.
-func (c *Change) fullBefore() *rules.Row {
-	if c.IsBeforePartial {
-		return nil
-	}
-	return c.Before
-}
-
 // ChangeWriter applies the rules to the changes of the log, and adds them to their streams.
 type ChangeWriter struct {
 	events   EventWriter // may be nil

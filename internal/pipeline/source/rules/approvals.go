@@ -327,7 +327,8 @@ func (s *Set) Upgrade(t *Table) {
 // checkWaits returns an error if a table has to wait as a whole for one of its columns.
 func (s *Set) checkWaits(t *Table, key []int) error {
 	for i, c := range t.Columns {
-		why, reason := "", s.WhyWaits(t, i)
+		var why string
+		reason := s.WhyWaits(t, i)
 		switch {
 		case reason == "":
 			continue
