@@ -114,6 +114,11 @@ func (s *sourcesServer) storeTopics(t *testing.T) {
 func (s *sourcesServer) continueTopics(t *testing.T, current facts) {
 	s.produce(t, "app.orders", `{"id":1}`, orderEvent("c", 1, 10), orderEvent("u", 1, 11), orderEvent("u", 1, 12))
 	s.produce(t, "app.clicks", "a", `{"n":3,"share":2.5,"email":"a@example.org","page":"home"}`)
+	testenv.Eventually(t, patience, "the new field waits, and is approved", func() bool {
+		request := api.PipelineRequest{Tables: []string{"app.clicks"}, Columns: []string{"page"}}
+		_, err := s.Client().ApproveColumns(t.Context(), "topics", request)
+		return err == nil
+	})
 	s.catchUp(t, "topics")
 
 	s.addSQLite(t, current, "topics", "orders", "SELECT * FROM orders")
