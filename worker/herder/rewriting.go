@@ -38,7 +38,7 @@ func (h *Herder) sealEarlierSecrets(ctx context.Context) {
 func (h *Herder) markStoredOwners(ctx context.Context) {
 	c := &h.configurator
 	users := c.secrets.Access
-	hasUsers := func() bool { return !users.IsOpen() }
+	hasUsers := func() bool { return users != nil && !users.IsOpen() }
 	mark := func(_ string, config map[string]string) map[string]string {
 		owner := runtime.OwnerOf(config)
 		if _, isStored := users.User(owner.User); !isStored || owner.WasStored {
