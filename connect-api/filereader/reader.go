@@ -34,7 +34,7 @@ type Options struct {
 	// KeepsFooter reads what looks like a total, a note or a second table below the table as data. Otherwise it is an error.
 	KeepsFooter bool
 
-	// HasNoTitle takes the first row that is not blank for the header, even if it looks like a title.
+	// If HasNoTitle is set, the first row that is not blank is the header, even if it looks like a title.
 	HasNoTitle bool
 
 	// NullText is the cell of CSV that stands for null, unless it has quotes. With it, an empty cell of text is an empty text.

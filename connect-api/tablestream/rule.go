@@ -59,7 +59,7 @@ type Rule struct {
 	Allow      []string `json:"allow,omitempty"`
 	NewColumns string   `json:"new_columns,omitempty"`
 
-	// OnError says what follows if Where, Add or Extract fails on a row.
+	// OnError is [StopOnError] or [SetNullOnError]. It applies to a row on which Where, Add or Extract fails.
 	OnError string `json:"on_error,omitempty"`
 
 	// IsCommon marks the rule whose Exclude and Mask apply to all tables, beside the rule that each table follows. It

@@ -139,8 +139,8 @@ func (o olderRecord) withPresentNames(names []string) []string {
 	return all
 }
 
-// derivedColumns says of each column whether its values come from a hidden one, in any number of steps, and the present rules
-// would not send it.
+// derivedColumns returns true for each column that is computed from a hidden one, in any number of steps, unless the present
+// rules allow that column.
 func (o olderRecord) derivedColumns() []bool {
 	derived := make([]bool, len(o.row))
 	var mark func(int)
@@ -182,6 +182,7 @@ func (o olderRecord) hasHiddenInput(c Column, isAdded bool) bool {
 		wasHidden := slices.ContainsFunc(o.definition.Hidden, func(h HiddenColumn) bool { return h.HasName(name) })
 		return (isAdded || !wasHidden) && slices.ContainsFunc(o.withPresentNames([]string{name}), r.HidesName)
 	}
+
 	for _, r := range o.rules {
 		for _, input := range c.Inputs {
 			isOfWholeRow := isAdded && input == UnknownInputs && r.HidesColumns()
@@ -189,6 +190,7 @@ func (o olderRecord) hasHiddenInput(c Column, isAdded bool) bool {
 				return true
 			}
 		}
+
 		for field, e := range r.Extract {
 			if !isAdded && strings.EqualFold(e.From, c.NameInRules()) && isNewlyHidden(r, field) && !r.HidesName(e.From) {
 				return true

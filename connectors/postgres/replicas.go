@@ -472,7 +472,7 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	return s.replicas.Wants(table.id, oid), nil
 }
 
-// addLaterNames gives a version from the stream the names that its table and its columns have in the catalog, if these differ.
+// addLaterNames sets a version's LaterIDs and LaterNames, if the catalog has other names than the stream has reached.
 func (s *stream) addLaterNames(v *cdc.Version, catalog *versions.Catalog) {
 	if present := s.coverage.Table(v.Number); present != nil && present.ID != v.ID {
 		v.LaterIDs = []cdc.TableID{present.ID}

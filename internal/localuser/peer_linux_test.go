@@ -24,8 +24,11 @@ func must[T any](v T, err error) func(*testing.T) T {
 func listen(t *testing.T, address string) net.Listener {
 	t.Helper()
 	listener, err := net.Listen("tcp", address)
-	if err != nil {
+	if err != nil && address[0] == '[' {
 		t.Skip(err) // some machines have no IPv6
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { listener.Close() })
 	return listener

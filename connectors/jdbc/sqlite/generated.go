@@ -16,7 +16,7 @@ import (
 var sqlToken = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/|'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`(?:[^`]|``)*`" +
 	`|\[[^\]]*\]|[\w$\x{80}-\x{10FFFF}]+|[(),]`)
 
-// addInputs gives the generated columns of a table the names in their definitions.
+// addInputs sets the Inputs of each generated column of a table to the names that its expression uses.
 func (s *session) addInputs(ctx context.Context, t *tablesource.Table) error {
 	generated, err := s.texts(ctx, "SELECT name FROM pragma_table_xinfo(?) WHERE hidden IN (2, 3)", t.Name.Table)
 	if err != nil || len(generated) == 0 {

@@ -93,7 +93,8 @@ func (p pastTable) writeHashes(ctx context.Context, c erasure.ClearColumn) error
 	return err
 }
 
-// finishErasure gives the columns with hashes their names. It also purges the versions of an archive, which gets no record for that.
+// finishErasure renames each column with hashes to the name of the clear column that it has replaced. It also purges the earlier
+// versions of an archive, since no later record would do that.
 func (p pastTable) finishErasure(ctx context.Context) error {
 	if named := p.state.Live.WithFinalNames(); named != nil {
 		if err := p.useShape(); err != nil {

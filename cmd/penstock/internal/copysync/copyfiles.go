@@ -268,7 +268,7 @@ func (r *copyRun) describeExports() (text string) {
 	return text
 }
 
-// noteEmptyRows tells how to read an export back if it has rows that look like the empty rows of a spreadsheet.
+// noteEmptyRows prints the flag that reads an export back whole. It is needed if rows look like the empty rows of a spreadsheet.
 func (r *copyRun) noteEmptyRows() {
 	for _, e := range r.exports {
 		if _, err := os.Stat(e.EmptyRowsMarker()); err == nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
-// Past says what a table has of the values that its hidden columns had before they were hidden. It is never changed, so a copy of
-// a state is independent.
+// Past records in which hidden columns a table may still have clear values, from before the rules hid them. A Past is never
+// changed, so a copy of a state is independent.
 type Past struct {
 	Clean  []string `json:"clean,omitempty"`  // the hidden columns of which the table has no clear value, as keysOf names them
 	Hashed []string `json:"hashed,omitempty"` // the columns that may have hashes, beside any clear values
