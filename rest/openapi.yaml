@@ -2974,7 +2974,7 @@ components:
             delete_files: {type: integer}
             deleted_ratio: {type: number, description: Of the rows in the data files}
             maintained_at_ms: {type: integer, description: When table maintenance last ended}
-        left_out_rows: {type: integer, description: Rows that a search index has refused}
+        left_out_rows: {type: integer, description: Rows that a search index has refused and joined documents that are too large}
         awaits_rows: {type: boolean, description: "Some of those rows have changed, and are being read from the source again"}
         barrier: {type: integer}
         needs_approval: {type: boolean}

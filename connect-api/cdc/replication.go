@@ -184,7 +184,7 @@ func (s *Settings) readRules() error {
 	}
 	s.rules, compiled.SendsOriginals = compiled, s.SendsOriginals
 	compiled.Server, compiled.Namespace = s.ReplicaServer, s.ReplicaNamespace
-	if s.documents, err = documents.Parse(s.Documents); err != nil {
+	if s.documents, err = documents.Parse(s.Documents, s.MaxRowBytes); err != nil {
 		return connectapi.ConfigError(tablestream.DocumentsKey, err)
 	}
 	if len(s.documents) > 0 {

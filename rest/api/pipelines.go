@@ -368,8 +368,8 @@ type TableState struct {
 	IsCompared bool   `json:"compared,omitempty"`
 	WhyLoaded  string `json:"why_loaded,omitempty"`
 
-	// LeftOutRows counts the rows that a search index has refused. AwaitsRows says that some of them have changed since, and are
-	// being read from the source again.
+	// LeftOutRows counts the rows that a search index has refused, and the joined documents that are too large.
+	// AwaitsRows says that some of the refused rows have changed since, and are being read from the source again.
 	LeftOutRows int64 `json:"left_out_rows,omitempty"`
 	AwaitsRows  bool  `json:"awaits_rows,omitempty"`
 

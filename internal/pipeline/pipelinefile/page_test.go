@@ -146,7 +146,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 			"parameter with dots, as in `fields.raw.type`."},
 		"index_settings": {"", "Settings of the Elasticsearch index, as in `{analysis.analyzer.names.tokenizer: standard}`. Write " +
 			"a list as one text with commas."},
-		"max_bytes": {"1 MiB", "The size above which a document is left out, measured in Penstock's own encoding. It can be at most 15 MB."},
+		"max_bytes": {"that of a row, 15 MB", "The size above which a document is [refused](../pipelines/documents.md#large-documents-and-changes), measured in Penstock's own encoding. The limit for rows applies too."},
 		"vectors":   {"", "Up to 8 [embeddings](#vectors), each under the name of its new field."},
 	}},
 

@@ -146,6 +146,9 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 	if r.Scope == nil {
 		l.streams.noteWholeLoad(s, r.Targets)
 	}
+	if s.document != nil && r.Scope == nil && len(r.Targets) == 0 { // the load finds the documents that are still too large
+		s.document.LeftOut.Clear()
+	}
 
 	wasLoading := l.scheduler.Loads.LoadsFor(s.route.Topic) != ""
 	isDefined := !s.load.hasJobs() && (s.canBeRead() || s.document != nil)

@@ -317,11 +317,13 @@ func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request,
 
 	var plan *documents.Plan // it may be newer than the session's, with the same definition
 	var builder *documents.Builder
+	var leftOut *documents.LeftOut
 	var reader tableread.JoinReader
 	defer reader.Close()
 	readRoots, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, stream *tableStream) (tableread.Func, error) {
 		e, d := s.engine, stream.document
 		reader.Open, plan, builder = e.documents.reader.Open, d.Plan, d.Plan.NewBuilder(&reader)
+		leftOut = d.LeftOut
 		return log.PrepareRead(read)
 	})
 	if err == nil && read.NeedsStreamed {
@@ -331,7 +333,11 @@ func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request,
 		return err
 	}
 
+	// A comparison takes the place of a load, so it has to name the documents that are too large. It withdraws no key, since the
+	// stream may have read that document later.
+	builder.LeftOut = documents.NewLeftOut(documents.LeftOutKeys{}, nil)
 	err = tableread.Documents(ctx, plan, builder, readRoots, each)
+	leftOut.Add(builder.LeftOut.Keys())
 	if errors.Is(err, tableread.ErrLookupRefused) && read.Filter != nil {
 		read.Filter = nil
 		return s.readDocuments(ctx, read, each)

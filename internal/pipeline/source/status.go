@@ -104,6 +104,7 @@ func (st *StatusTable) Publish() {
 		}
 		if s.document != nil {
 			st.addBacklog(s.document, &status)
+			addLeftOut(s.document, &status)
 		}
 		tables = append(tables, status)
 	}
@@ -166,6 +167,15 @@ func (st *StatusTable) addBacklog(d *joined.Document, status *connectapi.TableSt
 	if backlog.SinceMillis > 0 {
 		status.Lag = max(status.Lag, now.Sub(time.UnixMilli(backlog.SinceMillis)))
 	}
+}
+
+// addLeftOut adds the documents that are too large to the status of their stream. They count like rows that a target refuses.
+func addLeftOut(d *joined.Document, status *connectapi.TableStatus) {
+	keys := d.LeftOut.Keys()
+	if keys.IsZero() || status.State != connectapi.TableStreaming {
+		return
+	}
+	status.LeftOutRows, status.Cause = int64(keys.Count()), fmt.Sprintf("%.1000s", joined.DescribeLeftOut(d.Spec, keys))
 }
 
 // describeRanges adds the loads in ranges of a stream to its status.

@@ -177,6 +177,9 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 			state.Rows = 0 // those of the last load
 		}
 	}
+	if source.LeftOutRows > 0 && state.State == api.TableStreaming { // documents that are too large for any target
+		state.LeftOutRows, state.Cause = state.LeftOutRows+source.LeftOutRows, source.Cause
+	}
 	if !isHalted(sink) && !isHalted(source) {
 		addProgress(&state, sink.Loads, target.Name)
 		addProgress(&state, source.Loads, target.Name)

@@ -49,9 +49,9 @@ type Builder struct {
 
 	pagesLinks bool // see groupScan.readThrough
 
-	texts           texts
-	document        []byte
-	hasLargeSummary bool // the document has one that is too large
+	texts         texts
+	document      []byte
+	hasLargeField bool // the document has a list or an array that was too large to be encoded
 }
 
 // row is what a document needs of a row.

@@ -88,12 +88,14 @@ func (m *memory) Count(_ context.Context, q Query, limit int) (int, error) {
 	return min(len(m.matches(q)), limit), nil
 }
 
+const maxRowBytes = 15_000_000
+
 func (m *memory) plan(ruleText, spec string) (*Plan, error) {
 	set, err := rules.Parse(ruleText, "secret")
 	if err != nil {
 		return nil, err
 	}
-	specs, err := Parse(`{"d": ` + spec + `}`)
+	specs, err := Parse(`{"d": `+spec+`}`, maxRowBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +113,7 @@ func TestMistakesAreNamed(t *testing.T) {
 	m := newMemory("people id boss>people pin", "orders id buyer>people payer>people", "lines id order>orders", "notes id")
 	for spec, want := range map[string]string{
 		`{"root": "order"}`:                                                                                  "document d: there is no table order",
-		`{"root": "orders", "max_bytes": 99000000}`:                                                          "max_bytes must be from 1",
+		`{"root": "orders", "max_bytes": -1}`:                                                                "max_bytes must be positive",
 		`{"root": "people", "columns": ["pin"]}`:                                                             "has no column pin, or its rule excludes that",
 		`{"root": "people", "mapping": {"name": {"type": "text"}}}`:                                          "mapping names name",
 		`{"root": "orders", "embed": {"p": {"table": "people"}}}`:                                            "d.p: the relation between the tables shop.orders and shop.people is ambiguous. Add on: {buyer: id} or on: {payer: id}",
@@ -264,6 +266,42 @@ func TestLargeDocumentsAreNamedUntilTheyAreSmaller(t *testing.T) {
 	}
 	if len(shown.Keys) > 0 || !shown.HasMore {
 		t.Errorf("after too many keys there is %v, want only the doubt", shown)
+	}
+}
+
+func TestADocumentMayBeAsLargeAsARow(t *testing.T) {
+	for _, spec := range []string{`{"root": "notes"}`, `{"root": "notes", "max_bytes": 20000000}`} {
+		for size, isWanted := range map[int]bool{2 << 20: true, maxRowBytes - 100: true, maxRowBytes: false} {
+			m := newMemory("notes id body")
+			m.rows["notes"] = [][]string{{"1", strings.Repeat("x", size)}}
+			p, err := m.plan("", spec)
+			must(t, err)
+			b := p.NewBuilder(m)
+			b.LeftOut = NewLeftOut(LeftOutKeys{}, nil)
+
+			isEmitted := false
+			must(t, b.Refresh(t.Context(), []tablescan.Tuple{tablescan.TupleOf([]byte("1"))}, func(_, document []byte) error {
+				isEmitted = document != nil
+				return nil
+			}))
+
+			if keys := b.LeftOut.Keys(); isEmitted != isWanted || keys.IsZero() != isWanted {
+				t.Errorf("with %s, a document of %d bytes is emitted: %t, and %v are left out", spec, size, isEmitted, keys)
+			}
+		}
+	}
+}
+
+func TestDocumentsWithoutMaxBytesKeepTheEpochOfStoredPipelines(t *testing.T) {
+	m := newMemory("notes id body")
+	stored, err := m.plan("", `{"root": "notes", "max_bytes": 1048576}`)
+	must(t, err)
+
+	p, err := m.plan("", `{"root": "notes"}`)
+	must(t, err)
+
+	if p.Definition.Epoch != stored.Definition.Epoch || p.ValuesID != stored.ValuesID {
+		t.Error("the documents would be resynced")
 	}
 }
 

@@ -31,9 +31,10 @@ func (f foundRows) rowsFor(n *node, value tablescan.Tuple) []*row {
 // encode returns the document of a root, or nil.
 func (b *Builder) encode(r root) []byte {
 	if r.row != nil && !r.isTooLarge {
-		b.hasLargeSummary = false
+		b.hasLargeField = false
 		b.document = b.appendObject(b.document[:0], b.plan.nodes[0], r.row)
-		r.isTooLarge = b.hasLargeSummary || len(b.document) > b.plan.Spec.MaxBytes
+		b.document = b.plan.vectors.Append(b.document, 0, nil)
+		r.isTooLarge = b.hasLargeField || len(b.document) > b.plan.Spec.Limit
 	}
 	if b.LeftOut != nil {
 		b.LeftOut.note(r.isTooLarge, func() string { return b.describeKey(r.key) })
@@ -41,7 +42,6 @@ func (b *Builder) encode(r root) []byte {
 	if r.row == nil || r.isTooLarge {
 		return nil
 	}
-	b.document = b.plan.vectors.Append(b.document, 0, nil)
 	return b.document
 }
 
@@ -61,7 +61,7 @@ func (b *Builder) appendObject(dst []byte, n *node, r *row) []byte {
 		child, value := n.children[field.child], r.links[field.child]
 		switch f := b.found[child.index]; {
 		case child.isGrouped && f.summaries[value].isTooLarge:
-			b.hasLargeSummary = true
+			b.hasLargeField = true
 		case child.isGrouped:
 			dst = append(dst, f.summaries[value].fields[field.aggregate]...)
 		case child.isMany:
@@ -92,7 +92,7 @@ func (b *Builder) appendArray(dst []byte, n *node, rows []*row) []byte {
 		dst = connectapi.AppendBlock(dst, len(rows))
 	}
 	for _, r := range rows {
-		if dst = b.appendObject(dst, n, r); len(dst) > b.plan.Spec.MaxBytes {
+		if dst = b.appendObject(dst, n, r); len(dst) > b.plan.Spec.Limit {
 			break
 		}
 	}
@@ -101,13 +101,17 @@ func (b *Builder) appendArray(dst []byte, n *node, rows []*row) []byte {
 
 // rowsThrough returns the rows that those of a through table lead to, in their order.
 func (b *Builder) rowsThrough(through *node, links []*row) (rows []*row) {
+	const maxPairs = 1 << 20 // each link can lead to many rows, so the memory of the rows does not bound the pairs
+
 	var pairs []pair
 	n := through.children[0]
 	for _, link := range links {
 		for _, r := range b.found[n.index].rowsFor(n, link.links[0]) {
-			if len(pairs) <= b.plan.Spec.MaxBytes { // each takes a byte at least
-				pairs = append(pairs, pair{link, r})
-			}
+			pairs = append(pairs, pair{link, r})
+		}
+		if len(pairs) > maxPairs {
+			b.hasLargeField = true
+			return nil
 		}
 	}
 

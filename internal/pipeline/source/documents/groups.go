@@ -159,7 +159,7 @@ func (s *groupScan) add(p pair, tallies []*tally) error {
 	s.inputs = n.appendInputs(s.inputs[:0], p.row)
 	for _, t := range tallies {
 		before := t.size()
-		if err := t.add(n, p, s.inputs, s.b.plan.Spec.MaxBytes); err != nil {
+		if err := t.add(n, p, s.inputs, s.b.plan.Spec.Limit); err != nil {
 			return err
 		}
 		s.bytes += t.size() - before

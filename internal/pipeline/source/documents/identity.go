@@ -11,9 +11,17 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
+// forDigest returns the spec as it enters epochs. The targets of stored pipelines have epochs in which a missing max_bytes counts as
+// 1 MiB, and any other number would resync all their documents.
+func (s *Spec) forDigest() Spec {
+	spec := *s
+	spec.MaxBytes = cmp.Or(spec.MaxBytes, 1<<20)
+	return spec
+}
+
 // digestOfValues returns the value for [Plan.ValuesID].
 func (p *planner) digestOfValues() string {
-	spec := *p.Spec
+	spec := p.Spec.forDigest()
 	spec.Content, spec.IndexSettings = spec.withoutMappings(), nil
 
 	identity := slices.Clone(p.identity)

@@ -137,7 +137,7 @@ func reserveFor(p *Plan, n *node) int {
 	const usual = 4 << 10
 	mayBeLong := func(a *aggregate) bool { return a.function == listOf || a.showsValues() && a.from.IsText() }
 	if slices.ContainsFunc(n.leaf().aggregates, mayBeLong) {
-		return usual + p.Spec.MaxBytes
+		return usual + p.Spec.Limit
 	}
 	return usual
 }

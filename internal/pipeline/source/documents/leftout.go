@@ -16,6 +16,14 @@ type LeftOutKeys struct {
 // IsZero reports whether no document is left out.
 func (k LeftOutKeys) IsZero() bool { return len(k.Keys) == 0 && !k.HasMore }
 
+// Count returns how many documents are known to be left out. Those whose keys are not known count as one.
+func (k LeftOutKeys) Count() int {
+	if k.HasMore {
+		return len(k.Keys) + 1
+	}
+	return len(k.Keys)
+}
+
 // LeftOut tracks which documents are too large. It is safe for concurrent use.
 type LeftOut struct {
 	mu       sync.Mutex

@@ -324,7 +324,7 @@ func NewPlan(spec *Spec, set *rules.Set, tables []*Table, earlier Joins) (*Plan,
 	columns[0].Schema.Schema = withParameter(columns[0].Schema.Schema, tablestream.IndexSettingsParameter, spec.IndexSettings)
 
 	name := tablestream.Name{Namespace: root.table.Name.Namespace, Table: spec.Name}
-	p.Definition = &tablestream.Definition{Name: name, Epoch: rules.Digest(spec, p.identity), Columns: columns}
+	p.Definition = &tablestream.Definition{Name: name, Epoch: rules.Digest(spec.forDigest(), p.identity), Columns: columns}
 	p.Definition.Lists = p.rules.ListsOfDocument(&root.table.Table, p.embeddedTables())
 	p.Definition.Hidden = p.hiddenColumns()
 	for _, part := range p.replicated {

@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	defaultMaxBytes = 1 << 20
-	highestMaxBytes = 15_000_000 // of a row in a table stream
-
 	maxDepth = 8
 	maxNodes = 50
 )
@@ -27,7 +24,10 @@ type Spec struct {
 	Content
 
 	IndexSettings map[string]string `json:"index_settings,omitempty"`
-	MaxBytes      int               `json:"max_bytes,omitempty"`
+	MaxBytes      int               `json:"max_bytes,omitempty"` // 0: as large as a row
+
+	// Limit is the size above which a document is left out: MaxBytes, or the limit for rows if that is lower.
+	Limit int `json:"-"`
 
 	Vectors map[string]tablestream.VectorRule `json:"vectors,omitempty"`
 
@@ -97,8 +97,9 @@ func (e *Embedding) checkAggregate(path string) error {
 	return nil
 }
 
-// Parse reads the value of replica.documents, and returns the specs in the order of their names.
-func Parse(text string) (specs []*Spec, _ error) {
+// Parse reads the value of replica.documents, and returns the specs in the order of their names. maxRowBytes is the size of the
+// largest row that a table stream takes.
+func Parse(text string, maxRowBytes int) (specs []*Spec, _ error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
@@ -116,7 +117,7 @@ func Parse(text string) (specs []*Spec, _ error) {
 		if s == nil {
 			s = &Spec{}
 		}
-		s.Name = name
+		s.Name, s.Limit = name, min(cmp.Or(s.MaxBytes, maxRowBytes), maxRowBytes)
 		specs, problems = append(specs, s), append(problems, s.check())
 	}
 	return specs, errors.Join(problems...)
@@ -129,14 +130,13 @@ func errorAt(path, format string, args ...any) error {
 }
 
 func (s *Spec) check() error {
-	s.MaxBytes = cmp.Or(s.MaxBytes, defaultMaxBytes)
 	switch {
 	case s.Name == "" || strings.ContainsAny(s.Name, ".\x00"):
 		return fmt.Errorf("the name of a document is %q, but must be that of a table, without a dot", s.Name)
 	case s.Root == "":
 		return errorAt(s.Name, "it needs root, the table that has a row for each document")
-	case s.MaxBytes < 0 || s.MaxBytes > highestMaxBytes:
-		return errorAt(s.Name, "max_bytes must be from 1 to %d", highestMaxBytes)
+	case s.MaxBytes < 0:
+		return errorAt(s.Name, "max_bytes must be positive")
 	}
 
 	s.tables = []string{s.Root}

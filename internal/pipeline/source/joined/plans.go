@@ -233,10 +233,15 @@ func (s *Set) showLeftOut(spec *documents.Spec, subject connectapi.Subject, keys
 
 // DescribeLeftOut returns the message about documents that are too large.
 func DescribeLeftOut(spec *documents.Spec, keys documents.LeftOutKeys) string {
-	list := slices.Clone(keys.Keys)
-	if keys.HasMore {
-		list = append(list, "and more")
+	remedy := "Embed fewer columns or rows"
+	if spec.Limit == spec.MaxBytes {
+		remedy = "Raise or remove max_bytes, or embed fewer columns or rows"
 	}
-	return fmt.Sprintf("document %s: some are left out, since they are too large for max_bytes, which is %d. "+
-		"Raise that, or embed fewer columns. Their keys: %s", spec.Name, spec.MaxBytes, strings.Join(list, "; "))
+
+	list := strings.Join(keys.Keys, "; ")
+	if keys.HasMore {
+		list = strings.TrimPrefix(list+"; and further ones", "; ") + ", which count as left out until penstock pipeline resync"
+	}
+	return fmt.Sprintf("document %s: some are left out, since they have more than %d bytes or too many embedded rows. %s. "+
+		"Their keys: %s", spec.Name, spec.Limit, remedy, list)
 }

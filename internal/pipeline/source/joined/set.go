@@ -69,6 +69,13 @@ type storedDocument struct {
 	Tasks   []*documents.Task     `json:"tasks,omitempty"`
 	Joins   documents.Joins       `json:"joins,omitempty"`
 	LeftOut documents.LeftOutKeys `json:"left_out,omitzero"`
+	Limit   int                   `json:"limit,omitempty"` // with which the documents were sent; 0 if it is not known
+}
+
+// fitsLimit reports whether a limit would leave out the same documents as the targets lack. A state that does not have its limit
+// is of a release whose default was lower than any later one.
+func (s storedDocument) fitsLimit(limit int) bool {
+	return s.Limit == limit || s.Limit == 0 && s.LeftOut.IsZero()
 }
 
 // Topic returns that of the documents' stream.
@@ -110,6 +117,11 @@ func (s *Set) Open(specs []*documents.Spec, text string) error {
 		if i := slices.IndexFunc(stored, func(s storedDocument) bool { return s.Name.Table == spec.Name }); i >= 0 {
 			d.stored, d.wasSent = stored[i], true
 		}
+		if !d.stored.fitsLimit(spec.Limit) {
+			d.stored.Epoch = "" // the first plan leads to a load
+		}
+		d.stored.Limit = spec.Limit
+
 		s.all = append(s.all, d)
 		s.place(d, s.TablesOf(d))
 	}

@@ -433,6 +433,9 @@ func TestPreviewAndMistakesInDocuments(t *testing.T) {
 			return c.Code == "document-too-large" && strings.Contains(c.Message, "id=2")
 		})
 	})
+	s.await("the document counts as refused", func(status api.PipelineStatus) bool {
+		return slices.ContainsFunc(status.Problems, func(p string) bool { return strings.Contains(p, "refused rows are left out") })
+	})
 	db.exec("DELETE FROM notes")
 	s.awaitIDs(copied, "orders", 4, 1+2+3+4)
 	s.await("the condition has ended", func(status api.PipelineStatus) bool {
@@ -447,6 +450,32 @@ func TestPreviewAndMistakesInDocuments(t *testing.T) {
 
 	db.exec("ALTER TABLE customers DROP name; INSERT INTO customers VALUES (4, ''); INSERT INTO orders VALUES (5, 4, 'new')")
 	s.awaitIDs(copied, "orders", 4, 1+2+3+5)
+}
+
+func TestALargeDocumentArrivesOrFailsTheCommands(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec("CREATE TABLE products (id INT PRIMARY KEY)", "INSERT INTO products VALUES (1), (2)",
+		"CREATE TABLE reviews (id INT PRIMARY KEY, product_id INT, body TEXT, FOREIGN KEY (product_id) REFERENCES products (id))",
+		"INSERT INTO reviews SELECT seq, 1, REPEAT('x', 500) FROM seq_1_to_2300")
+	p := newPipeline(db, sqlite)
+	useLimit := func(limit string) {
+		p.useFile(db, p.fileWith("documents: {products: {root: products, "+limit+"embed: {reviews: {table: reviews}}}}"))
+	}
+
+	useLimit("max_bytes: 1048576, ")
+	if code, printed := p.run(slices.Concat([]string{"sync", "--once"}, p.args)...); code != 1 || !strings.Contains(printed, "id=1") {
+		t.Errorf("with max_bytes, sync exits with %d: %s", code, printed)
+	}
+	if report := p.verify(); report.IsEqual || !strings.Contains(report.Tables[0].Cause, "id=1") {
+		t.Errorf("with max_bytes, verify says %+v", report)
+	}
+
+	useLimit("")
+	p.once()
+	if report := p.verify(); !report.IsEqual || report.Tables[0].TargetRows != 2 {
+		t.Errorf("without max_bytes, verify says %+v", report)
+	}
 }
 
 func TestOtherChangesPassALargeFanOutThatOutlastsARestart(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
@@ -74,6 +75,21 @@ func (t *Table) repairVanished(ctx context.Context) error {
 func (f *findings) noteLeftOut(rows int64) {
 	f.report.LeftOutRows = rows
 	f.report.Cause = "it leaves out rows that the target refuses. Correct them in the source, or edit the mapping"
+}
+
+// addLargeDocuments counts the documents that the source leaves out as missing. No scan shows them, since both sides lack them.
+func (v verification) addLargeDocuments(report *api.TableVerification) {
+	flow, _ := v.pipeline.Observe()
+	source := flow.Source.Tables[v.key.Topic]
+	isOtherwiseRight := report.Verdict == api.VerdictEqual || report.Verdict == api.VerdictRepaired || report.LeftOutRows > 0
+	if source.LeftOutRows == 0 || !isOtherwiseRight {
+		return
+	}
+
+	report.Verdict, report.Cause = api.VerdictDiffers, source.Cause
+	report.SourceRows += source.LeftOutRows
+	report.Missing += source.LeftOutRows
+	report.LeftOutRows += source.LeftOutRows
 }
 
 // addVanished adds the left-out rows that a cascade has deleted to c. The rows below them are found by their keys.

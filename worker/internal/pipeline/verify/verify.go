@@ -38,6 +38,7 @@ func (v verification) run(ctx context.Context) api.TableVerification {
 		report = v.resync(ctx, report)
 	}
 
+	v.addLargeDocuments(&report)
 	sortRows(report.Rows)
 	report.Topic, report.Target, report.Millis = v.key.Topic, v.key.Target, time.Since(began).Milliseconds()
 	return report
