@@ -212,6 +212,9 @@ var (
 	ErrNeedsLoad = contract.ErrNeedsLoad
 	ErrTooWide   = contract.ErrTooWide
 	ErrPending   = contract.ErrPending
+
+	// ErrMayLackChanges is an ErrNeedsLoad for a table whose columns are right, so that a comparison will do.
+	ErrMayLackChanges = contract.ErrMayLackChanges
 )
 
 // ErrLoadEnded is the error of a [RangeWriter] whose load takes no more ranges.

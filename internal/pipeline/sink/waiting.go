@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -47,7 +48,7 @@ func (w *tableWriter) noteDamage(ctx context.Context, cause error) error {
 	// The request to rewind is ignored, since the returned error makes the records come again anyway.
 	_ = w.abandonRanges("")
 	w.table.noteGap(fmt.Sprintf("%.1000s", cause))
-	w.table.state.MayCompare = false
+	w.table.state.MayCompare = w.table.state.MayCompare && errors.Is(cause, contract.ErrMayLackChanges)
 	if err := w.table.write(ctx, w.table.state, nil); err != nil {
 		return holdChanges(err)
 	}

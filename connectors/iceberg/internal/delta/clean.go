@@ -63,7 +63,11 @@ func (l *tableLog) cleanLog(ctx context.Context, expiry time.Time) error {
 	}
 	expired := slices.DeleteFunc(entries, func(e filestore.Entry) bool { return !e.Modified.Before(expiry) })
 
-	firstKept, _ := newestCheckpoint(expired)
+	// The sink's last commit stays, since the commits from there on show that nobody has restored the table.
+	firstKept, _ := newestCheckpoint(slices.DeleteFunc(slices.Clone(expired), func(e filestore.Entry) bool {
+		number, _, _ := splitName(e.Name)
+		return l.ownCommits > 0 && number >= l.ownCommits
+	}))
 	for _, e := range expired {
 		if number, _, isNumbered := splitName(e.Name); isNumbered && number < firstKept || e.IsUnfinished() {
 			if err := l.log.Remove(ctx, e.Name); err != nil {

@@ -53,6 +53,9 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 	}
 	info, isReset := l.commitInfo(op, now), l.chain.isBroken && !next.LacksCommit
 	l.link(info.CommitInfo, isReset)
+	if next.LacksCommit && l.mayLackChanges() {
+		info.CommitInfo[restoredMember] = true
+	}
 	actions := slices.Concat([]*action{info}, l.tableActions(next, now), ofFiles)
 
 	var text bytes.Buffer
@@ -71,6 +74,7 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 	for _, a := range actions {
 		l.apply(a)
 	}
+	l.noteAuthor(l.commits, commitTraits{info: info.CommitInfo})
 	l.noteCommit(text.Bytes())
 	if isReset {
 		l.chain.isBroken = false
@@ -110,7 +114,7 @@ func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {
 		name = "OPTIMIZE"
 	}
 	return &action{CommitInfo: map[string]any{
-		"timestamp": now, "operation": name, "operationParameters": parameters, "engineInfo": "Penstock", "txnId": uuid.NewString(),
+		"timestamp": now, "operation": name, "operationParameters": parameters, "engineInfo": engineName, "txnId": uuid.NewString(),
 	}}
 }
 

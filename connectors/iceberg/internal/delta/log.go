@@ -48,6 +48,8 @@ type snapshot struct {
 	transactions map[string]*transaction
 	domains      map[string]*domain
 
+	authorship
+
 	needsCheckpoint bool // whatever the interval is
 
 	version *logtables.Version // nil until it is needed
@@ -154,9 +156,11 @@ func (l *tableLog) readCommits(ctx context.Context, listed int64) error {
 			return err
 		}
 
-		if err := parseCommit(text, l.apply); err != nil {
+		var traits commitTraits
+		if err := parseCommit(text, func(a *action) { l.apply(a); traits.add(a) }); err != nil {
 			return fmt.Errorf("version %d is damaged: %w. Restore that file, or remove the table's folder", l.commits, err)
 		}
+		l.noteAuthor(l.commits, traits)
 		l.noteCommit(text)
 	}
 }
@@ -213,12 +217,17 @@ func (l *tableLog) startOver(ctx context.Context) (commits int64, err error) {
 			return 0, fmt.Errorf("reading %s: %w", part, err)
 		}
 	}
-	if parts != nil {
-		l.commits, l.checkpointed = number+1, number+1
-		text, _ := l.log.Read(ctx, commitName(number)) // without it, the next call starts over again
-		l.lastHash = sha256.Sum256(text)
+	if parts == nil {
+		return commits, nil
 	}
-	return commits, nil
+
+	l.commits, l.checkpointed = number+1, number+1
+	text, err := l.log.Read(ctx, commitName(number))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without it, the next call starts over again
+		return 0, err
+	}
+	l.lastHash = sha256.Sum256(text)
+	return commits, l.noteAuthorsOfCheckpoint(ctx, text, entries)
 }
 
 // splitName returns the version in the name of a file of the log, and what follows its dot.
@@ -229,7 +238,7 @@ func splitName(name string) (number int64, rest string, isNumbered bool) {
 }
 
 func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err error) {
-	v := &logtables.Version{LacksCommit: l.chain.isBroken}
+	v := &logtables.Version{LacksCommit: l.chain.isBroken || l.mayLackChanges()}
 	if l.commits == 0 {
 		return v, nil
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	stateProperty = "penstock.replica"
+	stateProperty = tables.ReplicaProperty
 
 	// stampProperty is in the summary of each snapshot, and has the revision of its step. Compaction passes it on.
 	stampProperty = tables.OffsetsPrefix + "replica"
@@ -63,7 +63,7 @@ func (t *Target) Inspect(ctx context.Context, name replica.Name) (bool, replica.
 	}
 
 	s, isOurs, err := storedIn(loaded)
-	isDamaged := isRolledBack(loaded, s) || !tables.HasSources(loaded.Spec(), loaded.Schema())
+	isDamaged := checkStamp(loaded, s) != nil || !tables.HasSources(loaded.Spec(), loaded.Schema())
 	exists, state := !isOurs || s.Revision > 0, replica.State{Revision: s.Revision, Data: s.State, IsDamaged: isDamaged}
 	if isOurs && exists && !isDamaged && t.options.Housekeeper != nil && !loaded.Properties().GetBool(tables.LoadingProperty, false) {
 		t.options.Housekeeper.NoticeTable(loaded)
@@ -169,8 +169,11 @@ func (t *Target) commitAfter(ctx context.Context, loaded *tables.Table, revision
 			return nil, err
 		case before.Revision != revision:
 			return nil, replica.ErrConflict
-		case !isStaged && isRolledBack(version, before) && t.isFirstLoss(version):
-			return nil, fmt.Errorf("%w: somebody has rolled it back", replica.ErrNeedsLoad)
+		}
+		if !isStaged {
+			if err := checkStamp(version, before); err != nil && t.isFirstLoss(version) {
+				return nil, err
+			}
 		}
 
 		c := &commit{Target: t, Change: &tables.Change{SnapshotID: snapshot}, table: version, tx: tx}
@@ -199,10 +202,15 @@ func (t *Target) commitAfter(ctx context.Context, loaded *tables.Table, revision
 	return explainLoss(err)
 }
 
-// isRolledBack reports whether the main branch lacks a step.
-func isRolledBack(version *tables.Table, s stored) bool {
-	stamp := version.InheritedProperties()[stampProperty]
-	return stamp != "" && stamp != strconv.FormatInt(s.Stamp, 10)
+// checkStamp returns an error unless a snapshot proves that the main branch has its last step.
+func checkStamp(version *tables.Table, s stored) error {
+	switch stamp := version.InheritedProperties()[stampProperty]; {
+	case stamp == strconv.FormatInt(s.Stamp, 10), stamp == "" && s.Stamp == 0:
+		return nil
+	case stamp == "":
+		return fmt.Errorf("%w: another engine has expired the snapshots that would show a rollback", replica.ErrMayLackChanges)
+	}
+	return fmt.Errorf("%w: somebody has rolled it back", replica.ErrNeedsLoad)
 }
 
 // isFirstLoss reports whether a loss of rows is yet to be reported. The step after that must succeed, since it stores that the table

@@ -81,6 +81,42 @@ func TestAnOverwrittenDeltaCommitCausesOneLoad(t *testing.T) {
 	}
 }
 
+func TestADeltaRestoreThatKeepsTheStateCausesOneLoad(t *testing.T) {
+	const domains = `{"protocol":{"minReaderVersion":3,"minWriterVersion":7,"readerFeatures":["timestampNtz"],` +
+		`"writerFeatures":["timestampNtz","domainMetadata"]}}`
+	const restore, optimize = `{"commitInfo":{"operation":"RESTORE"}}`, `{"commitInfo":{"operation":"OPTIMIZE"}}`
+	for name, c := range map[string]struct {
+		commits   []string
+		isDamaged bool
+	}{
+		"a restore":                    {[]string{restore}, true},
+		"a restore and a compaction":   {[]string{restore, optimize}, true},
+		"compactions without restores": {[]string{optimize, optimize}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLake(t, plainDelta)
+			r := l.openReplica()
+			must(t, r.write(1))
+			must(t, os.WriteFile(l.commitPath("shop/orders", 1), []byte(domains), 0o600))
+			must(t, errors.Join(r.write(2, 1), r.write(3, 2)))
+			for i, commit := range c.commits {
+				must(t, os.WriteFile(l.commitPath("shop/orders", 4+i), []byte(commit), 0o600))
+			}
+
+			if r.inspect().IsDamaged != c.isDamaged || l.openReplica().inspect().IsDamaged != c.isDamaged {
+				t.Fatalf("the table is damaged: %t", !c.isDamaged)
+			}
+			if c.isDamaged && !errors.Is(r.write(4), replica.ErrNeedsLoad) {
+				t.Fatal("a write does not ask for a load")
+			}
+			must(t, errors.Join(r.write(4), r.write(5, 3)))
+			if r.inspect().IsDamaged || l.openReplica().inspect().IsDamaged {
+				t.Error("the loss is reported again")
+			}
+		})
+	}
+}
+
 func TestADeltaResetGetsItsCheckpointAfterAKill(t *testing.T) {
 	l := newLake(t, deltaVectors)
 	r := l.openReplica()

@@ -140,7 +140,7 @@ func (r *Replicas) newContents(t *replica.Table) logtables.Contents {
 
 var (
 	errDropped     = fmt.Errorf("%w, or somebody has dropped it", replica.ErrConflict)
-	errOverwritten = fmt.Errorf("%w: another writer has overwritten one of its commits", replica.ErrNeedsLoad)
+	errOverwritten = fmt.Errorf("%w: another writer has overwritten one of its commits, or may have restored it", replica.ErrNeedsLoad)
 	errNoStaging   = fmt.Errorf("%w: its staging table is gone", replica.ErrNeedsLoad)
 )
 

@@ -100,7 +100,8 @@ type Version struct {
 
 	AllowsVectors bool
 
-	// LacksCommit says that another writer has overwritten a commit, so that rows may be wrong. It stays until a commit unsets it.
+	// LacksCommit says that another writer has overwritten a commit or may have restored the table, so that rows may be wrong.
+	// It stays until a commit unsets it.
 	LacksCommit bool
 }
 

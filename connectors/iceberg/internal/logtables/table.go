@@ -172,7 +172,7 @@ func (t *Table) commit(ctx context.Context, change func(*Edit) error) (*Version,
 		}
 
 		if e.LacksCommit && e.Replica == nil { // only a pipeline can load the rows again
-			t.warehouse.Log.Error("another writer has overwritten a commit, whose changes are lost; write the topic again",
+			t.warehouse.Log.Error("another writer has overwritten a commit or restored the table, so changes are lost; write the topic again",
 				"table", t.folder.URL())
 			e.LacksCommit = false
 		}

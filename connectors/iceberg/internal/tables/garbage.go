@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -30,6 +31,11 @@ func (t *Table) isPlainStep(s table.Snapshot) bool {
 // returns their number. It decides by the present version of the table (I6), and fails if somebody commits meanwhile.
 func (t *Table) ExpireSnapshots(ctx context.Context) (int, error) {
 	before, after, err := t.removeOldSnapshots(ctx)
+	if errors.Is(err, errHeadLacksOffsets) {
+		if err = before.passOffsetsOn(ctx); err == nil {
+			before, after, err = t.removeOldSnapshots(ctx)
+		}
+	}
 	if err != nil || after == nil {
 		return 0, err
 	}
@@ -53,6 +59,8 @@ func (t *Table) ExpireSnapshots(ctx context.Context) (int, error) {
 	return len(expired), nil
 }
 
+var errHeadLacksOffsets = errors.New("another engine has committed meanwhile")
+
 // removeOldSnapshots returns the table before and after its commit. The latter is nil if there was nothing to remove.
 func (t *Table) removeOldSnapshots(ctx context.Context) (before *Table, after table.Metadata, _ error) {
 	endTurn, err := t.takeTurn(ctx)
@@ -71,6 +79,9 @@ func (t *Table) removeOldSnapshots(ctx context.Context) (before *Table, after ta
 	commit, err := tx.TableCommit()
 	if err != nil || len(commit.Updates) == 0 {
 		return nil, nil, err
+	}
+	if t.headLacksOffsets() {
+		return t, nil, errHeadLacksOffsets
 	}
 	after, err = t.apply(ctx, commit.Updates, commit.Requirements)
 	return t, after, err

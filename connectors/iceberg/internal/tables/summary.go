@@ -3,7 +3,6 @@ package tables
 import (
 	"maps"
 	"strconv"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -51,23 +50,6 @@ func (w *snapshotWriter) summary() *table.Summary {
 		operation = table.OpDelete
 	}
 	return &table.Summary{Operation: operation, Properties: properties}
-}
-
-// OffsetsPrefix begins the names of the properties that say which records a table has.
-const OffsetsPrefix = "penstock.offsets."
-
-// InheritedProperties returns the offsets in the summary of the newest snapshot that has any. Every new snapshot copies them.
-// So after a rollback the sink finds the offsets in the head, even if all other snapshots have expired.
-func (t *Table) InheritedProperties() iceberg.Properties {
-	inherited := iceberg.Properties{}
-	for s := t.Head(); s != nil && len(inherited) == 0; s = t.SnapshotByID(valueOf(s.ParentSnapshotID)) {
-		for name, value := range valueOf(s.Summary).Properties {
-			if strings.HasPrefix(name, OffsetsPrefix) {
-				inherited[name] = value
-			}
-		}
-	}
-	return inherited
 }
 
 // Total returns a total from the summary of Head, such as total-data-files. It returns -1 if that is not known.

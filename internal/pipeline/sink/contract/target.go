@@ -222,7 +222,15 @@ var (
 	ErrNeedsLoad = errors.New("the table can't be changed in place")
 	ErrTooWide   = errors.New("the table is too wide")
 	ErrPending   = errors.New("the table can't be written yet")
+
+	// ErrMayLackChanges is an ErrNeedsLoad for a table whose columns are right, so that a comparison will do.
+	ErrMayLackChanges error = mayLackChangesError{}
 )
+
+type mayLackChangesError struct{}
+
+func (mayLackChangesError) Error() string { return "the table may lack changes" }
+func (mayLackChangesError) Unwrap() error { return ErrNeedsLoad }
 
 // BlockedError says that something of the user's is in the way of a step, such as a view. It names that.
 type BlockedError struct {

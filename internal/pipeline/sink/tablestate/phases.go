@@ -2,6 +2,7 @@ package tablestate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 
@@ -293,8 +294,10 @@ func (s *State) FailLoad(cause error, isSpoiled bool) {
 	if isSpoiled {
 		s.FailedLoads++
 	}
+	mayCompare := s.IsSound() && errors.Is(cause, contract.ErrMayLackChanges)
 	s.NeedsLoad = false
 	s.NeedLoad(fmt.Sprintf("%.1000s", cause))
+	s.MayCompare = mayCompare
 	s.IsRejected = !errclass.Is(cause, errclass.NeedsLoad) || s.FailedLoads >= maxFailedLoads
 }
 

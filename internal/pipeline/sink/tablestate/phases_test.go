@@ -53,6 +53,8 @@ func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
 		"a gap in a comparison":      {func(s *State) { s.BeginComparison(r, nil); s.NeedResync("a gap") }, true},
 		"a gap after a refusal":      {func(s *State) { s.FailLoad(contract.ErrNeedsLoad, false); s.NeedResync("a gap") }, false},
 		"a refusal in a comparison":  {func(s *State) { s.BeginComparison(r, nil); s.FailLoad(contract.ErrNeedsLoad, false) }, false},
+		"a doubt of the target":      {func(s *State) { s.FailLoad(contract.ErrMayLackChanges, false) }, true},
+		"a doubt in a load":          {func(s *State) { s.BeginLoad(r); s.FailLoad(contract.ErrMayLackChanges, true) }, false},
 		"a gap in a load":            {func(s *State) { s.BeginLoad(r); s.NeedResync("a gap") }, false},
 		"a gap before the first end": {func(s *State) { s.HasLoaded = false; s.NeedResync("a gap") }, false},
 	} {
