@@ -3,7 +3,10 @@ package filereader
 import (
 	"bytes"
 	"encoding/hex"
+	"strconv"
 	"strings"
+
+	"github.com/parquet-go/parquet-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
@@ -93,6 +96,49 @@ func (f *file) declaredParquetSchema(s *connectapi.Schema) *connectapi.Schema {
 	})
 }
 
+// loosenTypes is for the types that pandas has chosen for lack of better ones. It makes text of the columns that have only nulls, and
+// of floats that go into booleans. The target then judges each value, and not the column's type.
+func (d *parquetDecoder) loosenTypes() {
+	for i, column := range d.parquet.Root().Columns() {
+		kind, field := d.file.declaredKind(column.Name()), d.root.children[i]
+		if kind == "" || !column.Leaf() || column.Repeated() {
+			continue
+		}
+
+		value := field
+		if column.Optional() {
+			value = field.children[0]
+		}
+		bounds, areKnown := d.parquet.Bounds(field.first)
+		physical := column.Type().Kind()
+		switch {
+		case column.Optional() && areKnown && len(bounds) == 0:
+			field.schema, value.leaf = emptySchema, refuseValue
+		case kind == copies.BooleanColumn && (physical == parquet.Float || physical == parquet.Double):
+			field.schema, value.leaf = connectapi.StringSchema, appendFloatAsText
+			if column.Optional() {
+				field.schema = connectapi.OptionalStringSchema
+			}
+		}
+	}
+
+	d.root.schema = withFields(d.root.schema, func(f connectapi.Field) *connectapi.Schema {
+		return d.root.children[d.root.schema.FieldIndex(f.Name)].schema
+	})
+}
+
+// refuseValue panics, and recoverDamage reports that.
+func refuseValue([]byte, parquet.Value) []byte {
+	panic("a column has a value, although its statistics say that it has only nulls")
+}
+
+func appendFloatAsText(dst []byte, v parquet.Value) []byte {
+	if v.Kind() == parquet.Float {
+		return connectapi.AppendString(dst, strconv.FormatFloat(float64(v.Float()), 'g', -1, 32))
+	}
+	return connectapi.AppendString(dst, strconv.FormatFloat(v.Double(), 'g', -1, 64))
+}
+
 // schemaFor returns an inferred schema if it has the exact values for a kind of column, and otherwise that of a text.
 func schemaFor(kind ColumnKind, inferred *connectapi.Schema) *connectapi.Schema {
 	c, _ := newConverter(connectapi.Field{Schema: inferred}) // each inferred type has one
@@ -162,6 +208,9 @@ func (c *converter) literal(text []byte) []byte {
 			return []byte("1")
 		case "f", "false", "n", "no", "off":
 			return []byte("0")
+		}
+		if whole, fraction, _ := bytes.Cut(text, []byte(".")); isNumber(text) && len(bytes.Trim(fraction, "0")) == 0 && len(whole) == 1 {
+			return whole // pandas writes 1.0 and 0.0 in a column with nulls
 		}
 
 	case c.declared == copies.BytesColumn && bytes.HasPrefix(text, []byte(`\x`)):

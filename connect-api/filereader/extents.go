@@ -3,7 +3,9 @@ package filereader
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"math/big"
+	"math/bits"
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
@@ -19,6 +21,10 @@ type Extent struct {
 	IsRoundedAsFloat bool // a number in a text has digits that a float64 would change
 	HasNanoseconds   bool // a time is known to be finer than microseconds
 	HasDistantTimes  bool // 64 bits may not count the nanoseconds of a time
+
+	// These describe the fractions of a column of CSV that would stay text if it had both 1.1 and 1.10.
+	HasPaddedFraction bool
+	FractionLengths   uint8 // has the bit n for fractions with n digits; all bits for numbers that can't be versions
 }
 
 // Union returns the extent for the values of two columns.
@@ -28,8 +34,18 @@ func (e Extent) Union(other Extent) Extent {
 		IsRoundedAsFloat: e.IsRoundedAsFloat || other.IsRoundedAsFloat,
 		HasNanoseconds:   e.HasNanoseconds || other.HasNanoseconds,
 		HasDistantTimes:  e.HasDistantTimes || other.HasDistantTimes,
+
+		HasPaddedFraction: e.HasPaddedFraction || other.HasPaddedFraction,
+		FractionLengths:   e.FractionLengths | other.FractionLengths,
 	}
 }
+
+// MayHaveVersions reports whether a decimal would merge values that may be different, such as 1.1 and 1.10.
+func (e Extent) MayHaveVersions() bool {
+	return e.HasPaddedFraction && bits.OnesCount8(e.FractionLengths) > 1 && e.FractionLengths != noVersions
+}
+
+const noVersions = math.MaxUint8
 
 // Extents returns the extent of each field, for a reader that was opened without Options.Schema. They come from the pass over
 // a text, and from the statistics of Parquet. Avro has only its types to go by.
@@ -56,7 +72,19 @@ func (r *Reader) Extents() map[string]Extent {
 
 func (d *csvDecoder) extentOf(column *csvColumn) Extent {
 	numbers := d.file.Profile.columns[column.index].numbersWith(column.decimalMark)
-	return Extent{HasManyDigits: numbers.hasManyDigits, IsRoundedAsFloat: numbers.isRoundedAsFloat}
+	e := Extent{HasManyDigits: numbers.hasManyDigits, IsRoundedAsFloat: numbers.isRoundedAsFloat}
+
+	switch f := d.file; {
+	case numbers.isRefuted || numbers.scale == 0:
+	case !numbers.isShapedLikeVersions() || !f.mayKeepVersions(f.Profile.names[column.index], column.decimalMark):
+		e.FractionLengths = noVersions
+	default:
+		e.HasPaddedFraction, e.FractionLengths = numbers.hasPaddedFraction, 1<<numbers.scale
+		if numbers.hasMixedFractions {
+			e.FractionLengths |= 1 // which stands for the shorter ones
+		}
+	}
+	return e
 }
 
 // extentOf narrows the extent that the type of a leaf column declares by the column's bounds.

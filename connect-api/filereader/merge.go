@@ -129,7 +129,7 @@ func (f *file) project(d decoder) (decoder, error) {
 // isEncodedAlike reports whether a field can take the encoded values of another one, but for the marker of an optional one.
 func isEncodedAlike(to, from *connectapi.Schema) bool {
 	isWiderInteger := to.Name() == "" && to.Type() <= connectapi.TypeInt64 && holds(to, from)
-	return (to.Optional() || !from.Optional()) && (isWiderInteger || to.AsOptional().Equal(from.AsOptional()))
+	return (to.Optional() || !from.Optional()) && (isWiderInteger || from == emptySchema || to.AsOptional().Equal(from.AsOptional()))
 }
 
 func (p *projection) schema() *connectapi.Schema { return p.target }

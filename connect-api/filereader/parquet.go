@@ -48,10 +48,16 @@ func openParquet(f *file) (_ decoder, err error) {
 	f.correction, d.columns = correctionOf(d.parquet), make(parquetColumns, len(d.parquet.Leaves))
 	f.pieces = d.findPieces()
 	d.root, err = parquetLeaves(d.parquet.Leaves).structOf(d.parquet.Root())
-	if err == nil && f.Declared != nil && strings.HasPrefix(d.parquet.CreatedBy, "penstock ") {
-		d.root.schema = f.declaredParquetSchema(d.root.schema)
+	if err != nil || f.Declared == nil {
+		return d, err
 	}
-	return d, err
+
+	if strings.HasPrefix(d.parquet.CreatedBy, "penstock ") {
+		d.root.schema = f.declaredParquetSchema(d.root.schema)
+	} else {
+		d.loosenTypes()
+	}
+	return d, nil
 }
 
 // findPieces joins small row groups. A file in an archive is one piece, since each reader would have to unpack it.

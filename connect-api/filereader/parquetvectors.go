@@ -20,7 +20,7 @@ type leafShortcut struct {
 
 // shortcutFor returns a usable shortcut if a column stores its values as a vector has them.
 func shortcutFor(c *parquet.Column, s *connectapi.Schema) (shortcut leafShortcut) {
-	if !c.Leaf() || c.Repeated() {
+	if !c.Leaf() || c.Repeated() || s == emptySchema {
 		return shortcut
 	}
 

@@ -255,6 +255,39 @@ func TestTablesLoseNoRowsSilently(t *testing.T) {
 	}
 }
 
+func TestFloatsOfPandasFitBooleansAndEmptyColumns(t *testing.T) {
+	o := named("a.csv")
+	o.Declared = &Declared{Kinds: map[string]ColumnKind{"flag": "boolean", "ended": "time", "doc": "json", "ratio": "number"}}
+	expectRows(t, "id,flag\n1,1.0\n2,0.00\n3,\n4,0.5\n5,10\n", o,
+		`{"id":1,"flag":"1"} {"id":2,"flag":"0"} {"id":3,"flag":null} {"id":4,"flag":"0.5"} {"id":5,"flag":"10"}`)
+
+	o.Name, o.NeedsColumns = "a.jsonl", true
+	expectRows(t, `{"flag":1.0}`+"\n"+`{"flag":0.0}`, o, `{"flag":"1"} {"flag":"0"}`)
+
+	type row struct {
+		Flag  *float64 `parquet:"flag"`
+		Ended *float64 `parquet:"ended"`
+		Doc   *int32   `parquet:"doc"`
+		Ratio *float64 `parquet:"ratio"`
+	}
+	var file strings.Builder
+	must(t, parquet.Write(&file, []row{{Flag: new(1.0), Ratio: new(1.0)}, {Flag: new(0.0)}, {}, {Flag: new(0.5)}}))
+	o.Name = "a.parquet"
+	expectRows(t, file.String(), o, `{"flag":"1","ended":null,"doc":null,"ratio":1.0} {"flag":"0","ended":null,"doc":null,"ratio":null} `+
+		`{"flag":null,"ended":null,"doc":null,"ratio":null} {"flag":"0.5","ended":null,"doc":null,"ratio":null}`)
+
+	r, err := Open(strings.NewReader(file.String()), Options{Config: o.Config, Name: o.Name, Size: int64(file.Len()), Declared: o.Declared})
+	must(t, err)
+	defer r.Close()
+	if fields := r.Schema().Fields(); fields[1].Schema != emptySchema || fields[2].Schema != emptySchema {
+		t.Errorf("the columns without values have the types %s and %s", fields[1].Schema, fields[2].Schema)
+	}
+
+	// Another file of the table has dates in that column.
+	o.Schema = connectapi.NewStruct("").Field("ended", dateSchema).MustBuild()
+	expectRows(t, file.String(), o, strings.TrimSpace(strings.Repeat(`{"ended":null} `, 4)))
+}
+
 func TestCellsAreReadForTheirDeclaredColumns(t *testing.T) {
 	o := named("a.csv")
 	o.Declared = &Declared{Kinds: map[string]ColumnKind{"t": "text", "n": "number", "b": "boolean", "x": "bytes", "d": "time"}}

@@ -308,8 +308,23 @@ func (p *numberProfile) schema() *connectapi.Schema {
 // mayBeVersions reports whether zeros at the ends of the fractions may matter, as in 1.1 and 1.10. A program that writes numbers
 // gives all fractions one length, or drops those zeros.
 func (p *numberProfile) mayBeVersions() bool {
+	return p.hasPaddedFraction && p.hasMixedFractions && p.isShapedLikeVersions()
+}
+
+func (p *numberProfile) isShapedLikeVersions() bool {
 	const longestPart = 3
-	return p.hasPaddedFraction && p.hasMixedFractions && p.scale <= longestPart && !p.isGrouped && !p.hasExponent
+	return p.scale <= longestPart && !p.isGrouped && !p.hasExponent
+}
+
+// mayKeepVersions reports whether a column with a decimal mark may stay text, since nobody has said that it has numbers.
+func (f *file) mayKeepVersions(column string, mark byte) bool {
+	return mark == '.' && f.declaredKind(column) == "" && f.DecimalMark != "point"
+}
+
+// NoteOfVersions returns the warning about a column that stays text because of [Extent.MayHaveVersions].
+func NoteOfVersions(column string) Note {
+	return Note{IsGuess: true, Text: fmt.Sprintf("column %.100q stays text, since it may have versions such as 1.1 and 1.10; "+
+		"if it has numbers, set %s to point", column, settingname.Of("csv.decimal.separator"))}
 }
 
 func (p *momentProfile) add(text []byte) {
@@ -388,9 +403,8 @@ func (p *Profile) schemaOf(f *file, column int) *connectapi.Schema {
 		return connectapi.OptionalStringSchema // lists, such as "1,2"
 	}
 	if s := numbers.schema(); s != nil {
-		if mark == '.' && numbers.mayBeVersions() && !isDeclared && f.DecimalMark != "point" {
-			f.noteGuess(fmt.Sprintf("column %.100q stays text, since it may have versions such as 1.1 and 1.10; if it has numbers, "+
-				"set %s to point", p.names[column], settingname.Of("csv.decimal.separator")))
+		if numbers.mayBeVersions() && f.mayKeepVersions(p.names[column], mark) {
+			f.addNote(NoteOfVersions(p.names[column]))
 			return connectapi.OptionalStringSchema
 		}
 		return s

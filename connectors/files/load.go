@@ -143,7 +143,7 @@ func (t *table) merge(schemas []*connectapi.Schema) (err error) {
 	if t.inFiles = merged; merged == nil || len(merged.Fields()) == 0 && t.schema != nil { // such as an empty JSON array
 		return nil
 	}
-	if t.inFiles, err = t.withoutRoundedFloats(merged); err != nil {
+	if t.inFiles, err = t.withoutLossyTypes(merged); err != nil {
 		return err
 	}
 	t.notes = append(t.notes, noteSimilarColumns(merged, schemas)...)
@@ -151,11 +151,14 @@ func (t *table) merge(schemas []*connectapi.Schema) (err error) {
 	return err
 }
 
-// withoutRoundedFloats makes text of the columns that are floats in some files, and have numbers in others that a float would round.
-func (t *table) withoutRoundedFloats(merged *connectapi.Schema) (*connectapi.Schema, error) {
+// withoutLossyTypes makes text of the columns whose type would change a value, although it fits each file alone.
+func (t *table) withoutLossyTypes(merged *connectapi.Schema) (*connectapi.Schema, error) {
 	b, extents := connectapi.NewStruct(""), t.extents()
 	for _, field := range merged.Fields() {
-		if field.Schema.Type() == connectapi.TypeFloat64 && extents[field.Name].IsRoundedAsFloat {
+		switch extent := extents[field.Name]; {
+		case field.Schema.Name() == connectapi.DecimalName && extent.MayHaveVersions():
+			field.Schema, t.notes = connectapi.OptionalStringSchema, append(t.notes, filereader.NoteOfVersions(field.Name))
+		case field.Schema.Type() == connectapi.TypeFloat64 && extent.IsRoundedAsFloat:
 			field.Schema = connectapi.OptionalStringSchema
 			t.notes = append(t.notes, filereader.Note{IsGuess: true, Text: fmt.Sprintf("column %.100q stays text, since it has "+
 				"floats in some files, and numbers with more digits in others", field.Name)})

@@ -338,6 +338,24 @@ func TestFilesOfATableShareItsColumns(t *testing.T) {
 	s.run("replica.rules", `[{"match":"t","key":["Size"]},{"match":"*"}]`).expect(t, "t=2", `column "Size" stays text, since it has floats in some files`)
 }
 
+func TestVersionsInDifferentFilesStayApart(t *testing.T) {
+	s := newTableSource(t, "versions/a.csv", "v\n1.1\n", "versions/b.csv", "v\n1.10\n",
+		"prices/a.csv", "p\n1.10\n", "prices/b.csv", "p\n2.50\n3\n", "ratios/a.csv", "r\n1.5\n", "ratios/b.csv", "r\n1.25\n")
+
+	o := s.run()
+
+	o.expect(t, "prices=3 ratios=2 versions=2", `column "v" stays text, since it may have versions`)
+	if strings.Count(o.conditions, "stays text") != 1 {
+		t.Errorf("the conditions are %s", o.conditions)
+	}
+
+	s.place.put("in/ratios/c.csv", "r\n1.50\n")
+	s.run().expect(t, "ratios=3", `column "r" stays text`)
+	if o := s.run("csv.decimal.separator", "point"); strings.Contains(o.conditions, "stays text") {
+		t.Errorf("with a decimal separator, the conditions are %s", o.conditions)
+	}
+}
+
 func TestAnEmptyArrayEmptiesItsTable(t *testing.T) {
 	s := newTableSource(t, "a.json", `[{"id":1},{"id":2}]`)
 	s.run().expect(t, "a=2")
