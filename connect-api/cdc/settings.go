@@ -82,6 +82,13 @@ func NewSettings(cfg Config, namespace string) (*Settings, error) {
 	return s, errors.Join(s.Err(), err)
 }
 
+// TakeLastJSONMembers makes the rules read the last of a repeated JSON member, for a database whose own functions do that.
+func (s *Settings) TakeLastJSONMembers() {
+	if s.rules != nil {
+		s.rules.TakesLastMembers = true
+	}
+}
+
 // Err returns the first problem with a pattern: it could not be compiled, or took too long for a name. Matchers and
 // filters can't be trusted after that, so the Writer sends nothing more.
 func (s *Settings) Err() error {

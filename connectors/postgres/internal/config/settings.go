@@ -64,6 +64,7 @@ var replicaDefaults = map[string]string{
 func New(raw map[string]string) (*Settings, error) {
 	cfg, modeErr := cdc.NormalizeModes[Config](cdc.WithReplicaDefaults(raw, replicaDefaults))
 	common, err := relational.NewSettings(cfg.Config, "schema")
+	common.TakeLastJSONMembers()
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
 	}

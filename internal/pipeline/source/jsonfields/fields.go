@@ -3,6 +3,7 @@
 package jsonfields
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
@@ -25,6 +26,8 @@ type Field struct {
 
 	steps []string
 	query string // the steps for gjson
+
+	takesLast bool
 }
 
 var (
@@ -51,6 +54,13 @@ func New(path, typeName string) (_ *Field, err error) {
 	return f, err
 }
 
+// OfLastMembers returns the same field for a source in which the last of a repeated member counts, and not the first.
+func (f *Field) OfLastMembers() *Field {
+	last := *f
+	last.takesLast = true
+	return &last
+}
+
 // Overlaps reports whether two fields are the same, or one is within the other.
 func (f *Field) Overlaps(other *Field) bool {
 	shared := min(len(f.steps), len(other.steps))
@@ -65,7 +75,36 @@ func (f *Field) find(document []byte) gjson.Result {
 	if start < 0 || document[start] != '{' && document[start] != '[' { // gjson would search within a string
 		return gjson.Result{}
 	}
-	return gjson.GetBytes(document, f.query)
+	if !f.takesLast || !f.mayBeRepeatedIn(document) {
+		return gjson.GetBytes(document, f.query)
+	}
+
+	found := gjson.ParseBytes(document)
+	for _, step := range f.steps {
+		found = lastMember(found, step)
+	}
+	return found
+}
+
+// mayBeRepeatedIn is a quick test that spares most documents a parse to their end. A name can also be repeated with an escape.
+func (f *Field) mayBeRepeatedIn(document []byte) bool {
+	isRepeated := func(step string) bool { return bytes.Count(document, []byte(`"`+step+`"`)) > 1 }
+	return bytes.IndexByte(document, '\\') >= 0 || slices.ContainsFunc(f.steps, isRepeated)
+}
+
+// lastMember returns the last member of an object with a name, or the element of an array with that index.
+func lastMember(value gjson.Result, step string) (last gjson.Result) {
+	switch {
+	case value.IsArray():
+		return value.Get(gjson.Escape(step))
+	case value.IsObject():
+		for name, member := range value.ForEach {
+			if name.Str == step {
+				last = member
+			}
+		}
+	}
+	return last
 }
 
 // Append appends the field's encoded value in a valid document to dst, which must not be nil. It returns nil if the

@@ -137,6 +137,32 @@ func TestExtractGivesNullForAMissingFieldAndLeavesUnchangedValuesOut(t *testing.
 	}
 }
 
+func TestExtractReadsTheRepeatedMemberThatItsSourceReads(t *testing.T) {
+	for _, c := range []struct{ path, document, first, last string }{
+		{"size", `{"size": 1, "size": 2}`, "1", "2"},
+		{"size", `{"size": 1, "s\u0069ze": 2}`, "1", "2"},
+		{"size", `{"size": 1, "size": null}`, "1", ""},
+		{"size", `{"size": 1, "box": {"size": 2}}`, "1", "1"},
+		{"box.size", `{"box": {"size": 1}, "box": {"other": 2}}`, "1", ""},
+		{"box.size", `{"box": {"size": 1}, "box": "{\"size\": 2}"}`, "1", ""},
+		{"all.1.size", `{"all": [{"size": 0}, {"size": 1, "size": 2}]}`, "1", "2"},
+	} {
+		for takesLast, want := range map[bool]string{false: c.first, true: c.last} {
+			set, err := parseRule(`"extract": {"n": {"from": "doc", "path": "` + c.path + `", "type": "text"}}`)
+			if err != nil {
+				t.Fatal(err)
+			}
+			set.TakesLastMembers = takesLast
+
+			got := describeRow(t, set.ApplyAlone(newOrders()), rowOf("7", "a", "b", c.document))
+
+			if !strings.HasSuffix(got, "n="+want+"]") {
+				t.Errorf("%s in %s gives %s, want %q if the last counts: %t", c.path, c.document, got, want, takesLast)
+			}
+		}
+	}
+}
+
 func TestOnlyExclusionsKeepTheBaseEpoch(t *testing.T) {
 	baseOf := func(keys string) string {
 		result := applyRule(t, keys, newOrders())

@@ -197,6 +197,9 @@ func (s *Set) extend(p *Result, t *Table) extendedTable {
 	for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
 		given := r.Extract[name]
 		e := &extractor{Field: r.fields[name], name: name, hidden: hidingOf(name)}
+		if s.TakesLastMembers {
+			e.Field = e.OfLastMembers()
+		}
 		if e.source = t.Find(given.From); r.OnError != tablestream.SetNullOnError {
 			e.misfit = failure(fmt.Sprintf("column %s is no JSON, or has a value at %s that the type %s of column %s does not hold",
 				given.From, given.Path, given.Type, name))

@@ -40,6 +40,9 @@ type Set struct {
 	// SplitsFields is true for topics, where a former name is that of a field whose values are in several columns.
 	SplitsFields bool
 
+	// TakesLastMembers says that the source's own functions read the last of a repeated JSON member, and not the first.
+	TakesLastMembers bool
+
 	// Lists reports whether NAMESPACE.TABLE passes table.include.list and table.exclude.list. It may be nil.
 	Lists func(name string) bool
 

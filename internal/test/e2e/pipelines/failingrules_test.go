@@ -30,3 +30,23 @@ func TestARuleThatFailsOnARowStopsItsTable(t *testing.T) {
 		p.expectVerified()
 	})
 }
+
+func TestExtractReadsARepeatedMemberAsItsSourceDoes(t *testing.T) {
+	tier.In(t, tier.Full)
+	const rules = `tables:
+  - {match: notes, extract: {n: {from: doc, path: n, type: int}}}`
+
+	forEachSource(t, func(t *testing.T, kind string) {
+		db, p := newHidingShop(t, kind, rules,
+			"CREATE TABLE notes (id INT PRIMARY KEY, doc JSON)", `INSERT INTO notes VALUES (1, '{"n": 1, "n": 2}')`)
+		p.once()
+		db.exec(`INSERT INTO notes VALUES (2, '{"n": 1, "n": 2}')`)
+		p.once()
+
+		want := "2 2"
+		if kind == mariaDB {
+			want = "1 1"
+		}
+		expectRows(t, openTarget(t, p.targets[0]), "SELECT n FROM notes ORDER BY id", want)
+	})
+}
