@@ -197,14 +197,6 @@ const CodeSnapshotRepeated = "snapshot-repeated"
 
 // NoteLater is called with each event that is not the first of its partition.
 func (t *Table) NoteLater(e *Event) {
-	if e.mayBeRepeat {
-		advice := "Compare the table with its database"
-		if e.origin.lacksPos {
-			advice += ", and set binlog_legacy_event_pos=ON in MariaDB, without which its events have no positions"
-		}
-		t.warnf(CodeRepeatUncertain, "", "may have some changes twice, since the events from offset %d in partition %d may be "+
-			"new or repeated. %s", e.Offset, e.Partition, advice)
-	}
 	if e.op != table.Read || !e.origin.beginsSnapshot {
 		return
 	}

@@ -33,6 +33,9 @@ type Table struct {
 	Identity           replicaIdentity `json:"identity,omitzero"`
 	AcceptsPartialRows bool            `json:"accepts_partial_rows,omitempty"`
 
+	// AcceptedLosses has the code and the column of each kind of loss after which a user has resumed the table. See losses.go.
+	AcceptedLosses []string `json:"accepted_losses,omitempty"`
+
 	// NeedsOldEvents is true if an event has lacked unchanged TOAST values, which compaction would lose.
 	NeedsOldEvents bool `json:"needs_old_events,omitempty"`
 

@@ -8,7 +8,7 @@
 //   - An [Event] is a parsed message. Its [Stamp] orders the partitions of a topic (order.go), and tells repeats
 //     (trail.go, scattered.go). MongoDB's events become rows with two columns (documents.go).
 //   - [Table.Convert] applies the rules to an event (changes.go), and finds unchanged TOAST values (recall.go). It
-//     does not trust old rows that may be partial (oldrows.go), and warns of damaged values (losses.go).
+//     does not trust old rows that may be partial (oldrows.go), and pauses at damaged values (losses.go).
 //   - A [Stream] has the tables that the rules give one name, and their definition.
 //
 // An error is about one message, unless it is an [Obstacle]. Exported fields with JSON tags are stored: see

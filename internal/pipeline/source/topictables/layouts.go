@@ -143,7 +143,9 @@ func (t *Table) encode(row *rules.Row, e *Event, v connectapi.Value) error {
 	data, ends, mayLackValues := row.Data, row.Ends, t.IsOrdered() && e.op != table.Read
 	for _, c := range l.cells {
 		if c.check != nil {
-			c.check(t, e, fields[c.field].Name, values[c.field])
+			if err := c.check(t, e, fields[c.field].Name, values[c.field]); err != nil {
+				return err
+			}
 		}
 
 		switch {
@@ -157,7 +159,9 @@ func (t *Table) encode(row *rules.Row, e *Event, v connectapi.Value) error {
 		case c.convert != nil:
 			data, err = c.convert(connectapi.AppendNotNull(data), values[c.field])
 			if errors.Is(err, errRounded) {
-				t.warnOfRounding(len(ends))
+				if err := t.checkRounded(len(ends)); err != nil {
+					return err
+				}
 			} else if err != nil { // it may quote the value
 				return fmt.Errorf("the value of its field %s does not fit its column", fields[c.field].Name)
 			}

@@ -115,6 +115,12 @@ func TestEventsAtOnePositionAreSkippedOnlyIfTheyHaveComeBefore(t *testing.T) {
 				w.sent = w.sent.Add(1500 * time.Millisecond)
 			}
 
+			if c.isUncertain {
+				w.expectStatus("may be new or repeated")
+				w.expectCondition("repeat-uncertain", false)
+				w.catchUp(resume)
+			}
+
 			var want []string
 			for _, n := range c.want {
 				want = append(want, "n:"+string(n))
@@ -136,6 +142,12 @@ func TestNegativePositionsOfMariaDBLoseNoEvent(t *testing.T) {
 			for _, n := range []int{1, 2, 3, 2, 3} {
 				w.put(0, strings.ReplaceAll(key, "N", fmt.Sprint(n)), fmt.Sprintf(`{"op":"c","after":{"n":%d},"source":{"ts_ms":1000,`+
 					`"file":"a.000001","pos":%d,"row":0,"gtid":"0-1-%d"}}`, n, -40-10*n, 9+n/3))
+			}
+
+			if key == "" {
+				w.expect(want[:3]...)
+				w.expectStatus("binlog_legacy_event_pos")
+				w.catchUp(resume)
 			}
 
 			w.expect(want...)

@@ -188,6 +188,13 @@ func (s *stream) take(ctx context.Context, in *input, p *partition) {
 		return
 	}
 
+	if s.replay == nil && m.Offset > p.start {
+		if err := in.table.CheckRepeat(&m.Event); err != nil {
+			s.refuse(in, p, err)
+			return
+		}
+	}
+
 	isChanged, err := in.table.Learn(&m.Event, s.canRebuild)
 	var changes []tablestream.Change
 	switch {

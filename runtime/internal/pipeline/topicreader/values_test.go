@@ -47,7 +47,7 @@ func TestLongIntegersBesideFractionsKeepTheirDigits(t *testing.T) {
 	}
 }
 
-func TestOnlyAFractionThatLosesDigitsIsReported(t *testing.T) {
+func TestOnlyAFractionThatLosesDigitsPausesItsTable(t *testing.T) {
 	w := newWorld(t, 1, "")
 	w.put(0, "", `{"v":0.10000000000000001}`, `{"v":0.30000000000000004}`, `{"v":-1.50000000000000000000E3}`, `{"v":0e0}`)
 	w.catchUp()
@@ -56,6 +56,9 @@ func TestOnlyAFractionThatLosesDigitsIsReported(t *testing.T) {
 	w.put(0, "", `{"v":1234567890.123456789012}`)
 	w.catchUp()
 
+	w.expectStatus("resume the table")
+	w.expectCondition(table.CodeValueRounded, false)
+	w.catchUp(resume)
 	w.expectCondition(table.CodeValueRounded, true)
 }
 
@@ -162,21 +165,23 @@ func TestOnlyAWholeOldRowIsDeletedByTheKeyOfARule(t *testing.T) {
 	}
 }
 
-func TestValuesThatDebeziumMayHaveDamagedAreReported(t *testing.T) {
+func TestValuesThatDebeziumMayHaveDamagedPauseTheirTable(t *testing.T) {
 	const vector = `{"field":"v","type":"array","optional":true,"items":{"type":"double"}}`
 	const nanos = `{"field":"v","type":"int64","name":"io.debezium.time.NanoTimestamp"}`
 	const null = `{"id":1,"v":null}`
 	insert := func(connector, v string) string { return eventOf(connector, "c", "null", `{"id":1,"v":`+v+`}`) }
-	for name, c := range map[string]struct{ harmless, damaged, advice string }{
+	for name, c := range map[string]struct{ harmless, damaged, advice, code string }{
 		"a vector": {
 			withSchema(vector, eventOf("postgresql", "u", null, null)),
-			withSchema(vector, eventOf("postgresql", "u", "null", null)), "REPLICA IDENTITY FULL",
+			withSchema(vector, eventOf("postgresql", "u", "null", null)), "REPLICA IDENTITY FULL", table.CodeUnavailable,
 		},
-		"a vector without a schema": {insert("postgresql", "[0.5]"), eventOf("postgresql", "u", "null", null), "REPLICA IDENTITY FULL"},
-		"a CLOB":                    {insert("oracle", `"a"`), insert("oracle", placeholder), "lob.enabled"},
+		"a vector without a schema": {
+			insert("postgresql", "[0.5]"), eventOf("postgresql", "u", "null", null), "REPLICA IDENTITY FULL", table.CodeUnavailable,
+		},
+		"a CLOB": {insert("oracle", `"a"`), insert("oracle", placeholder), "lob.enabled", ""},
 		"the last datetime2": {
 			withSchema(nanos, insert("sqlserver", "1700000000000000000")),
-			withSchema(nanos, insert("sqlserver", "-4852116231933722724")), "isostring",
+			withSchema(nanos, insert("sqlserver", "-4852116231933722724")), "isostring", "date-wrapped",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -191,6 +196,21 @@ func TestValuesThatDebeziumMayHaveDamagedAreReported(t *testing.T) {
 			w.catchUp()
 
 			w.expectStatus(c.advice)
+			if c.code == "" {
+				return
+			}
+			changes := w.replicaOf("a").changes
+			w.expectStatus("resume the table")
+			w.expectCondition(c.code, false)
+
+			w.catchUp(resume)
+			w.expectCondition(c.code, true)
+			w.restart()
+			w.put(0, firstKey, c.damaged)
+			w.catchUp()
+			if after := w.replicaOf("a").changes; changes != 1 || after != 3 {
+				t.Errorf("the table has %d changes while it is paused, and %d after it was resumed", changes, after)
+			}
 		})
 	}
 }
