@@ -43,6 +43,10 @@ func (p otherProtocol) check(address string, cfg Config) error {
 	if address == "" {
 		return nil
 	}
+	if cfg.Lease != nil {
+		return fmt.Errorf("%s needs a data directory on a disk, since messages would be acknowledged before the object store has "+
+			"them. Remove that setting, or use penstock server", p.key)
+	}
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return fmt.Errorf("%s=%s: want host:port, such as 127.0.0.1:%d", p.key, address, p.usualPort)
 	}

@@ -229,6 +229,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 		InternalTopics: w.internalTopics(),
 		Log:            w.logger("bus"),
 		Registry:       opts.Registry,
+		AwaitUpload:    w.remoteState().AwaitUpload,
 	})
 
 	w.groupMetrics = group.NewMetrics(opts.Registry)

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -249,10 +250,10 @@ func (p *produceRequest) append() {
 	}
 
 	durability := store.Durable
-	switch p.acks {
-	case 0:
+	switch {
+	case p.acks == 0:
 		durability = store.Buffered
-	case 1:
+	case p.acks == 1 && !p.awaitsUpload():
 		durability = store.Written
 	}
 	p.pending = append(p.pending, produceAppend{
@@ -262,6 +263,27 @@ func (p *produceRequest) append() {
 		pending:    p.server.store.Append(durability, p.next.entries...),
 	})
 	p.next = produceAppend{}
+}
+
+// awaitsUpload reports whether the response has to wait until the object store has the records.
+func (p *produceRequest) awaitsUpload() bool {
+	return p.acks != 0 && p.server.awaitsUploadFor(p.session)
+}
+
+// awaitsUploadFor reports whether the records of a session are only safe after their upload, since the broker's disk is lost with
+// its process. The worker in that process is lost with them, and waits for uploads itself where others depend on its records.
+func (s *Server) awaitsUploadFor(session *session) bool {
+	return s.store.HasLease() && !session.IsLocal()
+}
+
+// awaitUpload waits until the object store has all that is durable, or the server drains.
+func (s *Server) awaitUpload(deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(s.draining, deadline)
+	defer cancel()
+	if s.store.AwaitUpload(ctx) != nil {
+		return fmt.Errorf("the object store does not have the record yet: %w", kerr.RequestTimedOut)
+	}
+	return nil
 }
 
 // wait fills in the response when all appends are done. Appends that are not done when the client stops
@@ -296,6 +318,12 @@ func (p *produceRequest) setResults(a produceAppend) {
 	if err := a.pending.Err(); err != nil {
 		p.refuseAll(a, err)
 		return
+	}
+	if p.awaitsUpload() {
+		if err := p.server.awaitUpload(p.deadline); err != nil {
+			p.refuseAll(a, err)
+			return
+		}
 	}
 
 	for i, result := range a.pending.Results() {

@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -157,7 +158,15 @@ func (s *Server) endTxn(r *request, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnRe
 		resp.ErrorCode = txnErrorCode(r, err)
 		return response{body: resp}
 	}
-	return response{body: resp, complete: func() { resp.ErrorCode = txnErrorCode(r, wait()) }}
+
+	return response{body: resp, complete: func() {
+		const uploadPatience = 30 * time.Second // the request has no timeout of its own
+
+		resp.ErrorCode = txnErrorCode(r, wait())
+		if resp.ErrorCode == 0 && s.awaitsUploadFor(r.session) && s.awaitUpload(r.startedAt.Add(uploadPatience)) != nil {
+			resp.ErrorCode = kerr.CoordinatorNotAvailable.Code // all clients repeat the request after this error
+		}
+	}}
 }
 
 // txnOffsetCommit adds offsets of a group to a transaction, and answers when they are durable. They are committed when

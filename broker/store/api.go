@@ -24,6 +24,11 @@ type API interface {
 	// must not call the store. Call SetAppendCheck before Start.
 	SetAppendCheck(check func(q queue.ID, b batch.Batch) error)
 
+	// HasLease reports whether records only last once the object store has them. AwaitUpload returns when it has all that is
+	// durable now.
+	HasLease() bool
+	AwaitUpload(ctx context.Context) error
+
 	// Read returns record batches from each cursor on. Cursors are served in order, until the answer has
 	// budget bytes. The first batch of the answer may be larger, so that readers don't get stuck (KIP-74).
 	Read(ctx context.Context, budget int, at ...Cursor) (*Result, error)

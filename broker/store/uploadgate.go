@@ -92,6 +92,9 @@ func (s *Store) readableEnd(c Cursor, end int64) int64 {
 	return min(limit, end)
 }
 
+// HasLease reports whether records only last once the object store has them.
+func (s *Store) HasLease() bool { return s.gate != nil }
+
 // AwaitUpload returns when the object store has all that is durable now. Without a lease it returns at once.
 func (s *Store) AwaitUpload(ctx context.Context) error {
 	if s.gate == nil {

@@ -32,6 +32,21 @@ func (s *Service) findQuickly(ctx context.Context, name string) (*bus, *busRecor
 
 // Publish stores those of the events that have no error yet, and sets the error of each that it has not made durable.
 func (s *Service) Publish(ctx context.Context, name string, events []cloudevent.Parsed) error {
+	const uploadPatience = 30 * time.Second
+
+	if err := s.publish(ctx, name, events); err != nil || s.cfg.AwaitUpload == nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, uploadPatience)
+	defer cancel()
+	if err := s.cfg.AwaitUpload(ctx); err != nil {
+		return fmt.Errorf("%w: the object store does not have the events yet: %w", ErrUnavailable, err)
+	}
+	return nil
+}
+
+func (s *Service) publish(ctx context.Context, name string, events []cloudevent.Parsed) error {
 	b, record, err := s.findQuickly(ctx, name)
 	if err != nil {
 		return err

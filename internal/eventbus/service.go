@@ -34,6 +34,9 @@ type Config struct {
 	InternalTopics []string              // of the workers
 	Log            *slog.Logger
 	Registry       prometheus.Registerer // may be nil
+
+	// AwaitUpload returns when all that the broker has acknowledged would outlast this machine. It may be nil.
+	AwaitUpload func(context.Context) error
 }
 
 // Host is what a service needs of the herder. Contexts have the session of the caller, if there is one.
