@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -93,17 +94,32 @@ func (s *Settings) hidingPatterns() (patterns []hidingPattern) {
 	return patterns
 }
 
-// CheckHidingPatterns returns an error if a pattern that hides columns matches none of these, which are named with their tables.
-//
-// A source calls it when it does not know what has become of the columns, as at its first start, or after its offset was reset.
-// The pattern may then be misspelled, or its column may have been renamed, and either would send values in clear. Without any
-// column there is nothing to send, so the patterns may be for the tables that will be created.
-func (s *Settings) CheckHidingPatterns(columns []string) error {
+// CheckedPatterns has a checksum of each pattern that hides columns, and that has passed [Settings.CheckHidingPatterns]. A source
+// keeps it in its offset, so that a pattern whose column is dropped later does not stop the task.
+type CheckedPatterns []uint32
+
+func (p hidingPattern) checksum() uint32 { return crc32.ChecksumIEEE([]byte(p.text)) }
+
+// HidingPatterns returns what a source stores after it has checked its patterns.
+func (s *Settings) HidingPatterns() (all CheckedPatterns) {
 	for _, p := range s.hidingPatterns() {
-		if len(columns) > 0 && !slices.ContainsFunc(columns, p.matches) {
-			return connectapi.ConfigErrorf(p.key, "%s: %s matches no captured column, and the task can't tell whether that column "+
-				"has another name now. Give the pattern the present name, as %s.table.column, or remove it. A pattern for a column "+
-				"that does not exist yet can be added once the task runs", p.key, p.text, s.namespace)
+		all = append(all, p.checksum())
+	}
+	return all
+}
+
+// CheckHidingPatterns returns an error if a pattern that hides columns matches none of these, which are named with their tables. The
+// pattern may be misspelled, or its column may have been renamed, and either would send values in clear. Without any column there is
+// nothing to send, so the patterns may be for the tables that will be created.
+//
+// It skips the patterns that were checked before. A source passes none of those when it does not know what has become of the
+// columns, as after its offset was reset.
+func (s *Settings) CheckHidingPatterns(columns []string, checked CheckedPatterns) error {
+	for _, p := range s.hidingPatterns() {
+		if len(columns) > 0 && !slices.Contains(checked, p.checksum()) && !slices.ContainsFunc(columns, p.matches) {
+			return connectapi.ConfigErrorf(p.key, "%s: %s matches no captured column, so it may be misspelled, or its column may "+
+				"have another name now. Give the pattern the present name, as %s.table.column, or remove it. To hide a column that "+
+				"does not exist yet, stop the connector, create the column, and then add the pattern", p.key, p.text, s.namespace)
 		}
 	}
 	return nil

@@ -107,8 +107,36 @@ func (t *task) readDefinitions(
 	return d, err
 }
 
+// checkNewPatterns checks the hiding patterns that were added since the offset was stored. Their columns may be newer than the offset.
+func (t *task) checkNewPatterns(ctx context.Context) error {
+	all := t.settings.HidingPatterns()
+	if slices.Equal(all, t.offset.CheckedPatterns) {
+		return nil
+	}
+
+	names := t.capturedNames(definitions{}, t.tables.Catalog)
+	if t.settings.CheckHidingPatterns(names, t.offset.CheckedPatterns) != nil {
+		present, err := t.readDefinitions(ctx, t.offset.Position, t.settings.WantsDefinition)
+		if err != nil {
+			return err
+		}
+		names = append(names, t.capturedNames(present, present.catalog(t.conn.Dialect))...)
+	}
+	if err := t.settings.CheckHidingPatterns(names, t.offset.CheckedPatterns); err != nil {
+		return err
+	}
+
+	t.offset.CheckedPatterns = all
+	return nil
+}
+
 // checkHidingPatterns is for definitions that do not follow from the history, so that hidden columns may have been renamed unseen.
 func (t *task) checkHidingPatterns(d definitions, catalog *schema.Catalog) error {
+	return t.settings.CheckHidingPatterns(t.capturedNames(d, catalog), nil)
+}
+
+// capturedNames returns the names under which a pattern may hide the columns of a catalog, and those of the changed tables.
+func (t *task) capturedNames(d definitions, catalog *schema.Catalog) []string {
 	if !t.settings.HidesColumns() {
 		return nil
 	}
@@ -125,7 +153,7 @@ func (t *task) checkHidingPatterns(d definitions, catalog *schema.Catalog) error
 			names = append(names, t.settings.RulesFor(schema.ToCDC(id), d.changedColumns, catalog.Ancestry(id).Lineage).Names()...)
 		}
 	}
-	return t.settings.CheckHidingPatterns(names)
+	return names
 }
 
 // useDefinitions replaces the catalog, and begins a new history with it.
@@ -159,8 +187,16 @@ func (t *task) correctDefinition(table *schema.Table) {
 	t.defineReplica(table, nil)
 }
 
-// loadCatalog reads the definitions at the offset from the history, unless the task has them.
+// loadCatalog makes sure that the task has the definitions at the offset, and that its hiding patterns fit them.
 func (t *task) loadCatalog(ctx context.Context) error {
+	if err := t.readCatalog(ctx); err != nil {
+		return err
+	}
+	return t.checkNewPatterns(ctx)
+}
+
+// readCatalog reads the definitions at the offset from the history, unless the task has them.
+func (t *task) readCatalog(ctx context.Context) error {
 	if t.tables.Catalog != nil {
 		return nil
 	}

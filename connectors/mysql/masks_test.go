@@ -249,6 +249,23 @@ func TestRenamedColumnStopsTheTaskOnceTheHistoryIsLost(t *testing.T) {
 	}
 }
 
+func TestAddedPatternStopsTheTaskUnlessItMatchesAColumn(t *testing.T) {
+	f := runWithCustomer(t, maskKey, "$db.customer.card")
+	f.exec("ALTER TABLE customer DROP card")
+	f.MustCatchUp()
+	f.Stop()
+	f.exec("ALTER TABLE customer ADD pin TEXT", "INSERT INTO customer VALUES (2, 'Bo', '"+secret+"')")
+
+	f.Config["column.exclude.list"] = f.expand("$db.customer.pni")
+	f.Start()
+
+	f.wantError(f.CatchUp(), "customer.pni matches no captured column")
+	f.Config["column.exclude.list"] = f.expand("$db.customer.pin")
+	f.Restart()
+	f.awaitEvent("c customer id=2 name='Bo'")
+	f.wantNoSecret()
+}
+
 func TestUnloggedRenameOfAHiddenColumnStopsTheTask(t *testing.T) {
 	f := runWithCustomer(t, maskKey, "$db.customer.card", "event.processing.failure.handling.mode", "skip")
 

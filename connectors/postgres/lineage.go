@@ -51,6 +51,7 @@ func (t *task) rememberHidden(sh shapes.Shape, rules *relational.ColumnRules) er
 // again, or replaced, before the stream has any change of it.
 func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) error {
 	if !t.settings.HidesColumns() {
+		t.offset.CheckedPatterns = nil
 		return nil
 	}
 
@@ -67,6 +68,9 @@ func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) 
 	if err != nil {
 		return err
 	}
+
+	patterns := t.settings.HidingPatterns()
+	needsCheck := !slices.Equal(patterns, t.offset.CheckedPatterns)
 
 	var columns []string
 	f := &lineageFinder{task: t, survey: c, conn: conn}
@@ -87,15 +91,15 @@ func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) 
 		if f.originals != nil {
 			f.originals[oid] = d
 		}
-		if t.lacksFormerNames {
+		if needsCheck {
 			columns = append(columns, rules.Limit(columnNamesOf(d)).Names()...)
 		}
 	}
 
-	if err := t.settings.CheckHidingPatterns(columns); err != nil {
+	if err := t.settings.CheckHidingPatterns(columns, t.offset.CheckedPatterns); err != nil {
 		return err
 	}
-	t.surveyedNames, t.lacksFormerNames = names, false
+	t.surveyedNames, t.offset.CheckedPatterns = names, patterns
 	return nil
 }
 

@@ -207,6 +207,23 @@ func TestRenamedColumnStopsTheTaskOnceTheOffsetIsReplaced(t *testing.T) {
 	}
 }
 
+func TestAddedPatternStopsTheTaskUnlessItMatchesAColumn(t *testing.T) {
+	c := runningConnector(t, settings{maskKey: "public.customer.card"}, customerTable, firstCustomer)
+	c.Database.Exec("ALTER TABLE customer DROP card", "UPDATE customer SET name = 'Al'")
+	c.MustCatchUp()
+	c.Stop()
+	c.Database.Exec("ALTER TABLE customer ADD pin text", "INSERT INTO customer VALUES (2, 'Bo', '"+hiddenValue+"')")
+
+	c.Config["column.exclude.list"] = "public.customer.pni"
+	c.Start()
+
+	wantError(t, c.Await(func() bool { return len(c.Events()) > 2 }), "public.customer.pni matches no captured column")
+	c.Config["column.exclude.list"] = "public.customer.pin"
+	c.Restart()
+	awaitEvent(t, c, "customer id=2 name='Bo'")
+	wantNoHiddenValue(t, c)
+}
+
 // swapLikePgOSC runs the statements with which pg-osc replaces a table by an altered copy.
 func swapLikePgOSC(c *pgtest.Connector, table, alter string) {
 	shadow, audit, old := "pgosc_st_"+table+"_0a1b2c", "pgosc_at_"+table+"_0a1b2c", "pgosc_op_table_"+table

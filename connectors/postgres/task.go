@@ -53,9 +53,6 @@ type task struct {
 
 	surveyedNames map[uint32]cdc.TableID // see surveyHiddenColumns
 
-	// lacksFormerNames says that the task has started without an offset of its own, which has the names of the hidden columns.
-	lacksFormerNames bool
-
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
 	earlierWriters []uint32
 
@@ -160,7 +157,6 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 	}
 	t.acks.Note(t.offset)
 	t.startedWithoutOffset = stored == ""
-	t.lacksFormerNames = t.offset.Tables.NewestFirst == 0
 	t.isSnapshotDue = t.settings.SnapshotMode == "always"
 
 	switch {
@@ -179,9 +175,10 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 func (t *task) forgetOffset() {
 	t.endedForLook = nil
 	t.offset = offsets.Offset{Extension: offsets.Extension{
-		Hidden:        t.offset.Hidden,
-		MadeSlot:      t.offset.MadeSlot,
-		SnapshotState: t.offset.Cleared(),
+		Hidden:          t.offset.Hidden,
+		MadeSlot:        t.offset.MadeSlot,
+		CheckedPatterns: t.offset.CheckedPatterns,
+		SnapshotState:   t.offset.Cleared(),
 	}}
 }
 

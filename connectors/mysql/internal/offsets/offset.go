@@ -53,6 +53,8 @@ type Extension struct {
 	cdc.SnapshotState
 	relational.TableLists
 	DueSnapshots []string `json:"due,omitempty"` // tables for whose snapshot a warning asks
+
+	CheckedPatterns cdc.CheckedPatterns `json:"checked_patterns,omitempty"`
 }
 
 // PartialTransaction says how much of the transaction after the position was sent.

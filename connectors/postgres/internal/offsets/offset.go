@@ -45,6 +45,8 @@ type Extension struct {
 	Hidden       shapes.HiddenColumns `json:"hidden,omitempty"`
 	MadeSlot     string               `json:"made_slot,omitzero"` // the name of the slot, if the connector has created it
 
+	CheckedPatterns cdc.CheckedPatterns `json:"checked_patterns,omitempty"`
+
 	cdc.SnapshotState
 }
 
