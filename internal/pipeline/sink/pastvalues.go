@@ -177,6 +177,20 @@ func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestr
 	if !p.exists || p.state.Live == nil {
 		return nil
 	}
+
+	err := p.eachClearColumn(ctx, hidden, func(h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+		return t.eraseIfChosen(ctx, p, h, c)
+	})
+	if err != nil {
+		return err
+	}
+	return p.finishErasure(ctx)
+}
+
+// eachClearColumn calls visit for each column in which the table may have clear values of some hidden columns.
+func (p pastTable) eachClearColumn(
+	ctx context.Context, hidden []tablestream.HiddenColumn, visit func(tablestream.HiddenColumn, erasure.ClearColumn) error,
+) error {
 	if p.state.Past == nil {
 		p.state.Past = guessPast(&p.state, hidden, p.mayBeClean)
 	}
@@ -190,14 +204,14 @@ func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestr
 
 			isClear, err := p.hasClearValues(ctx, h, c)
 			if isClear && err == nil {
-				err = t.eraseIfChosen(ctx, p, h, c)
+				err = visit(h, c)
 			}
 			if err != nil {
 				return err
 			}
 		}
 	}
-	return p.finishErasure(ctx)
+	return nil
 }
 
 // isMadeByRule reports whether a rule makes a column, and has given it the name of an excluded one. In a merged table both have
@@ -222,15 +236,24 @@ func (p pastTable) hasClearValues(ctx context.Context, h tablestream.HiddenColum
 	return isClear, err
 }
 
-func (t *replica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+// checkMayErase returns an error unless the target can erase the clear values of a column, and the user has chosen that.
+func (p pastTable) checkMayErase(h tablestream.HiddenColumn, c erasure.ClearColumn) error {
 	column := p.state.Live.Columns[c.Index].Name
 	if why := p.whyNotErased(h, c.Index); why != "" {
 		return p.cannotErase(column, why)
 	}
-	if t.cfg.PastValues != tablestream.ErasePastValues {
+	if p.cfg.PastValues != tablestream.ErasePastValues {
 		return p.askForChoice(column)
 	}
+	return nil
+}
 
+func (t *replica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+	if err := p.checkMayErase(h, c); err != nil {
+		return err
+	}
+
+	column := p.state.Live.Columns[c.Index].Name
 	if err := t.writer.abandonRanges("the past values of a hidden column are erased"); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -113,6 +114,10 @@ func (pl *planner) planTable(
 		if err = pl.planChange(t, &p, stream); err == nil && p.Action == tablescan.ActionResync {
 			err = pl.planComparison(ctx, t, &p, stream)
 		}
+		if err != nil {
+			return p, err
+		}
+		err = pl.planPast(ctx, t, &p, d)
 		return p, err
 	}
 
@@ -137,6 +142,34 @@ func (pl *planner) planTable(
 		p.Cause = "the existing table is archived, because it " + reason
 	}
 	return p, nil
+}
+
+// planPast adds what becomes of the clear values that the past rows of a table have of newly hidden columns. It does not look at
+// archives.
+func (pl *planner) planPast(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, d *tablestream.Definition) error {
+	s := &t.state
+	if s.Mode == contract.Mirror || s.Live == nil || t.cfg.PastValues == tablestream.KeepPastValues {
+		return nil
+	}
+
+	past := pastTable{t, d, s.Past == nil && s.Live.Epoch == d.Epoch}
+	hidden := s.Past.Within(s.Live, d.Hidden).Unsettled(d.Hidden)
+	var erased []string
+	err := past.eachClearColumn(ctx, hidden, func(h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+		erased = append(erased, s.Live.Columns[c.Index].Name)
+		return past.checkMayErase(h, c)
+	})
+	if err != nil || len(erased) == 0 {
+		return err
+	}
+
+	effect := "past values of " + strings.Join(erased, ", ") + " are erased"
+	if p.Action == tablescan.ActionKeep {
+		p.Action, p.Cause = tablescan.ActionAlter, "the "+effect
+	} else {
+		p.Cause += ". The " + effect
+	}
+	return nil
 }
 
 // planComparison notes whether the sink would accept a comparison in the place of a table's load.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 const laterRule = `{match: users, mask: {email: hash, phone: hash, note: "null"}, exclude: [ssn]}`
@@ -86,6 +87,26 @@ func expectNoValueInParquet(t *testing.T, folder, text string) {
 	_, rows := readDuckDB(t, sourceTable{}, "SELECT f::VARCHAR AS text FROM read_parquet('"+folder+"/**/*.parquet', union_by_name = true) f")
 	if len(rows) == 0 || strings.Contains(fmt.Sprint(rows), text) {
 		t.Errorf("the files in %s have %v", folder, rows)
+	}
+}
+
+func TestAPlanSaysWhatBecomesOfPastValues(t *testing.T) {
+	tier.In(t, tier.Full)
+	_, p := newShopWithAPast(t, sqlite+", mode: history")
+	planned := func() api.PlannedReplica { return p.plan().Tables[0].Targets["t0"] }
+
+	if r := planned(); r.Action != api.PlanPause || !strings.Contains(r.Cause, "targets.t0.past_values") {
+		t.Errorf("without a choice, the plan is to %s: %s", r.Action, r.Cause)
+	}
+
+	p.choosePast("erase")
+	if r := planned(); r.Action == api.PlanPause || !strings.Contains(r.Cause, "are erased") {
+		t.Errorf("with erase, the plan is to %s: %s", r.Action, r.Cause)
+	}
+
+	p.once()
+	if r := planned(); r.Action != api.PlanKeep {
+		t.Errorf("after the erasure, the plan is to %s: %s", r.Action, r.Cause)
 	}
 }
 
