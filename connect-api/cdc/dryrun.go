@@ -86,7 +86,9 @@ func (open OpenPlanner) run(ctx context.Context, stored *tablescan.PlanRequest) 
 	if err != nil {
 		return none, err
 	}
-	return plans.Source{Plan: *plan, RoundTrip: plans.MeasureRoundTrip(ctx, d.db)}, nil
+
+	plan.RoundTrip = plans.MeasureRoundTrip(ctx, d.db)
+	return plan, nil
 }
 
 // storedTask is the host of a dry run.

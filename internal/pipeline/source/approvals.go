@@ -21,10 +21,7 @@ func (set *Streams) noteWaits(t *sourceTable) {
 func (set *Streams) reportOn(s *tableStream) string {
 	var report tablestream.ColumnReport
 	for _, t := range s.members {
-		set.rules.AddToReport(&report, &t.Table)
-	}
-	if len(s.members) == 1 {
-		report.FormerName = s.members[0].FormerStream
+		report.AddWaiting(set.rules.WaitingIn(&t.Table))
 	}
 	return report.Encode()
 }
@@ -33,12 +30,7 @@ func (set *Streams) reportOn(s *tableStream) string {
 func (set *Streams) reportOnDocuments(d *joined.Document) string {
 	var report tablestream.ColumnReport
 	for _, t := range set.tablesOf(d) {
-		var own tablestream.ColumnReport
-		own.Renamed = report.Renamed
-		set.rules.AddToReport(&own, &t.Table)
-
-		report.Renamed = own.Renamed
-		for _, c := range own.Waiting {
+		for _, c := range set.rules.WaitingIn(&t.Table) {
 			if t.stream.obstacle.cause != "" || d.Spec.Takes(t.Name, c.Name) {
 				report.AddWaiting([]tablestream.WaitingColumn{c})
 			}

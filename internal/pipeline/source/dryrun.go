@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -36,26 +37,31 @@ type Inventory struct {
 }
 
 // Plan makes a dry run, in place of [Engine.Open]. define passes all tables and omissions to the engine.
-func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ *tablescan.SourcePlan, err error) {
+func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (none plans.Source, err error) {
 	run := &dryRun{engine: e}
 	e.documents.onSurveyed = run.recordIdentityChange
 	if err := e.Open(ctx); err != nil {
-		return nil, err
+		return none, err
 	}
+	sent, err := readSentNames(ctx, e.Tables)
+	if err != nil {
+		return none, err
+	}
+
 	err = e.defineAll(func() (err error) {
 		run.inventory, err = define()
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 
 	e.state.isCaughtUp = true
 	if err := e.documents.Survey(ctx, true); err != nil {
-		return nil, err
+		return none, err
 	}
 	if err := run.addStructures(); err != nil {
-		return nil, err
+		return none, err
 	}
 	e.Statuses.showUnmatchedRules()
 	e.Statuses.showFilterWarnings()
@@ -65,7 +71,7 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (_ 
 	if run.inventory.WantsSamples {
 		run.sampleValues(ctx, plan)
 	}
-	return plan, nil
+	return plans.Source{Plan: *plan, Renames: sent.renames()}, nil
 }
 
 // dryRun turns what an engine has decided into a plan.

@@ -219,7 +219,7 @@ func TestTheSinksKeepTheNamesThatEarlierRulesHaveGiven(t *testing.T) {
 	after := api.Pipeline{Tables: []api.TableRule{{Match: "users"}, {Match: "a", To: "b"}}}
 	configs := map[string]map[string]string{"shop.copy": {tablestream.HidingKey: `{"former_names": ["customers"]}`}}
 
-	if got := FindFormerNames(before, after, configs, nil).Streams; !slices.Equal(got, []string{"clients", "customers"}) {
+	if got := FindFormerNames(before, after, configs).Streams; !slices.Equal(got, []string{"clients", "customers"}) {
 		t.Errorf("the former names are %q", got)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
@@ -94,11 +94,8 @@ type FormerNames struct {
 }
 
 // FindFormerNames returns the names that the earlier files of a pipeline have given to streams, and that its next file does not
-// give. If that file hides anything new, it adds the names that the source has renamed so far. configs has the present
-// configurations of the connectors, and reported the tables of the source.
-func FindFormerNames(
-	before, after api.Pipeline, configs map[string]map[string]string, reported []connectapi.TableStatus,
-) FormerNames {
+// give. configs has the present configurations of the connectors, and renames what the source's servers say about their tables.
+func FindFormerNames(before, after api.Pipeline, configs map[string]map[string]string, renames ...plans.Renames) FormerNames {
 	namesIn := func(file api.Pipeline) []string {
 		names := slices.Collect(maps.Keys(file.Documents))
 		for _, r := range file.Tables {
@@ -114,10 +111,8 @@ func FindFormerNames(
 		found.Streams = append(found.Streams, h.FormerNames...)
 		maps.Copy(found.Columns, h.FormerColumns)
 	}
-	if HasOlderRules(before, after, nil) {
-		for _, table := range reported {
-			found.addRenames(tablestream.DecodeColumnReport(table.Columns), hidingOf(after))
-		}
+	for _, r := range renames {
+		found.addRenames(r, describeRules(after))
 	}
 
 	present := namesIn(after)
@@ -128,15 +123,19 @@ func FindFormerNames(
 	return found
 }
 
-// addRenames adds the former name of a table, and those of its columns that a rule may hide.
-func (n *FormerNames) addRenames(report tablestream.ColumnReport, h *tablestream.Hiding) {
-	n.Streams = append(n.Streams, report.FormerName.String())
-	for present, formerNames := range report.Renamed {
-		if !slices.ContainsFunc(h.Rules, func(r tablestream.Rule) bool { return r.HidesName(present) }) {
-			continue
-		}
-		for _, former := range formerNames {
-			n.Columns[former] = slices.Compact(slices.Sorted(slices.Values(append(n.Columns[former], present))))
+// addRenames adds the former names of tables, and the other names of the columns that a rule may hide.
+func (n *FormerNames) addRenames(renames plans.Renames, h *tablestream.Hiding) {
+	n.Streams = append(n.Streams, renames.Streams...)
+	for _, names := range renames.Columns {
+		for _, hidden := range names {
+			if !slices.ContainsFunc(h.Rules, func(r tablestream.Rule) bool { return r.HidesName(hidden) }) {
+				continue
+			}
+			for _, other := range names {
+				if other != hidden {
+					n.Columns[other] = slices.Compact(slices.Sorted(slices.Values(append(n.Columns[other], hidden))))
+				}
+			}
 		}
 	}
 }

@@ -28,6 +28,13 @@ type Request struct {
 type Source struct {
 	Plan      tablescan.SourcePlan `json:"plan"`
 	RoundTrip time.Duration        `json:"round_trip,omitempty"`
+	Renames   Renames              `json:"renames,omitzero"`
+}
+
+// Renames has the names that a source has sent, and that the database may have changed since.
+type Renames struct {
+	Streams []string   `json:"streams,omitempty"` // former names
+	Columns [][]string `json:"columns,omitempty"` // each element has the former and the present names of one column
 }
 
 // Target is the result of [OfTarget].

@@ -72,15 +72,28 @@ func (s *Set) hiddenColumnsIn(t *Table) (hidden []tablestream.HiddenColumn, show
 	return slices.DeleteFunc(hidden, func(h tablestream.HiddenColumn) bool { return len(h.Names) == 0 }), shownNames
 }
 
-// AddToReport adds the waiting and the renamed columns of a table to the report about its stream.
-func (s *Set) AddToReport(report *tablestream.ColumnReport, t *Table) {
-	report.AddWaiting(s.WaitingIn(t))
-	for _, c := range t.Columns {
-		if former := without(c.FormerNames, c.CopiedNames...); len(former) > 0 && !s.SplitsFields {
-			if report.Renamed == nil {
-				report.Renamed = map[string][]string{}
-			}
-			report.Renamed[c.Name] = addTo(report.Renamed[c.Name], former...)
+// RenamedColumns returns the names of each column that has had several, given the earlier and the present columns of a table. If a
+// column is gone and nothing has its name as a former one, each new column may be that column.
+func RenamedColumns(earlier, present []Column) (renamed [][]string) {
+	ownNames := func(c Column) []string { return addTo(without(c.FormerNames, c.CopiedNames...), c.Name) }
+	for _, c := range slices.Concat(earlier, present) {
+		if names := ownNames(c); len(names) > 1 {
+			renamed = append(renamed, names)
 		}
 	}
+
+	var newNames []string
+	for _, c := range present {
+		if !slices.ContainsFunc(earlier, func(old Column) bool { return slices.Contains(ownNames(c), old.Name) }) {
+			newNames = append(newNames, c.Name)
+		}
+	}
+	for _, old := range earlier {
+		if !slices.ContainsFunc(present, func(c Column) bool { return slices.Contains(ownNames(c), old.Name) }) {
+			for _, name := range newNames {
+				renamed = append(renamed, addTo(ownNames(old), name))
+			}
+		}
+	}
+	return renamed
 }

@@ -97,7 +97,7 @@ func (s *Stream) Upgrade(settings *Settings) {
 // Report returns what the status says about the columns of the stream.
 func (s *Stream) Report(settings *Settings) (report tablestream.ColumnReport) {
 	for _, t := range s.Tables {
-		settings.rules.AddToReport(&report, &t.Table)
+		report.AddWaiting(settings.rules.WaitingIn(&t.Table))
 	}
 	return report
 }

@@ -209,6 +209,71 @@ func TestWaitingChangesLoseAColumnThatWasRenamedAndThenHidden(t *testing.T) {
 	expectNowhere(t, filepath.Dir(p.targets[0].folder()), "secret")
 }
 
+func TestWaitingChangesLoseAColumnThatWasRenamedWhileTheSourceDidNotRun(t *testing.T) {
+	tier.In(t, tier.Full)
+	forEachSource(t, func(t *testing.T, kind string) {
+		db, p, file := newMaskedShop(t, kind, []string{sqlite + ", mode: history, past_values: keep"})
+		db.exec("CREATE TABLE a (id INT PRIMARY KEY, email TEXT, city TEXT)", "CREATE TABLE b (id INT PRIMARY KEY, pin TEXT)",
+			"CREATE TABLE c (id INT PRIMARY KEY, ssn TEXT)")
+		p.useFile(db, file+"  - {match: '*'}\n")
+		p.once()
+
+		const refusal = "CREATE TRIGGER refuses_%s BEFORE INSERT ON %[1]s BEGIN SELECT raise(ABORT, 'not now'); END;"
+		p.targets[0].exec(fmt.Sprintf(refusal, "a") + fmt.Sprintf(refusal, "b") + fmt.Sprintf(refusal, "c"))
+		db.exec("INSERT INTO a VALUES (1, 'secret1', 'Oslo')", "INSERT INTO b VALUES (1, 'secret2')",
+			"INSERT INTO c VALUES (1, 'secret3')")
+		p.expectFailure("not now")
+		db.exec("DELETE FROM c")
+		for _, rename := range []string{"ALTER TABLE c RENAME TO c2", "ALTER TABLE c2 RENAME TO c3"} {
+			db.exec(rename)
+			p.expectFailure("not now")
+		}
+
+		db.exec("ALTER TABLE a RENAME COLUMN email TO contact", "ALTER TABLE b RENAME TO b2")
+		p.targets[0].exec("DROP TRIGGER refuses_a; DROP TRIGGER refuses_b; DROP TRIGGER refuses_c")
+		p.editFile("{match: '*'}", "{match: a, exclude: [contact]}\n  - {match: b2, exclude: [pin]}\n"+
+			"  - {match: c3, exclude: [ssn]}\n  - {match: '*'}")
+		p.once()
+
+		expectRows(t, openTarget(t, p.targets[0]), "SELECT city FROM a WHERE _op = 'c'", "Oslo")
+		expectNowhere(t, filepath.Dir(p.targets[0].folder()), "secret")
+	})
+}
+
+func TestAnApprovedColumnStaysInItsTargetsWhenAnEarlierStateIsRestored(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, kind := range []string{postgres, mariaDB} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			db, p, file := newMaskedShop(t, kind, []string{sqlite, postgres, sqlite + ", mode: history"})
+			db.exec("CREATE TABLE users (id INT PRIMARY KEY, phone TEXT)", "INSERT INTO users VALUES (1, 'secret')")
+			p.useFile(db, file+"  - {match: users, mask: {phone: hash}}\n")
+			p.once()
+			p.copyFolder("state", "unknown")
+			db.exec("ALTER TABLE users ADD city TEXT", "UPDATE users SET city = 'Oslo'")
+			p.expectFailure("column city")
+			p.copyFolder("state", "waiting")
+			p.expectOf("approve shop users city", 0, "approved")
+
+			for _, backup := range []string{"waiting", "unknown"} {
+				p.copyFolder(backup, "state")
+				db.exec("UPDATE users SET phone = '" + backup + "'")
+				p.expectFailure("column city")
+
+				for _, g := range p.targets {
+					if columns, _ := usersIn(db, g); !slices.Contains(columns, "city") {
+						t.Errorf("after the restore of %s, %s has the columns %s", backup, g.kind, columns)
+					}
+				}
+				expectRows(t, openTarget(t, p.targets[2]), "SELECT max(city) FROM users", "Oslo")
+			}
+
+			p.run("pipeline", "approve", "shop", "users", "city") // it fails if the history has got a gap
+			expectRows(t, openTarget(t, p.targets[0]), "SELECT city FROM users", "Oslo")
+		})
+	}
+}
+
 func TestAnAdoptionSendsNothingThatTheFormerPipelineHasWithheld(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, p := newHidingShop(t, mariaDB, "mask: {phone: hash}\ntables: [{match: users}, {match: staff}]",

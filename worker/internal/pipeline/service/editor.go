@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
@@ -170,6 +171,9 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 	if result.Warnings, err = e.validate(ctx, before, after); err != nil {
 		return result, err
 	}
+	if after, err = e.withRenames(ctx, before, after, file); err != nil {
+		return result, err
+	}
 
 	switch {
 	case !exists:
@@ -205,6 +209,34 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 	}
 	e.log.Info("pipeline "+result.Result, "pipeline", file.Name)
 	return result, nil
+}
+
+// withRenames compiles a file again if it hides anything new, and the source has renamed tables or columns. The sinks then also hide
+// the former names, which waiting changes may have.
+func (e *editor) withRenames(ctx context.Context, before, after topics.Pipeline, file api.Pipeline) (topics.Pipeline, error) {
+	if before.ID == "" || pipelinefile.KindOf(file).ReadsTopics() || !pipeline.HasOlderRules(before.File, file, nil) {
+		return after, nil
+	}
+
+	stored, err := e.readAllStored(ctx, before)
+	hasSent := func(server string) bool { return len(stored[server].Records) > 0 }
+	if err != nil || !slices.ContainsFunc(pipelinefile.Servers(file), hasSent) {
+		return after, err
+	}
+
+	sources := e.planSources(ctx, after, stored)
+	for server, err := range sources.failures {
+		if err != nil && hasSent(server) {
+			return after, errs.Errorf(errs.Invalid, "%s can't say which of its columns were renamed, so changes that wait for a "+
+				"target might keep values that the file now hides. Fix this cause, and apply the file again: %v",
+				pipelinefile.SourcePart(server), err)
+		}
+	}
+
+	if len(sources.renames) == 0 {
+		return after, nil
+	}
+	return e.compile(ctx, before, file, sources.renames...)
 }
 
 // sendFirstBarrier creates the signal topic of a new pipeline. A source that misses it looks for it again only after a while.
@@ -281,7 +313,9 @@ func (e *editor) checkChange(ctx context.Context, before topics.Pipeline, file a
 }
 
 // compile returns the record of a file, with the configurations in the form in which the caller may store them.
-func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.Pipeline) (topics.Pipeline, error) {
+func (e *editor) compile(
+	ctx context.Context, before topics.Pipeline, file api.Pipeline, renames ...plans.Renames,
+) (topics.Pipeline, error) {
 	// Right after the start, the plugins are still being described. The limit is above the time that one has for its handshake,
 	// and below that of a forwarded request.
 	const pluginPatience = 50 * time.Second
@@ -290,7 +324,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 	e.runtime.Plugins().AwaitURLs(waitCtx, pipeline.URLKinds(file))
 
 	file = pipelinefile.WithImpliedTLS(file)
-	in, err := e.inputFor(before, pipelinefile.WithoutVerifyParameter(file))
+	in, err := e.inputFor(before, pipelinefile.WithoutVerifyParameter(file), renames)
 	if err != nil {
 		return before, err
 	}
@@ -346,7 +380,7 @@ func (e *editor) compile(ctx context.Context, before topics.Pipeline, file api.P
 }
 
 // inputFor returns what a file is compiled with. The id, the secret and the approvals are those of the stored pipeline, if there is one.
-func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.Input, error) {
+func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline, renames []plans.Renames) (pipeline.Input, error) {
 	in := pipeline.Input{ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
 	in.Pipeline = features.Resolve(file, in.Classes)
 	in.Site = pipeline.SiteOf(e.clusterID, e.group)
@@ -365,7 +399,7 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline) (pipeline.I
 	}
 	source := sourcesOf(before)[0]
 	in.HasOlderRules = pipeline.HasOlderRules(before.File, file, before.Connectors[source])
-	in.FormerNames = pipeline.FindFormerNames(before.File, file, before.Connectors, e.flows.lastTablesOf(sourcesOf(before)))
+	in.FormerNames = pipeline.FindFormerNames(before.File, file, before.Connectors, renames...)
 	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
 	plain, err := e.secrets.Keyring.Unseal(source, sealed)
 	if err != nil {

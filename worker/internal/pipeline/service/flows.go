@@ -269,17 +269,6 @@ func (s *flowSet) observeSide(name string, connector topics.Connector) pipeline.
 	return side
 }
 
-// lastTablesOf returns the tables that some connectors have last reported, even if their tasks have ended since.
-func (s *flowSet) lastTablesOf(connectors []string) (all []connectapi.TableStatus) {
-	for _, name := range connectors {
-		for _, report := range s.statuses.TableReports(name) {
-			tables, _ := report.Tables() // the status shows that error
-			all = append(all, tables...)
-		}
-	}
-	return all
-}
-
 func (s *flowSet) stateOf(source string) pipeline.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -122,11 +122,16 @@ type sourcePlans struct {
 	plans      map[string]*tablescan.SourcePlan // without those that have failed
 	roundTrips map[string]time.Duration
 	failures   map[string]error
+	renames    []plans.Renames
 }
 
 // planSources asks each server what its task would do with some stored state.
 func (e *editor) planSources(ctx context.Context, p topics.Pipeline, stored map[string]tablescan.PlanRequest) sourcePlans {
-	all := sourcePlans{map[string]*tablescan.SourcePlan{}, map[string]time.Duration{}, map[string]error{}}
+	all := sourcePlans{
+		plans:      map[string]*tablescan.SourcePlan{},
+		roundTrips: map[string]time.Duration{},
+		failures:   map[string]error{},
+	}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	places := make(chan struct{}, maxProcesses)
@@ -146,6 +151,9 @@ func (e *editor) planSources(ctx context.Context, p topics.Pipeline, stored map[
 			defer mu.Unlock()
 			if all.failures[server] = err; err == nil {
 				all.plans[server], all.roundTrips[server] = &source.Plan, source.RoundTrip
+			}
+			if len(source.Renames.Streams)+len(source.Renames.Columns) > 0 {
+				all.renames = append(all.renames, source.Renames)
 			}
 		})
 	}

@@ -145,6 +145,10 @@ func (*host) CheckSealed(settings) error                            { return nil
 
 func (*host) ConfigToStore(_ context.Context, given, _ settings) (settings, error) { return given, nil }
 
+func (*host) Offsets(context.Context, string, settings) ([]connectapi.Position, error) {
+	return nil, nil
+}
+
 func (h *host) Leads() (leads bool) {
 	h.w.locked(func() { leads = !h.w.isFollower })
 	return leads
