@@ -2460,7 +2460,7 @@ components:
               embed: {type: object, additionalProperties: {$ref: "#/components/schemas/Embedding"}}
               mapping: {type: object, additionalProperties: {type: object, additionalProperties: {type: string}}}
               index_settings: {type: object, additionalProperties: {type: string}}
-              max_bytes: {type: integer, minimum: 1, maximum: 15000000}
+              max_bytes: {type: integer, minimum: 1}
               vectors: {type: object, additionalProperties: {$ref: "#/components/schemas/VectorRule"}}
         models:
           type: object

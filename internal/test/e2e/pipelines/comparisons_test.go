@@ -1,10 +1,13 @@
 package pipelines
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -542,4 +545,49 @@ func TestAChangeInTheLastDigitOfALongJSONNumberIsNotLost(t *testing.T) {
 	if i := slices.IndexFunc(rows, func(r row) bool { return r["id"] == "7" }); !strings.Contains(rows[i]["body"], "124") {
 		t.Errorf("the lake has %v", rows[i])
 	}
+}
+
+// eraseHistory leaves a table in a folder as other engines do that rewrite it, expire its snapshots and remove its earlier metadata.
+func eraseHistory(t *testing.T, folder string, rollBackTo any) (snapshot any) {
+	t.Helper()
+	hint, err := os.ReadFile(filepath.Join(folder, "version-hint.text"))
+	must(t, err)
+	path := filepath.Join(folder, "v"+strings.TrimSpace(string(hint))+".metadata.json")
+	text, err := os.ReadFile(path)
+	must(t, err)
+	var metadata map[string]any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	must(t, decoder.Decode(&metadata))
+
+	snapshot = cmp.Or(rollBackTo, metadata["current-snapshot-id"])
+	metadata["current-snapshot-id"], metadata["metadata-log"], metadata["snapshot-log"] = snapshot, []any{}, []any{}
+	metadata["refs"] = map[string]any{"main": map[string]any{"snapshot-id": snapshot, "type": "branch"}}
+	for _, s := range metadata["snapshots"].([]any) {
+		delete(s.(map[string]any)["summary"].(map[string]any), "penstock.offsets.replica")
+	}
+
+	text, err = json.Marshal(metadata)
+	must(t, err)
+	must(t, os.WriteFile(path, text, 0o600))
+	return snapshot
+}
+
+func TestAnIcebergTableWithoutProofOfItsLastCommitIsCompared(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	s := newComparedShop(db, []string{iceberg})
+	folder := filepath.Join(strings.TrimPrefix(s.mirrors[0].url, "iceberg://"), db.namespace, "orders", "metadata")
+
+	loaded := eraseHistory(t, folder, nil)
+	s.once()
+	s.expectOnlyWritten()
+
+	db.changeElevenRows()
+	s.once()
+	s.expectOnlyWritten(changedIDs...)
+
+	eraseHistory(t, folder, loaded)
+	s.once()
+	s.expectOnlyWritten(changedIDs...)
 }
