@@ -54,6 +54,9 @@ type (
 	// [tablestream.Definition.Mapping].
 	Customizer = contract.Customizer
 
+	// DetailKeeper is a [Scanner] that stores some equal values differently, such as 1.5 and 1.50.
+	DetailKeeper = contract.DetailKeeper
+
 	// CutoverMark records that a table belongs to an application.
 	CutoverMark = contract.CutoverMark
 

@@ -46,6 +46,9 @@ type Limits struct {
 
 	// NormalForm is the tablescan.NormalForm in which a scan compares the values of a converted column.
 	NormalForm string `json:",omitempty"`
+
+	// Details are those that the column keeps, and that a scan therefore compares.
+	Details Details `json:",omitempty"`
 }
 
 // UnfitError is what a [Writer] returns if it can't convert a value. The toolkit replaces the values in the column that are

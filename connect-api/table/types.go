@@ -89,6 +89,9 @@ type Type struct {
 	Key    *Type   // of a Map
 	Elem   *Type   // of an Array, or the values of a Map
 
+	// Details are those that the type's texts have in a scan. See [Type.WithDetails].
+	Details Details
+
 	infinity, negativeInfinity int64 // see IsInfinite
 }
 

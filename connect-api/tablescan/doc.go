@@ -11,6 +11,9 @@
 // with [AppendValue], after the rules and the limits of the target. A target uses [AppendText] and [AppendJSON]. These leave
 // a text that they can't read as it is, so that it differs from any value.
 //
+// If a target stores equal values differently, such as 1.5 and 1.50, the types of its columns have those [table.Details] in a
+// scan, and so do the texts. Keys and matches never have details.
+//
 // # Keys
 //
 // A key is a [Tuple] of the texts of its columns. In a table without a key it has one text, the hash of the whole row, and

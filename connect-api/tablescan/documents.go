@@ -2,8 +2,8 @@ package tablescan
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -133,7 +133,10 @@ func appendJSONParts(dst []byte, t *table.Type, text []byte) []byte {
 	}
 
 	var (
-		shape    struct{ WKB []byte }
+		shape struct {
+			WKB  []byte
+			SRID int64
+		}
 		elements []json.RawMessage
 		members  map[string]json.RawMessage
 		pairs    []struct{ Key, Value json.RawMessage }
@@ -142,7 +145,7 @@ func appendJSONParts(dst []byte, t *table.Type, text []byte) []byte {
 	entries := map[string][]byte{}
 	switch {
 	case t.Kind == table.Geometry && json.Unmarshal(text, &shape) == nil:
-		return hex.AppendEncode(dst, shape.WKB)
+		return AppendShape(dst, t, shape.WKB, shape.SRID)
 	case t.Kind == table.Array && json.Unmarshal(text, &elements) == nil:
 		texts := make([][]byte, len(elements))
 		for i, element := range elements {
@@ -171,53 +174,140 @@ func appendJSONParts(dst []byte, t *table.Type, text []byte) []byte {
 	return AppendEntries(dst, entries)
 }
 
-// appendDocument appends a value of the kind JSON in a form that survives MySQL's JSON and PostgreSQL's JSONB.
-func appendDocument(dst, text []byte) []byte {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-
-	var document any
-	if decoder.Decode(&document) != nil || len(bytes.TrimSpace(text[decoder.InputOffset():])) > 0 {
+// appendDocument appends a value of the kind JSON. Without details, its form survives MySQL's JSON and PostgreSQL's JSONB.
+func appendDocument(dst, text []byte, kept table.Details) []byte {
+	if kept.Has(table.KeepsJSONText) || !json.Valid(text) {
 		return append(dst, text...)
 	}
-	return appendDecoded(dst, document)
+	if kept.Has(table.KeepsJSONTokens) {
+		compact := bytes.NewBuffer(dst)
+		_ = json.Compact(compact, text) // it is valid
+		return compact.Bytes()
+	}
+
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if kept.Has(table.KeepsJSONOrder) {
+		return appendInOrder(dst, decoder, kept)
+	}
+
+	var document any
+	_ = decoder.Decode(&document) // it is valid
+	return appendDecoded(dst, document, kept)
 }
 
-func appendDecoded(dst []byte, document any) []byte {
+// appendInOrder is like appendDecoded for the next value of valid JSON, but leaves the members of objects in their order.
+func appendInOrder(dst []byte, decoder *json.Decoder, kept table.Details) []byte {
+	token, _ := decoder.Token()
+	opening, hasParts := token.(json.Delim)
+	if !hasParts {
+		return appendDecoded(dst, token, kept)
+	}
+
+	var parts [][]byte
+	places := map[string]int{} // of the members in parts
+	for decoder.More() {
+		var name []byte
+		if opening == '{' {
+			name = append(appendInOrder(nil, decoder, kept), ':')
+		}
+		part := appendInOrder(name, decoder, kept)
+
+		if i, isRepeat := places[string(name)]; isRepeat && name != nil && !kept.Has(table.KeepsJSONRepeats) {
+			parts[i] = part
+		} else {
+			places[string(name)], parts = len(parts), append(parts, part)
+		}
+	}
+
+	token, _ = decoder.Token()
+	closing, _ := token.(json.Delim)
+	dst = append(append(dst, byte(opening)), bytes.Join(parts, []byte(","))...)
+	return append(dst, byte(closing))
+}
+
+func appendDecoded(dst []byte, document any, kept table.Details) []byte {
 	switch v := document.(type) {
 	case bool:
 		return strconv.AppendBool(dst, v)
 	case string:
 		return jsonvalue.AppendString(dst, v)
 	case json.Number:
-		return appendJSONNumber(dst, string(v))
+		return appendJSONNumber(dst, string(v), kept)
 	case []any:
 		dst = append(dst, '[')
 		for _, element := range v {
-			dst = append(appendDecoded(dst, element), ',')
+			dst = append(appendDecoded(dst, element, kept), ',')
 		}
 		return append(bytes.TrimSuffix(dst, []byte(",")), ']')
 	case map[string]any:
 		dst = append(dst, '{')
 		for _, name := range slices.Sorted(maps.Keys(v)) {
-			dst = append(appendDecoded(append(jsonvalue.AppendString(dst, name), ':'), v[name]), ',')
+			dst = append(appendDecoded(append(jsonvalue.AppendString(dst, name), ':'), v[name], kept), ',')
 		}
 		return append(bytes.TrimSuffix(dst, []byte(",")), '}')
 	}
 	return append(dst, "null"...)
 }
 
-func appendJSONNumber(dst []byte, text string) []byte {
+func appendJSONNumber(dst []byte, text string, kept table.Details) []byte {
+	const exactDigits = 15
+
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return strconv.AppendInt(dst, n, 10)
 	}
 
-	f, _ := strconv.ParseFloat(text, 64) // one that is too large is infinite
-	if f == 0 {
-		return append(dst, '0')
+	var number []byte
+	switch f, _ := strconv.ParseFloat(text, 64); { // one that is too large is infinite
+	case kept.Has(table.KeepsJSONScale):
+		number = withoutExponent(text)
+	case kept.Has(table.KeepsJSONDigits):
+		number = trimFraction(withoutExponent(text))
+	case f == 0:
+		number = []byte("0")
+	default:
+		number = table.AppendFloat(nil, f, 64)
 	}
-	return table.AppendFloat(dst, f, 64)
+
+	dst = append(dst, number...)
+	if kept.Has(table.KeepsJSONFractions) && len(number) <= exactDigits && !bytes.ContainsAny(number, ".eI") {
+		dst = append(dst, ".0"...)
+	}
+	return dst
 }
+
+// withoutExponent returns a number of JSON as PostgreSQL's numeric prints it, such as 15.0 for 1.50e1. A number that is beyond that
+// type stays as it is.
+func withoutExponent(number string) []byte {
+	const maxExponent = 1 << 17
+
+	mantissa, exponentText, _ := strings.Cut(strings.ToLower(number), "e")
+	exponent, err := strconv.Atoi(cmp.Or(exponentText, "0"))
+	if err != nil || exponent > maxExponent || exponent < -maxExponent {
+		return []byte(number)
+	}
+
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(mantissa, "-"), ".")
+	digits, scale := whole+fraction, len(fraction)-exponent
+	if scale < 0 {
+		digits, scale = digits+strings.Repeat("0", -scale), 0
+	}
+	digits = strings.TrimLeft(digits, "0")
+
+	var plain []byte
+	if digits != "" && mantissa[0] == '-' {
+		plain = append(plain, '-')
+	}
+	digits = strings.Repeat("0", max(scale+1-len(digits), 0)) + digits
+	plain = append(plain, digits[:len(digits)-scale]...)
+	if scale > 0 {
+		plain = append(append(plain, '.'), digits[len(digits)-scale:]...)
+	}
+	return plain
+}
+
+// keepsJSONDigits has the details with which a text has all digits of the numbers in JSON.
+const keepsJSONDigits = table.KeepsJSONText | table.KeepsJSONTokens | table.KeepsJSONDigits | table.KeepsJSONScale
 
 // hasRoundedNumber reports whether the canonical text of a JSON document stands for another number than the document has.
 func hasRoundedNumber(text []byte) bool {
@@ -242,7 +332,7 @@ func hasRoundedNumber(text []byte) bool {
 				continue
 			}
 
-			canonical := appendJSONNumber(nil, string(number))
+			canonical := appendJSONNumber(nil, string(number), 0)
 			if !bytes.Equal(digitsOf(number), digitsOf(canonical)) {
 				return true
 			}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -26,6 +27,7 @@ type Match struct {
 // Filter applies a [Match] to rows. A nil filter accepts all. It is not safe for concurrent use.
 type Filter struct {
 	definition *tablestream.Definition
+	plain      plainTypes
 	columns    []int // none: the whole row, by its hash
 	values     map[Tuple]bool
 	folded     map[Tuple]bool // the values after Fold; nil unless the match ignores case
@@ -41,7 +43,7 @@ func (r *Request) Filter(d *tablestream.Definition, m *Match) (f *Filter, err er
 	}
 
 	f = &Filter{definition: d, columns: d.Key, values: make(map[Tuple]bool, len(m.Values))}
-	f.avoidsLookups = r.AvoidsLookups
+	f.plain, f.avoidsLookups = plainTypesOf(d), r.AvoidsLookups
 	if len(m.Columns) > 0 {
 		f.columns, err = indexesOf(d, m.Columns)
 	}
@@ -72,7 +74,7 @@ func (f *Filter) Accepts(row *Row) bool {
 	if f == nil {
 		return true
 	}
-	f.tuple = row.AppendKey(f.tuple[:0], f.columns)
+	f.tuple = row.appendKey(f.tuple[:0], f.columns, f.plain)
 	return f.has(f.tuple)
 }
 
@@ -88,7 +90,7 @@ func (f *Filter) Columns() []int {
 func (f *Filter) AcceptsPart(part *Row) bool {
 	f.tuple = f.tuple[:0]
 	for i := range part.Len() {
-		f.tuple = part.AppendKey(f.tuple, []int{i})
+		f.tuple = connectapi.AppendBlob(f.tuple, f.plain.withoutDetails(f.columns[i], part.Text(i)))
 	}
 	return f.has(f.tuple)
 }

@@ -36,7 +36,6 @@ const (
 type Normalizer func(dst, text []byte) []byte
 
 var normalizers = map[NormalForm]Normalizer{
-	AsJSON:      appendDocument,
 	AsNumber:    appendNormalNumber,
 	AsUUID:      appendNormalUUID,
 	AsPlainUUID: appendPlainUUID,
@@ -46,7 +45,13 @@ var normalizers = map[NormalForm]Normalizer{
 }
 
 // Normalizer returns the function for the form. It returns nil if the form is empty or not known.
-func (f NormalForm) Normalizer() Normalizer {
+func (f NormalForm) Normalizer() Normalizer { return f.NormalizerWith(0) }
+
+// NormalizerWith is like Normalizer for a column that keeps some details of the converted values.
+func (f NormalForm) NormalizerWith(kept table.Details) Normalizer {
+	if f == AsJSON {
+		return func(dst, text []byte) []byte { return appendDocument(dst, text, kept) }
+	}
 	if name, isClock := strings.CutPrefix(string(f), string(AsClockIn)); isClock {
 		if zone, err := time.LoadLocation(name); err == nil {
 			return timeNormalizer(zone)

@@ -121,7 +121,7 @@ func (p *Problem) Error() string { return p.Message }
 // Is reports whether the target is a problem with the same code.
 func (p *Problem) Is(target error) bool {
 	other, isProblem := target.(*Problem)
-	return isProblem && other.Code == p.Code
+	return isProblem && (other.Code == p.Code || other.Code == ErrUnsupported.Code && p.Code == ErrNoRows.Code)
 }
 
 // The problems. They may be wrapped.
@@ -130,6 +130,7 @@ var (
 	ErrAltered     = &Problem{"altered", "somebody has altered the target's table"}
 	ErrChanged     = &Problem{"changed", "the table is being altered or resynced"}
 	ErrUnsupported = &Problem{"unsupported", "it can't be verified"}
+	ErrNoRows      = &Problem{"no-rows", "there is nothing to compare"} // it is also an ErrUnsupported
 	ErrNoKey       = &Problem{"no-key", "single rows of a table without a key can't be repaired"}
 )
 
@@ -168,6 +169,7 @@ type Output struct {
 	send    func([]byte) error
 
 	key, columns []int
+	plain        plainTypes
 	data, tuple  []byte
 
 	uncompared []int // the columns that are sent as null
@@ -179,7 +181,7 @@ func (o *Output) Begin(d *tablestream.Definition) (_ *Filter, err error) {
 	if o.columns, err = indexesOf(d, o.request.Columns); err != nil {
 		return nil, err
 	}
-	o.key = d.Key
+	o.key, o.plain = d.Key, plainTypesOf(d)
 	if isComparison := o.request.Op == OpDigests || o.request.Abbreviates; isComparison {
 		o.uncompared = uncomparedColumns(d)
 	}
@@ -216,7 +218,7 @@ func (o *Output) Add(row *Row) error {
 		row = &o.compared
 	}
 
-	o.tuple = row.AppendKey(o.tuple[:0], o.key)
+	o.tuple = row.appendKey(o.tuple[:0], o.key, o.plain)
 	o.data = connectapi.AppendBytes(o.data, o.tuple)
 
 	if o.request.Op == OpDigests {
@@ -235,9 +237,12 @@ func (o *Output) Add(row *Row) error {
 	return o.flush()
 }
 
-// textOf returns the exact text for a comparison. Other queries get canonical texts, since those are used in matches.
+// textOf returns the exact text for a comparison. Other queries get texts without details, since those are used in matches.
 func (o *Output) textOf(row *Row, column int) []byte {
-	if o.request.Abbreviates && column < len(row.hasForms) && row.hasForms[column] {
+	switch {
+	case !o.request.Abbreviates:
+		return o.plain.withoutDetails(column, row.Text(column))
+	case column < len(row.hasForms) && row.hasForms[column]:
 		return row.exact.Text(column)
 	}
 	return row.Text(column)

@@ -58,6 +58,8 @@ type Row struct {
 	data []byte // each text, followed by four bytes with its length plus one, or 0 for null
 	ends []int
 
+	plain plainTypes // set in the row of an [Encoder]
+
 	// These are set by [Row.SetExact].
 	hasForms []bool
 	exact    *Row
@@ -136,7 +138,9 @@ func (r *Row) Hash() uint64 {
 }
 
 // AppendKey appends the tuple of some columns. Without any, it appends the key of a row in a table that has none.
-func (r *Row) AppendKey(dst []byte, columns []int) []byte {
+func (r *Row) AppendKey(dst []byte, columns []int) []byte { return r.appendKey(dst, columns, r.plain) }
+
+func (r *Row) appendKey(dst []byte, columns []int, plain plainTypes) []byte {
 	if len(columns) == 0 {
 		digits := make([]byte, 0, 2*16+1)
 		if r.hasForms != nil {
@@ -146,7 +150,7 @@ func (r *Row) AppendKey(dst []byte, columns []int) []byte {
 	}
 
 	for _, column := range columns {
-		dst = connectapi.AppendBlob(dst, r.Text(column))
+		dst = connectapi.AppendBlob(dst, plain.withoutDetails(column, r.Text(column)))
 	}
 	return dst
 }
@@ -190,9 +194,11 @@ func NewEncoder(d *tablestream.Definition, limits []table.Limits) (*Encoder, err
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.Name, err)
 		}
-		e.fitters, e.types = append(e.fitters, fitter), append(e.types, table.TypeOf(fitter.Schema))
-		e.normalizers = append(e.normalizers, NormalForm(limits[i].NormalForm).Normalizer())
+		e.fitters = append(e.fitters, fitter)
+		e.types = append(e.types, table.TypeOf(fitter.Schema).WithDetails(limits[i].Details))
+		e.normalizers = append(e.normalizers, NormalForm(limits[i].NormalForm).NormalizerWith(limits[i].Details))
 	}
+	e.row.plain = plainTypesOf(d)
 	e.whole = table.NewRowFitter(e.fitters)
 	return e, nil
 }
@@ -250,17 +256,13 @@ func (e *Encoder) fit(values []connectapi.Value, err error) (*Row, error) {
 
 // Exceptions returns the columns in which the encoder has replaced values, and those whose texts lack a part of each value.
 func (e *Encoder) Exceptions() (exceptions []Exception) {
-	for i, t := range e.types {
+	for i := range e.types {
 		if e.replaced[i].Count > 0 {
 			exceptions = append(exceptions, e.replaced[i])
 		}
 		if count := e.rounded[i]; count > 0 {
 			const reason = "its JSON has numbers that are compared with only the digits of a 64-bit float"
 			exceptions = append(exceptions, Exception{Kind: LeftOut, Column: e.definition.Columns[i].Name, Reason: reason, Count: count})
-		}
-		if t.Kind == table.Geometry && e.limits[i].Forms == "" {
-			const reason = "its geometries are compared without their SRID"
-			exceptions = append(exceptions, Exception{Kind: LeftOut, Column: e.definition.Columns[i].Name, Reason: reason})
 		}
 	}
 	return exceptions
@@ -277,7 +279,11 @@ func (e *Encoder) readFitted() (*Row, error) {
 		case !in.Union():
 			e.row.AddNull()
 		case e.normalizers[i] != nil:
-			e.row.Add(e.normalizers[i](e.row.data, AppendValue(nil, t, presentValue(&in, t.Schema))))
+			v := presentValue(&in, t.Schema)
+			if NormalForm(e.limits[i].NormalForm) == AsJSON {
+				e.countRounded(i, v)
+			}
+			e.row.Add(e.normalizers[i](e.row.data, AppendValue(nil, t, v)))
 		case t.Kind == table.String:
 			e.row.Add(append(e.row.data, in.Bytes()...))
 		case t.Kind.IsInteger() && !t.IsUnsigned:
@@ -286,8 +292,8 @@ func (e *Encoder) readFitted() (*Row, error) {
 			e.row.Add(AppendFloat(e.row.data, t, in.Float64()))
 		default:
 			v := presentValue(&in, t.Schema)
-			if t.Kind == table.JSON && hasRoundedNumber(v.Encoded()) {
-				e.rounded[i]++
+			if t.Kind == table.JSON {
+				e.countRounded(i, v)
 			}
 			e.row.Add(AppendValue(e.row.data, t, v))
 		}
@@ -297,6 +303,13 @@ func (e *Encoder) readFitted() (*Row, error) {
 		e.row.SetExact(e.hasForms, e.appendExact)
 	}
 	return &e.row, in.Err()
+}
+
+// countRounded counts a value with JSON if its text lacks some digits.
+func (e *Encoder) countRounded(column int, v connectapi.Value) {
+	if !e.limits[column].Details.Has(keepsJSONDigits) && hasRoundedNumber(v.Encoded()) {
+		e.rounded[column]++
+	}
 }
 
 // presentValue reads a field after its mark for not null.

@@ -20,16 +20,18 @@ import (
 //	JSON            sorted members, no spaces, and numbers that are no integers as doubles
 //	Interval        months, days and seconds: P14M3DT6.5S
 //	ZonedTime       the offset in seconds: 10:00:00+3600
-//	Geometry        no reference system, since most targets have no place for one
+//	Geometry        no reference system
 //	Array           see [AppendList]
 //	Map, Struct     see [AppendEntries]
+//
+// The text keeps the [table.Details] that the type has, here and in all other functions that make canonical texts.
 func AppendValue(dst []byte, t *table.Type, v connectapi.Value) []byte {
 	switch k := t.Kind; {
 	case k == table.Array, k == table.Map, k == table.Struct:
 		return appendParts(dst, t, v)
 	case k == table.Geometry:
-		wkb, _, _ := t.Geometry(v)
-		return hex.AppendEncode(dst, wkb)
+		wkb, srid, _ := t.Geometry(v)
+		return AppendShape(dst, t, wkb, srid)
 	case t.IsText() && k != table.Date && k != table.Time && k != table.Duration && k != table.Instant && k != table.Timestamp:
 		return AppendText(dst, t, v.Encoded())
 	case k == table.Instant && t.IsText():
@@ -46,7 +48,7 @@ func AppendValue(dst []byte, t *table.Type, v connectapi.Value) []byte {
 	case err != nil:
 		return hex.AppendEncode(dst, v.Encoded())
 	case t.Kind == table.Decimal:
-		return extended[:len(dst)+len(trimFraction(text))]
+		return extended[:len(dst)+len(trimScale(t, text))]
 	case t.Kind == table.Bits:
 		return appendBits(extended[:len(dst)], text)
 	}
@@ -69,7 +71,7 @@ func AppendText(dst []byte, t *table.Type, text []byte) []byte {
 			return AppendFloat(dst, t, nearestFloat(t, text, f))
 		}
 	case table.Decimal:
-		return appendDecimal(dst, text)
+		return appendDecimal(dst, t, text)
 	case table.Bits:
 		return appendBits(dst, text)
 	case table.Date, table.Timestamp, table.Instant:
@@ -86,9 +88,9 @@ func AppendText(dst []byte, t *table.Type, text []byte) []byte {
 	case table.Interval:
 		return appendInterval(dst, text)
 	case table.JSON:
-		return appendDocument(dst, text)
+		return appendDocument(dst, text, t.Details)
 	case table.Geometry:
-		text = text[bytes.IndexByte(text, ';')+1:]
+		return appendShapeText(dst, t, text)
 	case table.Array, table.Map, table.Struct:
 		return AppendJSON(dst, t, text)
 	}
@@ -125,7 +127,7 @@ func nearestFloat(t *table.Type, text []byte, double float64) float64 {
 // AppendFloat appends the canonical text of a Float32 or a Float64.
 func AppendFloat(dst []byte, t *table.Type, f float64) []byte {
 	switch {
-	case f == 0:
+	case f == 0 && !t.Details.Has(table.KeepsNegativeZero):
 		return append(dst, '0')
 	case t.Kind == table.Float32:
 		return table.AppendFloat(dst, f, 32)
@@ -149,9 +151,9 @@ func trimFraction(text []byte) []byte {
 	return text[:end]
 }
 
-func appendDecimal(dst, text []byte) []byte {
+func appendDecimal(dst []byte, t *table.Type, text []byte) []byte {
 	if bytes.IndexByte(text, 'e') < 0 && bytes.IndexByte(text, 'E') < 0 {
-		return append(dst, trimFraction(text)...)
+		return append(dst, trimScale(t, text)...)
 	}
 	if f, err := strconv.ParseFloat(string(text), 64); err == nil { // the target has stored a double
 		return strconv.AppendFloat(dst, f, 'f', -1, 64)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
@@ -139,6 +140,26 @@ type scanningAdapter struct{ *adapter }
 // CheckColumns does nothing. A column that somebody has removed shows as rows that differ.
 func (scanningAdapter) CheckColumns(context.Context, *replica.Table, []replica.Column) error {
 	return nil
+}
+
+// NoteDetails implements [replica.DetailKeeper].
+func (a scanningAdapter) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		columns[i].Type = c.Type.WithDetails(a.traits.keptDetails(c.Type))
+	}
+	return nil
+}
+
+// keptDetails returns the details of a column that are written as strings or integers, and those that the traits name.
+func (t Traits) keptDetails(column *table.Type) table.Details {
+	kept := t.Details | table.KeepsSRID
+	if t.DecimalsAsText {
+		kept |= table.KeepsScale
+	}
+	if isEmbedded := t.EmbedsJSON && column.Kind == table.JSON || column.IsJSONText(); !isEmbedded {
+		kept |= table.KeepsJSONText
+	}
+	return kept
 }
 
 func (a scanningAdapter) Scan(

@@ -122,6 +122,9 @@ type Traits struct {
 
 	DecimalsAsText bool // decimals are JSON strings, for a system that would round numbers
 	EmbedsJSON     bool // the values of JSON columns are written as they are, and not as strings
+
+	// Details name what the system keeps of numbers and of embedded JSON, such as the order of members. Only those are compared.
+	Details table.Details
 }
 
 // Reject marks the error for a row or a table that the system will never take, so that another attempt is useless.

@@ -69,7 +69,7 @@ type planner struct {
 }
 
 func refuseReads(context.Context, *tablescan.Request, *tablescan.Output) (tablescan.Result, error) {
-	return tablescan.Result{}, fmt.Errorf("%w: the target gets change events, and has no rows to read", tablescan.ErrUnsupported)
+	return tablescan.Result{}, fmt.Errorf("%w: the target gets change events, and has no rows to read", tablescan.ErrNoRows)
 }
 
 func (p planner) plan(_ context.Context, r plans.Request) (plans.Target, error) {

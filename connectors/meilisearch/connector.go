@@ -27,7 +27,7 @@ var Sink = tabletarget.Connector[Config]{
 		Doc:     "Keeps each table of a pipeline as a Meilisearch index.",
 	},
 	Endpoints: []connectapi.Endpoint{endpoint("http", "7700"), endpoint("https", "443")},
-	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true, ReadsUnchanged: true, Limits: limits},
+	Traits:    tabletarget.Traits{ColumnName: columnName, EmbedsJSON: true, ReadsUnchanged: true, Limits: limits, Details: details},
 	Open:      open,
 }
 

@@ -25,6 +25,9 @@ const (
 	exactField = "penstock_exact"
 )
 
+// details are those that a document keeps. exactField has the digits of long numbers.
+const details = table.KeepsNegativeZero | table.KeepsJSONOrder | table.KeepsJSONDigits | table.KeepsJSONFractions
+
 // reservedFields have a meaning for this target, in Meilisearch's documents, or in its search results.
 var reservedFields = []string{
 	idField, exactField, "_geo", "_geojson", "_vectors",

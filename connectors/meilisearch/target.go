@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"net/http"
 
 	"golang.org/x/sync/errgroup"
@@ -125,7 +126,13 @@ func (t target) Get(ctx context.Context, table tabletarget.Table, keys []string)
 	return rows, nil
 }
 
+// Scan reads pages by their offsets, since Meilisearch has no snapshots and no cursors. A delete moves all later documents to lower
+// offsets, where the next page would miss them. So each page has to begin with a document that was read before. If it does not,
+// the scan steps back.
 func (t target) Scan(ctx context.Context, table tabletarget.Table, emit func(tabletarget.Fields) error) error {
+	seed, isRead := maphash.MakeSeed(), map[uint64]bool{}
+	hashOf := func(document tabletarget.Fields) uint64 { return maphash.Bytes(seed, document[idField]) }
+
 	for offset, limit := 0, pageRows; ; {
 		var page struct{ Results []tabletarget.Fields }
 		err := t.client.get(ctx, fmt.Sprintf("%s?offset=%d&limit=%d", documentsPath(table.Name), offset, limit), &page)
@@ -137,15 +144,24 @@ func (t target) Scan(ctx context.Context, table tabletarget.Table, emit func(tab
 			return err
 		}
 
+		overlaps := len(page.Results) > 0 && isRead[hashOf(page.Results[0])]
+		if mustOverlap := offset > 0 && limit > 1; mustOverlap && !overlaps {
+			offset = max(offset-limit/2, 0)
+			continue
+		}
+
 		for _, document := range page.Results {
-			if err := emit(fieldsOf(document)); err != nil {
-				return err
+			if hash := hashOf(document); !isRead[hash] {
+				isRead[hash] = true
+				if err := emit(fieldsOf(document)); err != nil {
+					return err
+				}
 			}
 		}
 		if len(page.Results) < limit {
 			return nil
 		}
-		offset += limit
+		offset += max(limit-1, 1)
 	}
 }
 

@@ -68,6 +68,28 @@ func TestEachKeyGetsItsOwnDocument(t *testing.T) {
 	}
 }
 
+func TestScanMissesNoDocumentWhileOthersAreDeleted(t *testing.T) {
+	tier.In(t, tier.Full)
+	target, _ := startTarget(t, notes)
+	var rows []tabletarget.Row
+	for i := range pageRows + 10 {
+		rows = append(rows, rowOf(fmt.Sprint(i), fmt.Sprint(i)))
+	}
+	must(t, target.Put(t.Context(), notes, rows))
+
+	var read []string
+	must(t, target.Scan(t.Context(), notes, func(row tabletarget.Fields) error {
+		if read = append(read, string(row["value"])); len(read) == 20 {
+			return target.Delete(t.Context(), notes, read)
+		}
+		return nil
+	}))
+
+	if distinct := slices.Compact(slices.Sorted(slices.Values(read))); len(read) != len(rows) || len(distinct) != len(rows) {
+		t.Errorf("the scan has returned %d documents, of which %d differ, want %d", len(read), len(distinct), len(rows))
+	}
+}
+
 func TestScanReturnsExactNumbersFromAllPages(t *testing.T) {
 	tier.In(t, tier.Full)
 	target, _ := startTarget(t, notes)

@@ -13,6 +13,18 @@ import (
 // CheckColumns finds nothing, since the server has no definitions.
 func (t *target) CheckColumns(context.Context, *replica.Table, []replica.Column) error { return nil }
 
+// NoteDetails implements [replica.DetailKeeper].
+func (t *target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		kept := table.KeepsAll
+		if t.isJSON() && c.Type.Kind == table.JSON {
+			kept = table.KeepsAllButSpaces
+		}
+		columns[i].Type = c.Type.WithDetails(kept)
+	}
+	return nil
+}
+
 func (t *target) Scan(
 	ctx context.Context, described *replica.Table, columns []replica.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {

@@ -67,7 +67,7 @@ const (
 	VerdictHalted      = "halted"      // it or a connector is paused or has failed
 	VerdictUnreachable = "unreachable" // the source or the target went away
 	VerdictFailed      = "failed"      // any other error
-	VerdictSkipped     = "skipped"     // the target has no current rows that can be read, or the source has dropped the table
+	VerdictSkipped     = "skipped"     // the target has no current rows, or the source has dropped the table
 )
 
 // TableVerification is what verify has found of a table in one target. After a repair it says what was wrong.

@@ -48,6 +48,18 @@ func (t *target) Find(ctx context.Context, described *replica.Table, wanted map[
 // CheckColumns finds nothing, since a collection has no definition.
 func (t *target) CheckColumns(context.Context, *replica.Table, []replica.Column) error { return nil }
 
+// keptDetails are those of BSON, in which the numbers of JSON become integers, doubles or Decimal128.
+const keptDetails = table.KeepsShortScale | table.KeepsNegativeZero | table.KeepsSRID |
+	table.KeepsJSONOrder | table.KeepsJSONRepeats | table.KeepsJSONDigits | table.KeepsJSONFractions
+
+// NoteDetails implements [replica.DetailKeeper].
+func (t *target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		columns[i].Type = c.Type.WithDetails(keptDetails)
+	}
+	return nil
+}
+
 func (t *target) Scan(
 	ctx context.Context, described *replica.Table, columns []replica.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {

@@ -91,13 +91,40 @@ func (c *Cast) NormalForm() tablescan.NormalForm {
 }
 
 // Restore appends the canonical text of the source's value for that of a stored one.
-func (c *Cast) Restore(dst, stored []byte) []byte {
+func (c *Cast) Restore(dst, stored []byte) []byte { return c.restore(dst, c.from, stored) }
+
+// ChangesKind reports whether the chosen type is of another kind than the source's.
+func (c *Cast) ChangesKind() bool { return c.from.Kind != c.To.Kind }
+
+// Details returns the details of the source's values that a target keeps, if it keeps some details of the chosen type.
+func (c *Cast) Details(kept table.Details) table.Details {
+	switch {
+	case c.form == tablescan.AsJSON:
+		return kept
+	case c.To.Kind == table.String && c.from.Kind == table.JSON:
+		kept = table.KeepsAll
+	case c.To.Kind == table.String:
+		kept = table.KeepsAllButSpaces
+	}
+	return c.from.WithDetails(kept).Details
+}
+
+// Restorer returns a function that is like Restore, but whose texts are in the normal form and have a result of [Cast.Details].
+func (c *Cast) Restorer(details table.Details) tablescan.Normalizer {
+	from, normalize := c.from.WithDetails(details), c.NormalForm().NormalizerWith(details)
+	if normalize == nil {
+		return func(dst, stored []byte) []byte { return c.restore(dst, from, stored) }
+	}
+	return func(dst, stored []byte) []byte { return normalize(dst, c.restore(nil, from, stored)) }
+}
+
+func (c *Cast) restore(dst []byte, from *table.Type, stored []byte) []byte {
 	if c.back != nil {
 		if text, err := c.back(string(stored)); err == nil { // else somebody has changed it, and it differs anyway
 			stored = []byte(text)
 		}
 	}
-	return tablescan.AppendText(dst, c.from, stored)
+	return tablescan.AppendText(dst, from, stored)
 }
 
 const plainUUIDLength = 32

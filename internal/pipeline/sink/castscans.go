@@ -19,10 +19,10 @@ func (s *scanSession) scanAsSource(ctx context.Context, scan storedScan, emit fu
 	if len(f.Columns()) == 0 || slices.ContainsFunc(f.Columns(), isCast) {
 		scan.filter = nil
 	}
-	normalizers := make([]tablescan.Normalizer, len(columns))
-	for i := range normalizers {
+	restorers := make([]tablescan.Normalizer, len(columns))
+	for i := range restorers {
 		if isCast(i) {
-			normalizers[i] = enc.Casts[i].NormalForm().Normalizer()
+			restorers[i] = enc.Casts[i].Restorer(sourceDetails(enc, columns, i))
 		}
 	}
 
@@ -35,10 +35,8 @@ func (s *scanSession) scanAsSource(ctx context.Context, scan storedScan, emit fu
 				row.AddNull()
 			case !isCast(i):
 				row.Add(append(row.Buffer(), text...))
-			case normalizers[i] == nil:
-				row.Add(enc.Casts[i].Restore(row.Buffer(), text))
 			default:
-				row.Add(normalizers[i](row.Buffer(), enc.Casts[i].Restore(nil, text)))
+				row.Add(restorers[i](row.Buffer(), text))
 			}
 		}
 		return emit(&row)

@@ -104,6 +104,11 @@ func (t *storedTable) checkComparability(ctx context.Context, d *tablestream.Def
 
 	if err := t.target.Scanner.CheckColumns(ctx, encoder.Table, encoder.Columns); errors.Is(err, tablescan.ErrAltered) {
 		return "it has other columns in the target", nil
+	} else if err != nil {
+		return "", err
+	}
+	if hasDetails, err := t.hasDetailsInKey(ctx, encoder); hasDetails {
+		return "the target tells equal keys apart, such as 1.5 and 1.50", nil
 	} else if err != nil || t.target.ComparisonChecker == nil {
 		return "", err
 	}

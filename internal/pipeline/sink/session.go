@@ -105,6 +105,10 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 		}
 	}
 
+	if err := s.noteDetails(ctx, l, columns); err != nil {
+		return result, err
+	}
+
 	switch r.Op {
 	case tablescan.OpOpen:
 		if converter := s.target.Converter; converter != nil {
@@ -121,6 +125,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 			if cast := l.Casts[i]; cast != nil {
 				limits = table.Limits{NormalForm: string(cast.NormalForm())}
 			}
+			limits.Details = sourceDetails(l, columns, i)
 			result.Limits = append(result.Limits, limits)
 		}
 		if result.KnowsRanges = true; l.HasSourceKey() {
@@ -140,7 +145,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, error) {
 	switch {
 	case s.cfg.Mode == contract.History:
-		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
+		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrNoRows)
 	case s.target.Scanner == nil:
 		return nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
 	}

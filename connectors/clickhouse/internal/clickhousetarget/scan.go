@@ -37,6 +37,18 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 	return nil
 }
 
+// NoteDetails implements [replica.DetailKeeper]. Arrays, maps and structs are stored as JSON.
+func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		kept := table.KeepsAllButSpaces
+		if c.Type.Kind == table.JSON {
+			kept = table.KeepsAll
+		}
+		columns[i].Type = c.Type.WithDetails(kept)
+	}
+	return nil
+}
+
 // Scan implements [replica.Scanner]. The server applies the filter as far as it is about integers.
 func (t *Target) Scan(
 	ctx context.Context, of *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/twpayne/go-geom"
 	"github.com/twpayne/go-geom/encoding/geojson"
@@ -29,18 +28,9 @@ const (
 	GeoShapeType = "geo_shape"
 )
 
-// otherGeographicSystems are common reference systems in degrees outside of EPSG's block for them: NAD83(2011), JGD2011, GDA2020
-// and ETRS89 in three dimensions.
-var otherGeographicSystems = []int64{6318, 6668, 7844, 4937, 4979}
-
-// isInDegrees reports whether a reference system has longitudes and latitudes. 0 stands for none, which most users mean so.
-func isInDegrees(srid int64) bool {
-	return srid == 0 || 4000 < srid && srid < 4900 || slices.Contains(otherGeographicSystems, srid)
-}
-
 // AppendGeometry appends a geometry as the value of a field of one of the two types. It reports false if the field can't index it.
 func AppendGeometry(dst []byte, fieldType string, shape []byte, srid int64) (_ []byte, isIndexed bool) {
-	if !isInDegrees(srid) {
+	if !table.IsInDegrees(srid) {
 		return dst, false
 	}
 	shape = table.PlainWKB(shape)

@@ -48,6 +48,33 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 	return nil
 }
 
+// NoteDetails implements [replica.DetailKeeper].
+func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		columns[i].Type = c.Type.WithDetails(keptDetails(c.Type))
+	}
+	return nil
+}
+
+// keptDetails returns the details that all parts of a column keep in the _source.
+func keptDetails(column *table.Type) table.Details {
+	isPlace := func(t *table.Type) bool { return formOf(t) == placeForm }
+	isObject := func(t *table.Type) bool { return t.Kind == table.JSON && formOf(t) == objectForm }
+	embedsJSON := func(t *table.Type) bool { return t.Kind != table.JSON && hasMembers(t) }
+
+	kept := table.KeepsAll
+	switch {
+	case column.Contains(isObject): // a partial update turns its numbers into integers and doubles
+		kept = kept&^table.KeepsJSON | table.KeepsJSONOrder | table.KeepsJSONRepeats | table.KeepsJSONFractions
+	case column.Contains(embedsJSON):
+		kept = table.KeepsAllButSpaces
+	}
+	if column.Contains(isPlace) {
+		kept = kept&^table.KeepsSRID | table.KeepsProjectedSRID
+	}
+	return kept
+}
+
 // Scan implements [replica.Scanner]. It reads the _source of the documents.
 func (t *Target) Scan(
 	ctx context.Context, of *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,

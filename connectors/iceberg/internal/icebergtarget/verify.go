@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -39,6 +40,14 @@ func newTextReader(t *tables.Table, columns []replica.Column) (_ *textReader, er
 	}
 	r.layout, err = layoutOf(t, &replica.Table{Columns: columns})
 	return r, err
+}
+
+// NoteDetails implements [replica.DetailKeeper].
+func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		columns[i].Type = c.Type.WithDetails(table.KeepsAll)
+	}
+	return nil
 }
 
 // Scan implements [replica.Scanner]. With a filter it first reads only the columns that decide, and then the files that have a match.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
@@ -48,6 +49,14 @@ func (r *Replicas) loadWith(ctx context.Context, t *replica.Table, columns []rep
 		}
 	}
 	return v, nil
+}
+
+// NoteDetails implements [replica.DetailKeeper].
+func (r *Replicas) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	for i, c := range columns {
+		columns[i].Type = c.Type.WithDetails(table.KeepsAll)
+	}
+	return nil
 }
 
 // Scan implements [replica.Scanner]. It leaves the filter to its caller.

@@ -21,7 +21,7 @@ func CanonicalText(t *table.Type) TextFunc {
 		if t.Kind == table.Struct {
 			return structText(t)
 		}
-		return func(dst, value []byte) []byte { return hex.AppendEncode(dst, Row(value).Field(0)) }
+		return shapeText(t)
 	case *iceberg.ListType:
 		return listText(CanonicalText(t.Elem))
 	case *iceberg.MapType:
@@ -47,6 +47,16 @@ func CanonicalText(t *table.Type) TextFunc {
 		return hex.AppendEncode
 	}
 	return func(dst, value []byte) []byte { return strconv.AppendInt(dst, Int(value), 10) }
+}
+
+func shapeText(t *table.Type) TextFunc {
+	return func(dst, value []byte) []byte {
+		var srid int64
+		if field := Row(value).Field(1); field != nil {
+			srid = Int(field)
+		}
+		return tablescan.AppendShape(dst, t, Row(value).Field(0), srid)
+	}
 }
 
 func decimalText(scale int) TextFunc {

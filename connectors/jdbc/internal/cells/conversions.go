@@ -134,7 +134,7 @@ func NormalFormOf(d sqldb.Dialect, t *table.Type, c *Column) tablescan.NormalFor
 
 // decoder returns the decoder of a converted column.
 func (c *conversion) decoder(t *table.Type) Decoder {
-	read, normalize := c.read, c.form.Normalizer()
+	read, normalize := c.read, c.form.NormalizerWith(t.Details)
 	if read == nil {
 		read = func(dst, stored []byte) []byte { return tablescan.AppendText(dst, t, stored) }
 	}

@@ -62,8 +62,7 @@ func NewDecoder(d sqldb.Dialect, native string, t *table.Type) Decoder {
 	case native == "BYTEA":
 		return func(dst, stored []byte) []byte { return append(dst, bytes.TrimPrefix(stored, []byte(`\x`))...) }
 	case d.IsMySQL() && t.Kind == table.Geometry:
-		const sridBytes = 4
-		return func(dst, stored []byte) []byte { return hex.AppendEncode(dst, stored[min(sridBytes, len(stored)):]) }
+		return func(dst, stored []byte) []byte { return appendMySQLShape(dst, t, stored) }
 	case t.Kind == table.Bytes, t.Kind == table.Geometry:
 		return hex.AppendEncode
 	case t.Kind == table.Bits && strings.HasSuffix(native, "BLOB"):
@@ -76,6 +75,15 @@ func NewDecoder(d sqldb.Dialect, native string, t *table.Type) Decoder {
 	return func(dst, stored []byte) []byte { return tablescan.AppendText(dst, t, stored) }
 }
 
+// appendMySQLShape appends a geometry of MySQL, which is its SRID followed by its well-known binary.
+func appendMySQLShape(dst []byte, t *table.Type, stored []byte) []byte {
+	const sridBytes = 4
+	if len(stored) < sridBytes {
+		return hex.AppendEncode(dst, stored)
+	}
+	return tablescan.AppendShape(dst, t, stored[sridBytes:], int64(binary.LittleEndian.Uint32(stored)))
+}
+
 // appendPointText appends a point such as (1.5,2) as its well-known binary.
 func appendPointText(dst, stored []byte) []byte {
 	wkb := []byte{1, 1, 0, 0, 0} // little-endian, and a point
@@ -86,10 +94,18 @@ func appendPointText(dst, stored []byte) []byte {
 	return hex.AppendEncode(dst, wkb)
 }
 
-// appendPlainShape appends a value of PostGIS, which is read as BYTEA, as plain well-known binary.
-func appendPlainShape(dst, stored []byte) []byte {
-	extended, _ := hex.AppendDecode(nil, bytes.TrimPrefix(stored, []byte(`\x`)))
-	return hex.AppendEncode(dst, table.PlainWKB(extended))
+// plainShapeDecoder returns the decoder that turns a value of PostGIS, which is read as BYTEA, into plain well-known binary.
+func plainShapeDecoder(t *table.Type) Decoder {
+	const headerBytes, sridBytes, hasSRID = 5, 4, 0x20 // the flag is in the last byte of the little-endian header
+
+	return func(dst, stored []byte) []byte {
+		var srid int64
+		extended, _ := hex.AppendDecode(nil, bytes.TrimPrefix(stored, []byte(`\x`)))
+		if len(extended) >= headerBytes+sridBytes && extended[headerBytes-1]&hasSRID != 0 {
+			srid = int64(binary.LittleEndian.Uint32(extended[headerBytes:]))
+		}
+		return tablescan.AppendShape(dst, t, table.PlainWKB(extended), srid)
+	}
 }
 
 // appendArrayText appends an array of one dimension as PostgreSQL prints it, such as {1,NULL,"a b"}.

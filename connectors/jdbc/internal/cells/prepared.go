@@ -250,13 +250,19 @@ func PreparedReading(d sqldb.Dialect, t *table.Type, native string, c *Column) (
 	case c.isPadded(d) && isPostgreSQL:
 		selection += "::text"
 	case c.isOfPostGIS(d):
-		// Only PostgreSQL tells a length for a geometry, and its values have their reference system within them.
-		if _, isOfPostGIS := t.Schema.Parameter(lengthParameter); isOfPostGIS && !t.IsPoint {
+		if hasSRIDWithin(t) {
 			return selection + "::bytea", NewDecoder(d, "BYTEA", t)
 		}
-		return selection + "::bytea", appendPlainShape
+		return selection + "::bytea", plainShapeDecoder(t)
 	}
 	return selection, NewDecoder(d, native, t)
+}
+
+// hasSRIDWithin reports whether the well-known binary of a geometry has its reference system, as in PostGIS. Only PostgreSQL tells
+// a length for a geometry.
+func hasSRIDWithin(t *table.Type) bool {
+	_, isOfPostGIS := t.Schema.Parameter(lengthParameter)
+	return isOfPostGIS && !t.IsPoint
 }
 
 // ComparesAs reports whether the database can compare a column with the values for which a replica would have the type native.

@@ -26,6 +26,25 @@ func (r *Target) CheckColumns(ctx context.Context, t *replica.Table, columns []r
 	return r.CompareColumns(description, t, columns)
 }
 
+// NoteDetails implements [replica.DetailKeeper].
+func (r *Target) NoteDetails(ctx context.Context, t *replica.Table, columns []replica.Column) error {
+	mayHaveDetails := func(c replica.Column) bool { return c.Type.HasDetails() }
+	if !store.HasChosenTypes(t) && !slices.ContainsFunc(columns, mayHaveDetails) {
+		return nil
+	}
+	present, err := r.DescribeScanned(ctx, t)
+	if err != nil {
+		return err
+	}
+
+	for i, c := range columns {
+		if found := present.Description.Column(c.Name); found != nil {
+			columns[i].Type = cells.WithDetails(r.DB.Dialect, c.Type, present.Columns[found.Name])
+		}
+	}
+	return nil
+}
+
 // Scan implements [replica.Scanner].
 func (r *Target) Scan(
 	ctx context.Context, t *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,

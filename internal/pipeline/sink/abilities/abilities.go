@@ -48,6 +48,7 @@ type Target struct {
 	Transactor     contract.Transactor
 
 	// Reads, erasures and tags:
+	DetailKeeper contract.DetailKeeper
 	Purger       contract.Purger
 	RangeScanner contract.RangeScanner
 	Remover      contract.Remover
@@ -98,6 +99,7 @@ func Of(target contract.Target) *Target {
 	t.Spooler, _ = target.(contract.Spooler)
 	t.Transactor, _ = target.(contract.Transactor)
 
+	t.DetailKeeper, _ = target.(contract.DetailKeeper)
 	t.Purger, _ = target.(contract.Purger)
 	t.RangeScanner, _ = target.(contract.RangeScanner)
 	t.Remover, _ = target.(contract.Remover)

@@ -18,6 +18,14 @@ type Scanner interface {
 	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
 }
 
+// DetailKeeper is a [Scanner] that stores some equal values differently, such as 1.5 and 1.50. A comparison with any other target
+// overlooks such differences.
+type DetailKeeper interface {
+	// NoteDetails gives the columns that are about to be scanned the details that they keep, with table.Type.WithDetails.
+	// Scan must make its texts with those types.
+	NoteDetails(ctx context.Context, t *Table, columns []Column) error
+}
+
 // RangeScanner is a [Scanner] whose tables can be compared range by range. A range is a scope with one span of whole numbers.
 type RangeScanner interface {
 	ScopeScanner

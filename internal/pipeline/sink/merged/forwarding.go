@@ -19,6 +19,7 @@ type forwarded interface {
 	contract.Customizer
 	contract.CutoverMarker
 	contract.DatabaseIdentifier
+	contract.DetailKeeper
 	contract.Identifier
 	contract.OriginalKeeper
 	contract.Replacer

@@ -55,6 +55,23 @@ func (g *Target) NoteNormalForms(ctx context.Context, t *contract.Table, own []c
 	return err
 }
 
+// NoteDetails asks the real target about the columns that have the same type in the part and in its table.
+func (g *Target) NoteDetails(ctx context.Context, t *contract.Table, own []contract.Column) error {
+	keeper := g.real.DetailKeeper
+	whole, columns, err := g.forScan(t, own)
+	if err != nil || keeper == nil {
+		return err
+	}
+
+	err = keeper.NoteDetails(ctx, whole, columns)
+	for i, c := range columns {
+		if c.Native == own[i].Native && c.Type.Kind == own[i].Type.Kind {
+			own[i].Type = own[i].Type.WithDetails(c.Type.Details)
+		}
+	}
+	return err
+}
+
 // Scan reads the rows of a part.
 func (g *Target) Scan(
 	ctx context.Context, t *contract.Table, own []contract.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
@@ -215,6 +232,7 @@ func (g *Target) forScan(of *contract.Table, own []contract.Column) (*contract.T
 		}
 		columns[i] = whole.Columns[at]
 		columns[i].Forms, columns[i].NormalForm = c.Forms, c.NormalForm
+		columns[i].Type = columns[i].Type.WithDetails(c.Type.Details)
 	}
 	return whole, columns, nil
 }

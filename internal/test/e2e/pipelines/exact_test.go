@@ -66,7 +66,7 @@ func TestOnlyATargetThatChangesAValueReportsIt(t *testing.T) {
 			if strings.Contains(p.output.String(), "of public.t holds") {
 				t.Error("a target that has the values reports that it lacks them")
 			}
-			if starred := p.starredColumns(); starred["full"] != "pin" || starred["rows"] != "pin" || starred["file"] != "most p pin visits" {
+			if starred := p.starredColumns(); starred["full"] != "pin" || starred["rows"] != "pin" || starred["file"] != "most pin visits" {
 				t.Errorf("verify gives stars to %v", starred)
 			}
 			expectNowhere(t, filepath.Join(p.folder, "state"), "47114711")

@@ -53,9 +53,9 @@ func (p *localPipeline) OpenTarget(ctx context.Context, name string) (connectapi
 	stored, _ := p.configs.Pipeline(p.members.pipeline)
 	switch err := features.ResolveFile(stored.File).Require(features.Verify); {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", tablescan.ErrUnsupported, err)
+		return nil, fmt.Errorf("%w: %w", tablescan.ErrNoRows, err)
 	case connector.Config["replica.mode"] == "history":
-		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrUnsupported)
+		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrNoRows)
 	}
 	return p.openSink(ctx, name)
 }

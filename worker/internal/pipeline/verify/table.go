@@ -238,7 +238,7 @@ func checkState(flow pipeline.Flow, key pipeline.Key) (err error) {
 		case table.State == connectapi.TablePaused, table.State == connectapi.TableFailed:
 			return fmt.Errorf("%w: its state is %s: %s", ErrHalted, table.State, table.Cause)
 		case table.State == connectapi.TableDropped && side.Name == "":
-			return fmt.Errorf("%w: the source has dropped the table", tablescan.ErrUnsupported)
+			return fmt.Errorf("%w: the source has dropped the table", tablescan.ErrNoRows)
 		case table.LoadsFor != "" && !tablestream.NamesTarget(table.LoadsFor, key.Target): // it is loaded into other targets
 		case table.State == connectapi.TableLoading, table.State == connectapi.TableResyncing:
 			err = tablescan.ErrChanged

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
@@ -128,7 +127,7 @@ func withError(report api.TableVerification, err error) api.TableVerification {
 		report.Verdict = api.VerdictAltered
 	case errors.Is(err, tablescan.ErrChanged):
 		report.Verdict = api.VerdictResyncing
-	case errors.Is(err, tablescan.ErrUnsupported), errors.Is(err, host.ErrCannotScan):
+	case errors.Is(err, tablescan.ErrNoRows):
 		report.Verdict = api.VerdictSkipped
 	case errors.Is(err, ErrHalted):
 		report.Verdict = api.VerdictHalted
