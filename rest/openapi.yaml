@@ -2491,6 +2491,7 @@ components:
               synced_at: {type: boolean}
               keep: {type: string}
               past_values: {type: string, enum: [erase, keep]}
+              allow_replaced: {type: boolean}
               tables: {type: array, minItems: 1, items: {type: string}}
               adopt: {type: [boolean, array], items: {type: string}, description: Existing tables that may be replaced}
               tasks: {type: integer, minimum: 1}

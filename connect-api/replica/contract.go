@@ -247,6 +247,7 @@ const (
 	RoleTime        = contract.RoleTime
 	RoleUnavailable = contract.RoleUnavailable
 	RoleSyncedAt    = contract.RoleSyncedAt
+	RoleOriginals   = contract.RoleOriginals
 )
 
 // DecodeReceipt reads a receipt that is a JSON object, whose member "format" has the version of its format.

@@ -31,6 +31,9 @@ type Limits struct {
 	// Curves, surfaces and empty shapes other than collections become null.
 	OnlyPlainShapes bool
 
+	// NoReferenceSystems says that only the well-known binary of a Geometry is stored. That gets the reference system into it.
+	NoReferenceSystems bool
+
 	JSON JSONLimits `json:",omitzero"`
 
 	// The rest leave the values as they are, and only have a [Fitter] report those that the target changes.
@@ -38,11 +41,16 @@ type Limits struct {
 	OnlyMicroseconds    bool // finer fractions of a second are lost
 	RoundsJSONNumbers   bool // the column has JSON, in which numbers become doubles unless they are integers of 64 bits
 	MisreadsJSONNumbers bool // those doubles are not always the nearest ones, as in MySQL 8
-	NoReferenceSystems  bool // only the well-known binary of a Geometry is stored
 
 	// Forms lists the forms of the originals that the column holds, and in which a scan compares its values. It is empty
 	// for a column that is compared by canonical texts. See tablestream.Forms.
 	Forms string `json:",omitempty"`
+
+	// StoredForms lists the forms of the originals that the column holds, however a scan compares them.
+	StoredForms string `json:",omitempty"`
+
+	// KeepsOriginals says that a row has the values which the column can't hold in the column _originals.
+	KeepsOriginals bool `json:",omitempty"`
 
 	// NormalForm is the tablescan.NormalForm in which a scan compares the values of a converted column.
 	NormalForm string `json:",omitempty"`
@@ -93,7 +101,6 @@ var (
 	hugeNumber    = &excess{CodeTooManyDigits, "JSON with numbers that are so large", "null"}
 	moreAxes      = &excess{CodeShapeChanged, "shapes with Z or M coordinates", "shapes with only x and y"}
 	unusualShape  = &excess{CodeShapeChanged, "curves, surfaces or empty shapes", "null"}
-	lostReference = &excess{CodeShapeChanged, "reference systems (SRID)", "shapes without one"}
 
 	// otherEncoding is for a value that is encoded again, and stays the same. It has no condition.
 	otherEncoding = &excess{}

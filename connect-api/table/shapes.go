@@ -31,9 +31,9 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 	switch {
 	case err != nil:
 		return nil, nil
-	case l.NoReferenceSystems && srid != 0:
-		if r := (shapeReader{rest: wkb}); r.header()&wkbHasSRID == 0 {
-			return lostReference, v.Encoded()
+	case l.NoReferenceSystems:
+		if extended := extendedWKB(wkb, srid); len(extended) > len(wkb) {
+			return otherEncoding, t.withWKB(v, extended)
 		}
 	}
 	if !l.OnlyPlainShapes || t.IsPoint {
@@ -50,6 +50,22 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 		return otherEncoding, t.withWKB(v, plain)
 	}
 	return nil, nil
+}
+
+// extendedWKB returns well-known binary with a reference system in it, as PostGIS writes that. It returns its argument if that
+// has one already or is malformed, or if srid is 0.
+func extendedWKB(wkb []byte, srid int64) []byte {
+	r := shapeReader{rest: wkb}
+	flagged := r.header()
+	if srid == 0 || r.isUnusual || flagged&wkbHasSRID != 0 {
+		return wkb
+	}
+
+	var order binary.AppendByteOrder = binary.BigEndian
+	if r.isLittleEndian {
+		order = binary.LittleEndian
+	}
+	return append(order.AppendUint32(order.AppendUint32([]byte{wkb[0]}, flagged|wkbHasSRID), uint32(srid)), r.rest...)
 }
 
 // withWKB returns an encoded Geometry with other well-known binary.

@@ -11,12 +11,15 @@ import (
 
 // A field has a neutral type, which all targets understand, but which does not hold every value of every server. For a
 // value that it does not hold, the source also sends the server's own form, called its original. A target that can store
-// the original does so. Any other target stores the field, and reports what is lost.
+// the original does so. Any other target stores the field, and keeps the original in the column _originals.
 
 // OriginalsKey is the setting of a source that makes it send originals. A pipeline sets it if all its plugins know them.
 const OriginalsKey = "replica.originals"
 
-// The forms of originals. An original without a form can only be reported.
+// AllowReplacedKey is the setting of a sink that lets it replace values in the tables which can't get the column _originals.
+const AllowReplacedKey = "replica.allow.replaced"
+
+// The forms of originals. No cell takes an original without a form.
 const (
 	// PostgreSQLValue is the text that PostgreSQL prints. The type that the column's schema calls for reads it too.
 	PostgreSQLValue = "postgresql"
@@ -33,6 +36,10 @@ const (
 
 	// MySQLText is followed by the name of a character set. The original has the bytes of a text in that set.
 	MySQLText = "mysql/"
+
+	// AnyText is the form of a column that takes any text, as in SQLite. Such a column gets the source's text for each value
+	// that its field lacks, or that is beyond its limits.
+	AnyText = "text"
 )
 
 // Forms lists forms, with spaces between them. [MySQLText] by itself stands for all character sets.
@@ -46,6 +53,11 @@ func (f Forms) Has(form string) bool {
 		}
 	}
 	return false
+}
+
+// Takes reports whether a column with the forms stores an original.
+func (f Forms) Takes(o Original) bool {
+	return f.Has(o.Form) || o.Form != "" && o.Loss != "" && f.Has(AnyText)
 }
 
 // Loss describes what a field lacks of its original. It is empty if the field has the whole value.
@@ -93,7 +105,7 @@ type Original struct {
 	Column int // its index
 	Form   string
 	Loss   Loss
-	Data   []byte // empty for a masked column
+	Data   []byte // a hash for a masked column
 }
 
 // Originals are the encoded originals of one row, in any order. Most rows have none.

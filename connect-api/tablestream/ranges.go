@@ -76,6 +76,11 @@ type Receipt struct {
 	LastID   int64                  `json:"last_id,omitempty"`  // the highest _row_number that they may have
 	Replaced []connectapi.Condition `json:"replaced,omitempty"` // for the values that the target can't hold
 
+	// Originals names the columns of which some rows have a value in _originals. With LacksOriginals, the table does not have
+	// that column yet, and the rows were not written.
+	Originals      []string `json:"originals,omitempty"`
+	LacksOriginals bool     `json:"lacks_originals,omitempty"`
+
 	HasInvalidDates bool `json:"invalid_dates,omitempty"` // a value has [LossOfDate]
 
 	// Attempt tells the table that has the rows from one that the sink has created again for the same load. 0: unknown.

@@ -148,6 +148,10 @@ type PipelineTarget struct {
 	// it, such a table pauses.
 	PastValues string `json:"past_values,omitempty"`
 
+	// AllowsReplaced lets a table that can't get the column _originals replace the values that it can't hold. Without it, such a
+	// table stops.
+	AllowsReplaced bool `json:"allow_replaced,omitempty"`
+
 	// These are for a target of change events.
 	Connector      map[string]string `json:"connector,omitempty"`       // the configuration of a sink, in the place of URL
 	Topic          string            `json:"topic,omitempty"`           // such as shop.{table}

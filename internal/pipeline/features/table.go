@@ -290,6 +290,10 @@ var All = []*Feature{
 		Name: "past_values", Page: "pipelines/hidden-columns.md", in: targetKey("past_values"),
 		needs: []need{replicas, setting(ofTarget, tablestream.PastValuesKey)},
 	},
+	{
+		Name: "allow_replaced", Page: "pipelines/original-values.md", in: targetKey("allow_replaced"),
+		needs: []need{replicas, setting(ofTarget, tablestream.AllowReplacedKey)},
+	},
 	{Name: "ssh", Page: "sources/private-databases.md", in: targetKey("ssh"), needs: []need{replicas, setting(ofTarget, "ssh.host")}},
 	{Name: "auth", Page: "sources/private-databases.md", in: targetKey("auth: aws-iam"), needs: []need{replicas, setting(ofTarget, "auth")}},
 	{Name: "auth: password", in: targetKey("auth: password"), needs: []need{replicas}},

@@ -56,6 +56,19 @@ func (x *transactions) noteError(t *topic, err error) {
 	}
 }
 
+// noteRestart is called before a table begins again from its stored state, although it has not failed. x may be nil.
+func (x *transactions) noteRestart(t *topic) {
+	if x == nil {
+		return
+	}
+
+	if q := x.queues.of(t.partition.Topic); q.isMember {
+		x.rollBack(q)
+		x.dismiss(q)
+		x.queues.resumeHeld()
+	}
+}
+
 // rollBack undoes the target's transaction. The tables that it had written must read their records again, so their topics are
 // held until resumeHeld. The caller does that itself for the table except, which may be nil.
 func (x *transactions) rollBack(except *queue) {

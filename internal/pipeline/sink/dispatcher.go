@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
@@ -86,6 +87,8 @@ type topic struct {
 	failedAt       int64
 	failedAttempts int64     // in a row, since the table last got past a failure
 	waitsFrom      time.Time // since when a renamed table waits for the last changes under its former name
+
+	needsOriginals bool // see originals.go
 
 	pendingFrom time.Time // of the first ErrPending since the table last got past its failure
 
@@ -277,6 +280,9 @@ func (d *dispatcher) settle(t *topic, err error) error {
 		return err
 	case isRefusedLoad:
 		d.lookAhead(t, err)
+		return nil
+	case errors.Is(err, rowbuffer.ErrLacksOriginals):
+		d.reopenForOriginals(t)
 		return nil
 	case errors.Is(err, errRewound):
 		d.postpone(t, t.replica.table.state.Offset)

@@ -81,6 +81,10 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 		}
 	}
 
+	if err := ld.schema.addOriginals(ctx); err != nil {
+		return next, err
+	}
+
 	// A table that takes the place of an archived one is created before its load in two cases. The load must mark a gap in it,
 	// or it has no key and must keep the changes that come before the ranges.
 	if ld.table.state.Gap.IsUnmarked() || len(r.Definition.Key) == 0 {

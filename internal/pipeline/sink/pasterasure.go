@@ -21,7 +21,7 @@ import (
 // The earlier versions of a lake's table still have the values then, as they have after the resync of a mirror. They are purged
 // last.
 
-// patchBytes is the size of one write of hashes.
+// patchBytes is the size of one write of patches.
 const patchBytes = 8 << 20
 
 // whyNotErased returns why the clear values of a column can't be erased, or "" if they can.
@@ -50,6 +50,11 @@ func (p pastTable) erase(ctx context.Context, h tablestream.HiddenColumn, c eras
 		return err
 	}
 
+	// This comes first, since dropping the column makes a lake rewrite the files that still have the former rows.
+	if err := p.maskOriginals(ctx, h, c); err != nil {
+		return err
+	}
+
 	if h.How != tablestream.Hashed {
 		p.noteClearVersions(true)
 		return p.reshape(ctx, p.state, p.state.Live.Without(c.Index))
@@ -67,22 +72,45 @@ func (p pastTable) erase(ctx context.Context, h tablestream.HiddenColumn, c eras
 	p.noteClearVersions(true)
 	next := p.state
 	next.Past = next.Past.WithHashesIn(h)
+	next.Originals.PassOn(next.Live.Columns[c.Index].ID, next.Live.Columns[next.Live.ReplacementOf(c.Index)].ID)
 	return p.reshape(ctx, next, p.state.Live.WithReplaced(c.Index, p.definition.SecretID))
 }
 
 func (p pastTable) writeHashes(ctx context.Context, c erasure.ClearColumn) error {
-	var hashes *erasure.Hashes
+	return p.patch(ctx, func(ctx context.Context, table *erasure.Table) (*erasure.Patches, error) {
+		return table.ReadHashes(ctx, c, table.Shape.ReplacementOf(c.Index), []byte(p.cfg.Secret))
+	})
+}
+
+// maskOriginals hashes or removes the values that a column has in _originals.
+func (p pastTable) maskOriginals(ctx context.Context, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+	if c.Originals == nil {
+		return nil
+	}
+
+	var secret []byte
+	if h.How == tablestream.Hashed {
+		secret = []byte(p.cfg.Secret)
+	}
+	return p.patch(ctx, func(ctx context.Context, table *erasure.Table) (*erasure.Patches, error) {
+		return table.ReadMaskedOriginals(ctx, c, secret)
+	})
+}
+
+// patch writes the patches that a scan of the table returns.
+func (p pastTable) patch(ctx context.Context, read func(context.Context, *erasure.Table) (*erasure.Patches, error)) error {
+	var patches *erasure.Patches
 	err := p.scanForErasure(ctx, func(ctx context.Context, table *erasure.Table) (err error) {
-		hashes, err = table.ReadHashes(ctx, c, table.Shape.ReplacementOf(c.Index), []byte(p.cfg.Secret))
+		patches, err = read(ctx, table)
 		return err
 	})
-	if hashes != nil {
-		defer hashes.Close()
+	if patches != nil {
+		defer patches.Close()
 	}
 
 	for err == nil {
 		var batch *contract.Batch
-		if batch, err = hashes.Next(patchBytes); batch == nil {
+		if batch, err = patches.Next(patchBytes); batch == nil {
 			break
 		}
 		write := func(ctx context.Context, s *contract.Step) error {

@@ -198,6 +198,9 @@ func (p pastTable) eachClearColumn(
 	for _, h := range hidden {
 		for _, id := range p.state.Live.ColumnsOf(h) {
 			c := erasure.ClearColumn{Index: p.state.Live.IndexOf(id), HasHashes: p.state.Past.HasHashesIn(h)}
+			if p.state.Live.HasOriginals() {
+				c.Originals = p.state.Originals.NamesOf(id)
+			}
 			if p.isMadeByRule(h, c.Index) {
 				continue
 			}

@@ -34,7 +34,9 @@ func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange)
 	var group []*contract.Call
 	collected := make([]rangeCollector, len(ranges))
 	for i, r := range ranges {
-		if err := s.collect(ctx, r, &collected[i]); err == nil {
+		if err := s.collect(ctx, r, &collected[i]); err == nil && collected[i].receipt.LacksOriginals {
+			results[i].Receipt = &collected[i].receipt
+		} else if err == nil {
 			group = append(group, &collected[i].Call)
 		} else if failure, isFailure := errors.AsType[*load.Failure](err); isFailure {
 			results[i].IsBehind = failure.Kind == load.TargetBehind

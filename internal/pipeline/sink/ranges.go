@@ -110,6 +110,10 @@ func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) e
 		return ld.writer.abandonRanges("somebody has dropped or replaced the target's table during its load")
 	}
 
+	if isWritten, err := ld.takeOriginals(receipt); !isWritten {
+		return err
+	}
+
 	if receipt.Data != nil && ld.target.RangeCommitter == nil {
 		if err := ld.takeRefusals(receipt.Data); err != nil || !s.TakesRanges() {
 			return err

@@ -81,6 +81,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 
 	s.buffer, t.state.Rows, t.state.MayOverlap = rowbuffer.NewBuffer(t.encoder), 0, false
 	t.state.HasValidDates = true // a row with an invalid date clears this, and the receipt passes it on
+	t.state.Originals.Members = nil
 	s.buffer.Reuse(s.memory.spareData)
 	s.buffer.Stamp = t.state.RangeStamp().Text()
 	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{Attempt: t.state.Load.Attempt}, contract.Append
@@ -138,7 +139,7 @@ func (s *rangeSession) Add(ctx context.Context, number int64, rows load.Rows) er
 	if t == nil {
 		return errNotOpen
 	}
-	if s.enter(number); t.overwritesByNumber() && t.state.Load.Done.Has(number) {
+	if s.enter(number); s.receipt.LacksOriginals || t.overwritesByNumber() && t.state.Load.Done.Has(number) {
 		return nil
 	}
 
@@ -155,7 +156,10 @@ func (s *rangeSession) addRows(ctx context.Context, number int64, rows load.Rows
 	t, b := s.table, s.buffer
 	b.Reset()
 	s.began.Data, s.began.HasOriginals = rows.Data, rows.HasOriginals
-	if err := t.newBuilder(b).AddBlock(&s.began); err != nil {
+	if err := t.newBuilder(b).AddBlock(&s.began); errors.Is(err, rowbuffer.ErrLacksOriginals) {
+		s.receipt.LacksOriginals = true
+		return nil
+	} else if err != nil {
 		return table.Reject(err)
 	}
 	if err := s.checkIDs(number); err != nil || !b.HasLoadedRows() {
@@ -185,7 +189,9 @@ func (s *rangeSession) EndRange(ctx context.Context, end load.RangeEnd) (wantsMo
 	if t == nil {
 		return false, errNotOpen
 	}
-	s.enter(end.Number)
+	if s.enter(end.Number); s.receipt.LacksOriginals {
+		return false, nil
+	}
 
 	if t.encoder.ColumnWith(contract.RoleID) != nil {
 		if end.IsRepeated {
@@ -204,7 +210,13 @@ func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err e
 		return tablestream.Receipt{}, errNotOpen
 	}
 	defer s.Discard()
+	if s.receipt.LacksOriginals {
+		return s.receipt, nil
+	}
 
+	for _, m := range t.state.Originals.Members {
+		s.receipt.Originals = append(s.receipt.Originals, m.Name)
+	}
 	s.receipt.Rows, s.receipt.HasInvalidDates = t.state.Rows, !t.state.HasValidDates
 	for _, c := range s.status.replaced {
 		s.receipt.Replaced = append(s.receipt.Replaced, *c)

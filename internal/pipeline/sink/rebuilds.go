@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
@@ -28,6 +29,7 @@ import (
 
 // feed is what a table that is fed has found out about a definition.
 type feed struct {
+	table *storedTable
 	definition *tablestream.Definition
 	live       *shapes.Shape
 
@@ -82,7 +84,7 @@ func (t *storedTable) feedFor(r *tablestream.Record) *feed {
 		return t.feed
 	}
 
-	t.feed = &feed{definition: d, live: live, needsRebuild: t.whyRebuilt(d) != ""}
+	t.feed = &feed{table: t, definition: d, live: live, needsRebuild: t.whyRebuilt(d) != ""}
 	if !live.HasRowsOf(d) {
 		projection, err := shapes.NewProjection(live, t.state.FieldIDs, d, r.FieldIDs)
 		if err != nil {
@@ -171,6 +173,9 @@ func (w *tableWriter) feed(ctx context.Context, r *tablestream.Record) error {
 // addChanges adds the changes of a record to a buffer of the old table.
 func (f *feed) addChanges(b *rowbuffer.Builder, r *tablestream.Record) (err error) {
 	b.Takes = func(c *tablestream.Change) bool { return c.Position.Compare(b.State.Feed.Reached) > 0 }
+
+	// The old table can't be altered any more. If it replaces a value, it can no longer do without its rebuild.
+	b.Losses, b.Report = rowbuffer.Replace, func(connectapi.Condition) { f.table.state.Feed.IsIntact = false }
 	if f.projection != nil {
 		if r, err = f.projection.Project(r, b.Hidden); err != nil {
 			return err

@@ -48,6 +48,9 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 	if err := t.audit(ctx, r); err != nil {
 		return err
 	}
+	if err := t.auditZeroDates(ctx, r); err != nil {
+		return err
+	}
 
 	if err := t.loader.finishCopy(ctx); err != nil {
 		return err

@@ -85,6 +85,9 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 	if err := sc.createSuccessor(ctx, r); err != nil {
 		return err
 	}
+	if err := sc.addOriginals(ctx); err != nil {
+		return err
+	}
 	if sc.table.state.IsFollowing() {
 		sc.table.fitted = d
 		sc.table.noteBase(r)
@@ -168,6 +171,9 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
 	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
 	planned := sc.designer.PlanAlter(old, &e)
+	if name := next.Originals.OutdatedBy(old, e.Next); name != "" && next.Mode != contract.History {
+		e.NeedLoad("its column %s is renamed or dropped, and has values in _originals", name)
+	}
 	next.NoteFills(d)
 	if next.Live = e.Next; e.WhyLoad != "" {
 		if d.IsOnlyCopy && next.Mode == contract.Mirror {
@@ -418,7 +424,7 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		shape = sc.designer.Evolve(next.Live, d).Next
 	}
 
-	if !sc.table.exists {
+	if shape = sc.table.withOriginals(shape); !sc.table.exists {
 		next.Live, next.LeftOut = shape, tablestate.LeftOut{}
 		if next.Claim.Millis != 0 {
 			next.CreatedMillis = time.Now().UnixMilli()

@@ -86,6 +86,7 @@ func (t *storedTable) begin(topic string, source contract.Name) {
 	}
 	t.state.Fidelity, t.state.Claim = t.catalog.fidelity(), t.catalog.claimTo(source)
 	t.state.Copy = t.firstCopyState(former)
+	t.state.Originals.AreKept = true
 	t.state.NeedLoad("")
 	t.state.ChooseLayout(t.designer, source)
 	if t.exists && former.Version != 0 {
@@ -341,13 +342,12 @@ func (t *storedTable) storeGuard(ctx context.Context, guarded tablestate.State) 
 
 // newBuilder returns what adds rows with the table's present columns to a buffer.
 func (t *storedTable) newBuilder(b *rowbuffer.Buffer) *rowbuffer.Builder {
-	keeper := t.target.OriginalKeeper
 	return &rowbuffer.Builder{
 		State:   &t.state,
 		Encoder: b.Encoder,
 		Buffer:  b,
-		Keeper:  keeper,
-		NoteReplaced: func(c connectapi.Condition) {
+		Losses:  t.lossesOf(b.Encoder.Table),
+		Report: func(c connectapi.Condition) {
 			c.Subject.Topic = t.state.Topic
 			t.status.countReplaced(c)
 		},

@@ -196,7 +196,9 @@ func (w *tableWriter) fillWith(e *rowbuffer.Encoder, r *tablestream.Record, add 
 			w.memory.spareData = nil
 		}
 	}
-	if err := add(w.builder(), r); err != nil {
+	if err := add(w.builder(), r); errors.Is(err, rowbuffer.ErrLacksOriginals) {
+		return err
+	} else if err != nil {
 		return w.giveUpRows(err)
 	}
 	w.countBuffer()

@@ -55,6 +55,9 @@ func addOptions(fixed map[string]string, t api.PipelineTarget) {
 	if features.HasSyncedAt(t) {
 		fixed[features.SyncedAtKey] = "true"
 	}
+	if t.AllowsReplaced {
+		fixed[tablestream.AllowReplacedKey] = "true"
+	}
 }
 
 // addWishesOfTargets has a source send what its targets need besides rows.

@@ -20,6 +20,8 @@ type TargetFlags struct {
 	Schema      string
 	consistency string
 
+	AllowsReplaced bool
+
 	Changes, every string // of the source
 	Selection      Selection
 
@@ -34,6 +36,12 @@ func (f *TargetFlags) AddTo(command *cobra.Command) {
 	flags.StringVar(&f.Schema, "schema", "",
 		"`rows`, full for native types, indexes and constraints, or database for all objects (default: rows)")
 	flags.StringVar(&f.consistency, "consistency", "", "`table`, or transactional to keep the source's transactions whole (default: table)")
+}
+
+// AddAllowReplacedTo adds the flag --allow-replaced to a command.
+func (f *TargetFlags) AddAllowReplacedTo(command *cobra.Command) {
+	command.Flags().BoolVar(&f.AllowsReplaced, "allow-replaced", false,
+		"replace the values that a table can't hold, if it can't get the column _originals (default: the table stops)")
 }
 
 func (f TargetFlags) check() error {
@@ -60,6 +68,7 @@ func (f TargetFlags) applyTo(p api.Pipeline) api.Pipeline {
 	p.Targets = maps.Clone(p.Targets)
 	for name, target := range p.Targets {
 		target.Schema, target.Consistency = cmp.Or(f.Schema, target.Schema), cmp.Or(f.consistency, target.Consistency)
+		target.AllowsReplaced = target.AllowsReplaced || f.AllowsReplaced
 		p.Targets[name] = target
 	}
 	return p

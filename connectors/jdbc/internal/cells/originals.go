@@ -1,6 +1,7 @@
 package cells
 
 import (
+	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -51,6 +52,9 @@ func (e *Encoder) appendOriginal(dst, data []byte) ([]byte, error) {
 		return nil, errNoCharset
 	case charset != "":
 		return hex.AppendEncode(dst, data), nil
+	case e.dialect == sqldb.SQLite && (e.field.Kind == table.Float32 || e.field.Kind == table.Float64):
+		// SQLite has infinite floats, but only reads them as numbers that are too large.
+		return append(dst, bytes.Replace(data, []byte("Infinity"), []byte("9e999"), 1)...), nil
 	}
 	return append(dst, data...), nil
 }

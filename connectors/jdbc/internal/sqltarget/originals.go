@@ -17,9 +17,11 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
-// FormsOf implements [replica.OriginalKeeper]. The types of a prepared table are its user's, so it gets no originals.
+// FormsOf implements [replica.OriginalKeeper]. The types of a prepared table are its user's, so it gets no originals. The zero
+// dates of MySQL are an exception, since each of its types for dates holds them.
 func (r *Target) FormsOf(t *replica.Table, c replica.Column) tablestream.Forms {
-	if t.IsPrepared && !t.IsFallback || store.IsConverted(c) {
+	isDateOfMySQL := r.DB.Dialect.IsMySQL() && c.Type.Kind.HasDate()
+	if t.IsPrepared && !t.IsFallback && !isDateOfMySQL || store.IsConverted(c) {
 		return ""
 	}
 	return r.Dialect.OriginalForms(t, c)

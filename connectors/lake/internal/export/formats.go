@@ -40,19 +40,22 @@ type textEncoder struct {
 	out        *bufio.Writer
 	compressor io.WriteCloser // may be nil
 	lines      []byte         // reused
+
+	schema       *connectapi.Schema
+	textFor      func(*connectapi.Schema) encoding.TableText
+	forOriginals map[string]encoding.TableText // by the columns that have originals
 }
 
 func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEncoder, err error) {
-	e = &textEncoder{}
+	e = &textEncoder{schema: s, textFor: encoding.NewTableJSON}
 	if t.HasCells() {
 		options := encoding.CSVOptions{HasTabs: t.Format == copies.TSV, NullText: t.NullText, EscapesFormulas: t.EscapesFormulas}
 		options.OnEmptyRow = sync.OnceFunc(func() {
 			_ = os.WriteFile(t.EmptyRowsMarker(), nil, 0o600) // if the folder takes no files, the part fails too
 		})
-		e.TableText = encoding.NewTableCSV(s, options)
-	} else {
-		e.TableText = encoding.NewTableJSON(s)
+		e.textFor = func(s *connectapi.Schema) encoding.TableText { return encoding.NewTableCSV(s, options) }
 	}
+	e.TableText = e.textFor(s)
 
 	switch t.Compression {
 	case copies.Gzip:
@@ -69,15 +72,20 @@ func (t *Target) newTextEncoder(out io.Writer, s *connectapi.Schema) (e *textEnc
 
 func (e *textEncoder) Add(rows [][]byte) error {
 	for _, row := range rows {
-		line, err := e.AppendRow(e.out.AvailableBuffer(), row)
-		if err != nil {
-			return table.Reject(err)
-		}
-		if _, err := e.out.Write(line); err != nil {
+		if err := e.write(e.TableText, row); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (e *textEncoder) write(text encoding.TableText, row []byte) error {
+	line, err := text.AppendRow(e.out.AvailableBuffer(), row)
+	if err != nil {
+		return table.Reject(err)
+	}
+	_, err = e.out.Write(line)
+	return err
 }
 
 func (e *textEncoder) addColumns(b *columns.Batch) (err error) {

@@ -83,13 +83,34 @@ func (w *partWriter) Add(_ context.Context, number int64, b *replica.Batch) erro
 		return err
 	}
 
-	w.rows, w.batch = w.rows+len(b.Rows), append(w.batch[:0], b.Rows...)
+	w.rows += len(b.Rows)
+	if text, isText := w.encoder.(*textEncoder); isText {
+		return w.addLines(text, b)
+	}
+
+	w.batch = append(w.batch[:0], b.Rows...)
 	if len(w.fields) < len(b.Columns) {
 		for i, row := range w.batch {
 			w.batch[i], _ = w.cutRow(row)
 		}
 	}
 	return w.encoder.Add(w.batch)
+}
+
+// addLines writes the rows of a batch as text. Each row may be followed by originals.
+func (w *partWriter) addLines(text *textEncoder, b *replica.Batch) (err error) {
+	for i := 0; i < len(b.Rows) && err == nil; i++ {
+		row, rest := w.cutRow(b.Rows[i])
+		in := connectapi.NewReader(rest)
+		in.SkipFields(b.Schema, len(w.fields), len(b.Columns))
+
+		if originals := in.Rest(); len(originals) > 0 {
+			err = text.addWithOriginals(row, originals)
+		} else {
+			err = text.write(text.TableText, row)
+		}
+	}
+	return err
 }
 
 // AddColumns implements [replica.ColumnWriter].

@@ -35,6 +35,7 @@ type Config struct {
 	Skipped       string   `connect:"replica.skipped,default=,group=Replica,importance=low" doc:"JSON object with the records that a user has given up, by topic. Pipelines set it."`
 	Hiding        string   `connect:"replica.hiding,default=,group=Replica,importance=low" doc:"JSON object with the columns that the rules hide, which older records may still have. Pipelines set it."`
 	PastValues    string   `connect:"replica.past.values,default=,suggest=erase|keep,group=Replica,importance=low" doc:"Whether the clear values that a table keeps of a hidden column are erased or kept; default: the table pauses."`
+	AllowsReplaced bool `connect:"replica.allow.replaced,default=false,group=Replica,importance=low" doc:"Whether a table that can't get the column _originals replaces the values that it can't hold; default: the table stops."`
 	Servers       []string `connect:"replica.servers,default=,group=Replica,importance=low" doc:"Names of the sources whose tables are merged. Pipelines set it."`
 	LeavesOutRows bool     `connect:"replica.leave.out.rows,default=false,group=Replica,importance=low" doc:"Whether a mirror leaves out the rows that a search index refuses. Pipelines set it."`
 	Copy          string   `connect:"replica.copy,default=,group=Replica,importance=low" doc:"The step of a one-off copy: load or finish. Only penstock copy sets it."`

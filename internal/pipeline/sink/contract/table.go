@@ -25,6 +25,7 @@ const (
 	RoleTime        Role = "ts"          // Instant
 	RoleUnavailable Role = "unavailable" // String
 	RoleSyncedAt    Role = "synced_at"   // Instant with microseconds, see [Stamping]
+	RoleOriginals   Role = "originals"   // JSON with the values that the other columns can't hold
 )
 
 // Column is a column of a replica.

@@ -79,7 +79,7 @@ func (e *environment) describeType(s tablestream.Schema) string {
 
 // holds reports whether a table, which may be nil, has columns for all values of a part.
 func holds(whole, of *shapes.Shape) bool {
-	if whole == nil {
+	if whole == nil || of.HasOriginals() && !whole.HasOriginals() {
 		return false
 	}
 
@@ -212,6 +212,9 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 	}
 
 	next, cause := t.shapeInPlace(s, definitionOf(own))
+	if cause == nil && own.HasOriginals() && s.IsStaging() && !s.Staged.HasOriginals() {
+		cause = errors.New("it needs the column _originals during a rebuild")
+	}
 	if cause == nil {
 		if cause = t.admitInPlace(ctx, step, next); cause == nil {
 			return t.commitTogether(ctx, []*partStep{step})
@@ -237,12 +240,21 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 	case err != nil:
 		return &contract.BlockedError{Err: err}
 	default:
-		return t.rebuild(ctx, step, t.compactLike(own, next))
+		return t.rebuild(ctx, step, t.adapted(own, next))
 	}
 }
 
-// compactLike follows the engine, which repeats a step with compact columns if the table has become too wide.
-func (t *sharedTable) compactLike(own, next *shapes.Shape) *shapes.Shape {
+// adapted gives the next shape of the table what the engine has given to a part besides its source's columns. That is the column
+// _originals, and compact columns if the table has become too wide.
+func (t *sharedTable) adapted(own, next *shapes.Shape) *shapes.Shape {
+	needsOriginals := own.HasOriginals()
+	for _, p := range t.stored.Load().Parts {
+		needsOriginals = needsOriginals || p.State.Live.HasOriginals() || p.State.Staged.HasOriginals()
+	}
+	if needsOriginals && !next.IsFull {
+		next = t.designer.WithOriginals(next)
+	}
+
 	if own.IsCompact && !next.IsCompact {
 		return t.designer.Compact(next)
 	}
@@ -256,7 +268,7 @@ func (t *sharedTable) create(ctx context.Context, step *partStep, replaces bool)
 	t.identity = ""
 	t.forgetRefusals()
 
-	shape := t.compactLike(own, t.designer.Evolve(nil, t.widenForOthers(definitionOf(own))).Next)
+	shape := t.adapted(own, t.designer.Evolve(nil, t.widenForOthers(definitionOf(own))).Next)
 	if replaces {
 		next.Staged = shape
 		return t.store(ctx, next, t.sizedFor(step), t.real.Stage)
@@ -308,7 +320,7 @@ func (t *sharedTable) admitInPlace(ctx context.Context, step *partStep, shape *s
 		next.Staged = shape
 		return t.write(ctx, next, partStep{})
 	default:
-		return t.alter(ctx, next, t.compactLike(step.shape(), shape))
+		return t.alter(ctx, next, t.adapted(step.shape(), shape))
 	}
 }
 

@@ -17,13 +17,13 @@ type Builder struct {
 	Encoder *Encoder
 	Buffer  *Buffer
 	Hidden  []int                   // the columns whose values must not be written
-	Keeper  contract.OriginalKeeper // nil if the target stores no originals
+	Losses  Losses
 
 	NotesUnchanged bool // the batches get [contract.Batch.Unchanged]
 
 	Takes func(*tablestream.Change) bool // nil: the table takes all changes
 
-	NoteReplaced func(connectapi.Condition) // is called for each value that the target can't hold
+	Report func(connectapi.Condition) // is called for each value that is replaced, and each delete that is lost
 }
 
 // truncated is the value of the column with RoleOp after which all earlier rows are gone.
@@ -89,7 +89,7 @@ func (rb *Builder) addUsualRows(in *connectapi.Reader) error {
 	} else if id != none {
 		return nil
 	}
-	tail, err := enc.appendFrom(nil, firstOfTail, rb.NoteReplaced)
+	tail, err := enc.appendFrom(nil, firstOfTail)
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (rb *Builder) addChange(c *tablestream.Change, millis int64) error {
 		rb.Buffer.inserted[hash] = append(rb.Buffer.inserted[hash], rb.State.LastID)
 		return rb.add(contract.Append, nil)
 	case len(c.Unavailable) > 0:
-		return rb.add(contract.Patch, slices.Clone(c.Unavailable))
+		return rb.addPatch(c.Unavailable)
 	case len(c.Unchanged) > 0 && rb.NotesUnchanged:
 		return rb.addUpdate(slices.Clone(c.Unchanged))
 	}
@@ -255,8 +255,10 @@ func (rb *Builder) encode(isDeleted bool) (err error) {
 		enc.setInt(contract.RoleGeneration, rb.State.Generation)
 	}
 	enc.set(contract.RoleSyncedAt, rb.Buffer.Stamp)
-	rb.Buffer.data, err = enc.appendRow(rb.Buffer.data, rb.NoteReplaced)
-	return err
+	if rb.Buffer.data, err = enc.appendRow(rb.Buffer.data); err != nil || len(enc.lost) == 0 {
+		return err
+	}
+	return rb.settleLosses()
 }
 
 func (rb *Builder) add(op contract.Op, missing []int) error {
@@ -325,7 +327,7 @@ func (rb *Builder) deleteEqualRow() error {
 	}
 	if len(ids) == 0 {
 		b.unfound[hash]++
-		if len(rb.Encoder.originals) > 0 {
+		if len(rb.Encoder.originals)+len(rb.Encoder.lost) > 0 {
 			b.fieldHashes[hash] = string(rb.Encoder.hashWith(nil))
 		}
 		return nil
@@ -360,7 +362,7 @@ func (rb *Builder) DeleteFound(found map[string][]int64) error {
 
 		// The load of such a table reads its topic again, and would meet the same delete. So the loss is reported instead.
 		if count > 0 && rb.State.IsOnlyCopy {
-			rb.NoteReplaced(connectapi.Condition{
+			rb.Report(connectapi.Condition{
 				Code:     table.CodeDeletesLost,
 				Subject:  connectapi.Subject{Table: rb.Encoder.Name.String()},
 				Severity: connectapi.SeverityDataLoss,

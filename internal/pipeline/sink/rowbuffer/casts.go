@@ -1,6 +1,7 @@
 package rowbuffer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -44,8 +45,13 @@ func (enc *Encoder) castVector(column int, v *columns.Vector) bool {
 	return true
 }
 
-// castError names the present row by its key, or else by its first columns.
 func (enc *Encoder) castError(column int, cause error) error {
+	return fmt.Errorf("in the row with %s, column %s can't be stored as %s: %w. Correct the row, or the entry under types",
+		enc.describeRow(), enc.Columns[column].Name, enc.Shape.Columns[column].Conversion.To, cause)
+}
+
+// describeRow names the present row by its key, or else by its first columns.
+func (enc *Encoder) describeRow() string {
 	const maxColumns = 5
 	naming := enc.Shape.SourceKey
 	if len(naming) == 0 {
@@ -58,6 +64,5 @@ func (enc *Encoder) castError(column int, cause error) error {
 			parts = append(parts, fmt.Sprintf("%s = %.40q", enc.Columns[i].Name, tablescan.AppendValue(nil, table.TypeOf(v.Schema()), v)))
 		}
 	}
-	return fmt.Errorf("in the row with %s, column %s can't be stored as %s: %w. Correct the row, or the entry under types",
-		strings.Join(parts, " and "), enc.Columns[column].Name, enc.Shape.Columns[column].Conversion.To, cause)
+	return cmp.Or(strings.Join(parts, " and "), "null in its first columns")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
@@ -17,6 +18,7 @@ type Encoder struct {
 	*contract.Table
 	Shape   *shapes.Shape
 	Casts   []*columntypes.Cast // for each column; nil unless the engine converts its values
+	keeper  contract.OriginalKeeper // nil if the target stores no originals
 	fitters []*table.Fitter
 	whole   *table.RowFitter // for the source's columns; nil if one has a cast
 	byID    []int            // the indexes of the source's columns, in the order of their ids
@@ -29,12 +31,13 @@ type Encoder struct {
 	op          [1]byte  // the same
 	hashed      []byte
 	originals   tablestream.Originals // those that the target stores
+	lost        []lostValue           // the values that its cells do not hold
 
 	parts map[string]*contract.Batch // without rows, by the columns that they lack
 }
 
 // NewEncoder returns the encoder for a shape. It gives the table its Columns and its Schema.
-func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*Encoder, error) {
+func NewEncoder(target *abilities.Target, t *contract.Table, s *shapes.Shape) (*Encoder, error) {
 	casts, err := s.NewCasts()
 	if err != nil {
 		return nil, err
@@ -44,6 +47,7 @@ func NewEncoder(target contract.Target, t *contract.Table, s *shapes.Shape) (*En
 		Table:    t,
 		Shape:    s,
 		Casts:    casts,
+		keeper: target.OriginalKeeper,
 		integers: make([][]byte, len(s.Columns)),
 		values:   make([]connectapi.Value, len(s.Columns)),
 		parts:    map[string]*contract.Batch{},
@@ -138,7 +142,7 @@ func (enc *Encoder) allBut(roles ...contract.Role) (indexes []int) {
 
 // clearRow begins a row in which all is null.
 func (enc *Encoder) clearRow() {
-	enc.head, enc.headColumns, enc.originals = enc.head[:0], 0, enc.originals[:0]
+	enc.head, enc.headColumns, enc.originals, enc.lost = enc.head[:0], 0, enc.originals[:0], enc.lost[:0]
 	clear(enc.values)
 }
 
@@ -159,7 +163,7 @@ func (enc *Encoder) copyUnhashedRow(in *connectapi.Reader) {
 	}
 
 	if head, rest, isUsual := enc.whole.Append(enc.head[:0], in.Rest()); isUsual {
-		enc.head, enc.headColumns, enc.originals = head, len(enc.byID), enc.originals[:0]
+		enc.head, enc.headColumns, enc.originals, enc.lost = head, len(enc.byID), enc.originals[:0], enc.lost[:0]
 		clear(enc.values[enc.headColumns:])
 		in.Advance(in.Len() - len(rest))
 		return
@@ -207,15 +211,15 @@ func (enc *Encoder) indexOf(role contract.Role) int {
 	return none
 }
 
-// appendRow appends the row, and passes on a condition for each value that it replaces.
-func (enc *Encoder) appendRow(dst []byte, replaced func(connectapi.Condition)) ([]byte, error) {
-	return enc.appendFrom(append(dst, enc.head...), enc.headColumns, replaced)
+// appendRow appends the row. Afterwards lost has all values that its cells do not hold.
+func (enc *Encoder) appendRow(dst []byte) ([]byte, error) {
+	return enc.appendFrom(append(dst, enc.head...), enc.headColumns)
 }
 
 // appendFrom is like appendRow for the columns from an index on, which must not be in head.
-func (enc *Encoder) appendFrom(dst []byte, first int, replaced func(connectapi.Condition)) (_ []byte, err error) {
+func (enc *Encoder) appendFrom(dst []byte, first int) (_ []byte, err error) {
 	for i := first; i < len(enc.fitters) && err == nil; i++ {
-		dst, err = enc.appendField(dst, i, replaced)
+		dst, err = enc.appendField(dst, i)
 	}
 	return append(dst, enc.originals...), err
 }

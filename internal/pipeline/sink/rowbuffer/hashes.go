@@ -14,7 +14,13 @@ import (
 const hashBytes = 16
 
 // hash returns the row's value for the column with RoleHash. It stays when a column is renamed, moved, or added with null.
-func (enc *Encoder) hash() []byte { return enc.hashWith(enc.originals) }
+func (enc *Encoder) hash() []byte {
+	all := slices.Clip(enc.originals)
+	for _, v := range enc.lost {
+		all = all.Append(tablestream.Original{Column: v.column, Data: v.text})
+	}
+	return enc.hashWith(all)
+}
 
 // hashWith returns the hash of the row, in which some originals take the places of their fields.
 func (enc *Encoder) hashWith(originals tablestream.Originals) []byte {

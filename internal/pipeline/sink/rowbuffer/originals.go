@@ -1,7 +1,7 @@
 package rowbuffer
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,77 +10,154 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// takeOriginals keeps those originals of the present row that the target stores, and reports the values that it lacks.
-func (rb *Builder) takeOriginals(originals tablestream.Originals) error {
-	rb.noteInvalidDates(originals)
+// Losses says what a builder does with a value that its cell can't hold, if the table lacks the column _originals.
+type Losses int
+
+// The ways to deal with such a value.
+const (
+	AskForColumn Losses = iota // return [ErrLacksOriginals]
+	Refuse                     // return a [contract.BlockedError]
+	Replace                    // write the row, and pass a warning to [Builder.Report]
+)
+
+// ErrLacksOriginals says that a row needs the column _originals.
+var ErrLacksOriginals = errors.New("it needs the column _originals for a value that it can't hold")
+
+// lostValue is a value of the present row that its cell does not hold.
+type lostValue struct {
+	column int
+	text   []byte // as the source has it
+	reason string // a sentence about the column, without any value
+}
+
+// takeOriginals sorts the originals of the present row into those that its cells take and those that are lost. It ignores the
+// originals of hidden columns.
+func (rb *Builder) takeOriginals(sent tablestream.Originals) error {
+	rb.noteInvalidDates(sent)
 	enc := rb.Encoder
-	for o := range originals.All() {
+	for o := range sent.All() {
 		switch c := &enc.Columns[o.Column]; {
-		case rb.stores(c, o):
+		case slices.Contains(rb.Hidden, o.Column):
+		case enc.formsOf(o.Column).Takes(o):
 			enc.originals = enc.originals.Append(o)
 		case o.Loss == "":
 		case c.IsKey:
 			return keyError(c, o.Data)
-		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero && !slices.Contains(rb.Hidden, o.Column):
+		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero:
 			return enc.castError(o.Column, fmt.Errorf("its value %.40q would be replaced", o.Data))
 		default:
-			rb.NoteReplaced(conditionOfLoss(enc.Name, c, o.Loss))
+			enc.lost = append(enc.lost, lostValue{o.Column, o.Data, "column " + c.Name + " of " + enc.Name.String() + " " + o.Loss.Clause()})
 		}
 	}
 	return nil
 }
 
-func (rb *Builder) noteInvalidDates(originals tablestream.Originals) {
-	for o := range originals.All() {
+func (rb *Builder) noteInvalidDates(sent tablestream.Originals) {
+	for o := range sent.All() {
 		if o.Loss == tablestream.LossOfDate {
 			rb.State.HasValidDates = false
 		}
 	}
 }
 
-func (rb *Builder) stores(c *contract.Column, o tablestream.Original) bool {
-	return rb.Keeper != nil && rb.Keeper.FormsOf(rb.Encoder.Table, *c).Has(o.Form)
+func (enc *Encoder) formsOf(column int) tablestream.Forms {
+	if enc.keeper == nil {
+		return ""
+	}
+	return enc.keeper.FormsOf(enc.Table, enc.Columns[column])
 }
 
-// lossCodes has the codes that the MySQL source gives to the same losses when it reports them itself.
-var lossCodes = map[tablestream.Loss]string{
-	tablestream.LossOfDate: table.CodeInvalidDate,
-	tablestream.LossOfZero: table.CodeInvalidDate,
+// settleLosses is called for an encoded row that has lost values.
+func (rb *Builder) settleLosses() error {
+	enc := rb.Encoder
+	switch first := enc.lost[0]; {
+	case enc.indexOf(contract.RoleOriginals) != none:
+		for _, v := range enc.lost {
+			rb.State.Originals.Note(enc.Shape.Columns[v.column])
+		}
+	case rb.Losses == AskForColumn:
+		return ErrLacksOriginals
+	case rb.Losses == Refuse:
+		reason, _, _ := strings.Cut(first.reason, ", and has ")
+		reason, _, _ = strings.Cut(reason, ", so its ")
+		return &contract.BlockedError{Err: fmt.Errorf("%s, but the row with %s has such a value. Correct the row. To have the "+
+			"target replace such values, add --allow-replaced, or set allow_replaced for the target in the pipeline file",
+			reason, enc.describeRow())}
+	default:
+		for _, v := range enc.lost {
+			rb.Report(connectapi.Condition{
+				Code:     contract.CodeReplacedAsAllowed,
+				Subject:  connectapi.Subject{Table: enc.Name.String(), Column: enc.Columns[v.column].Name},
+				Severity: connectapi.SeverityWarning,
+				Message:  v.reason,
+			})
+		}
+	}
+	return nil
 }
 
-func conditionOfLoss(name contract.Name, c *contract.Column, loss tablestream.Loss) connectapi.Condition {
-	condition := connectapi.Condition{
-		Code:     cmp.Or(lossCodes[loss], contract.CodeValueReplaced),
-		Subject:  connectapi.Subject{Table: name.String(), Column: c.Name},
-		Severity: connectapi.SeverityDataLoss,
-		Message:  fmt.Sprintf("column %s of %s %s", c.Name, name, loss.Clause()),
+// addPatch adds the present row without the values that its change lacks, which stay as the target has them.
+//
+// The row's _originals is written whole. If one of those columns may have a value there, it is left as it is too. That is right
+// unless another column may have one as well. The change can't tell the result then, so the table is compared with its source.
+func (rb *Builder) addPatch(unavailable []int) error {
+	enc, from := rb.Encoder, len(rb.Buffer.data)
+	if err := rb.encode(false); err != nil {
+		return err
 	}
 
-	// A zero date stands for no date, so null in its place loses no data.
-	if loss == tablestream.LossOfZero {
-		condition.Severity = connectapi.SeverityWarning
+	var keepsSome, changesSome bool
+	for i, c := range enc.Shape.SourceColumns() {
+		if rb.State.Originals.NamesOf(c.ID) != nil && !slices.Contains(rb.Hidden, i) {
+			isKept := slices.Contains(unavailable, i)
+			keepsSome, changesSome = keepsSome || isKept, changesSome || !isKept
+		}
 	}
-	return condition
+
+	missing := slices.Clone(unavailable)
+	switch at := enc.indexOf(contract.RoleOriginals); {
+	case at == none || !keepsSome:
+	case changesSome:
+		rb.State.NeedResync("a change lacks an unchanged TOAST value that may be in _originals. REPLICA IDENTITY FULL avoids that")
+	default:
+		missing = append(missing, at)
+	}
+	rb.Buffer.add(contract.Patch, from, missing)
+	return nil
+}
+
+// appendLost appends the field of the column _originals. The source's columns must have been appended.
+func (enc *Encoder) appendLost(dst []byte) []byte {
+	if len(enc.lost) == 0 {
+		return connectapi.AppendNull(dst)
+	}
+
+	texts := make(originals.Texts, len(enc.lost))
+	for _, v := range enc.lost {
+		texts[enc.Columns[v.column].Name] = v.text
+	}
+	return connectapi.AppendBytes(connectapi.AppendNotNull(dst), texts.AppendJSON(nil))
 }
 
 // keyError returns the error for a value in a key that the target would change. Another row may have the changed value, now or
 // later, and the two would become one.
 func keyError(c *contract.Column, value []byte) error {
-	described := "a value that is empty or hidden" // the value is empty for a hashed column, whose original is not sent
-	if len(value) > 0 {
-		described = "the value '" + strings.Trim(fmt.Sprintf("%.200q", value), `"`) + "'"
-	}
+	described := "the value '" + strings.Trim(fmt.Sprintf("%.200q", value), `"`) + "'"
 	return &contract.BlockedError{Err: fmt.Errorf("the column %s of its key has %s, which the target can't hold, so different "+
 		"rows could become one. Change that value in the source, or leave its row out with where in the table's rule",
 		c.Name, described)}
 }
 
 // appendField appends the field of one column of the present row.
-func (enc *Encoder) appendField(dst []byte, column int, replaced func(connectapi.Condition)) ([]byte, error) {
+func (enc *Encoder) appendField(dst []byte, column int) ([]byte, error) {
 	c, v := &enc.Columns[column], enc.values[column]
+	if c.Role == contract.RoleOriginals {
+		return enc.appendLost(dst), nil
+	}
 	if _, isStandIn := enc.originals.Of(column); isStandIn && c.IsKey {
 		return connectapi.AppendNested(dst, connectapi.NewValue(c.Type.Schema, v.Encoded()))
 	} else if isStandIn {
@@ -92,7 +169,7 @@ func (enc *Encoder) appendField(dst []byte, column int, replaced func(connectapi
 		return dst, enc.castError(column, err)
 	}
 
-	dst, conditions, err := enc.fitters[column].Append(dst, v)
+	extended, conditions, err := enc.fitters[column].Append(dst, v)
 	if c.IsKey && !v.IsNull() && (err != nil || len(conditions) > 0) && enc.fitters[column].Changes(v) {
 		return dst, keyError(c, tablescan.AppendValue(nil, table.TypeOf(v.Schema()), v))
 	}
@@ -100,10 +177,19 @@ func (enc *Encoder) appendField(dst []byte, column int, replaced func(connectapi
 		return dst, fmt.Errorf("column %s: %w", c.Name, err)
 	}
 
-	for _, condition := range conditions {
-		replaced(condition)
+	isLost := func(l lostValue) bool { return l.column == column }
+	if len(conditions) == 0 || slices.ContainsFunc(enc.lost, isLost) {
+		return extended, nil
 	}
-	return dst, nil
+
+	text := table.TypeOf(enc.Shape.Columns[column].Schema.Schema).AppendSourceText(nil, v)
+	if enc.formsOf(column).Has(tablestream.AnyText) {
+		o := tablestream.Original{Column: column, Form: tablestream.AnyText, Loss: tablestream.LossOfValue, Data: text}
+		enc.originals = enc.originals.Append(o)
+		return connectapi.AppendNull(dst), nil
+	}
+	enc.lost = append(enc.lost, lostValue{column, text, conditions[0].Message})
+	return extended, nil
 }
 
 // appendPickedOriginals appends the originals of the fields that appendFields has picked. rests has what follows the fields of

@@ -21,6 +21,7 @@ var roleSchemas = map[contract.Role]*connectapi.Schema{
 	contract.RoleTime:        connectapi.NewSchema(connectapi.TypeInt64).Name(connectapi.TimestampName).Version(1).MustBuild(),
 	contract.RoleUnavailable: connectapi.StringSchema,
 	contract.RoleSyncedAt:    connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.ZonedTimestamp").Version(1).MustBuild(),
+	contract.RoleOriginals:   connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").Version(1).MustBuild(),
 }
 
 // rolesOf returns the columns that a mode adds to a table.
@@ -51,7 +52,8 @@ type evolution struct {
 	backfilled []int
 }
 
-func (e *evolution) needLoad(format string, args ...any) {
+// NeedLoad notes why the table must be loaded. The first reason stays.
+func (e *evolution) NeedLoad(format string, args ...any) {
 	if e.WhyRebuild == "" {
 		e.WhyRebuild = fmt.Sprintf(format, args...)
 		e.WhyLoad = cmp.Or(e.WhyLoad, e.WhyRebuild)
@@ -78,7 +80,7 @@ func (ds *Designer) PlanAlter(old *Shape, e *evolution) (p contract.AlterPlan) {
 
 	p = ds.target.Rebuilder.PlanAlter(&contract.Step{From: old.Table(), Table: e.Next.Table()})
 	if p.WhyRebuilt != "" && ds.cfg.Mode == contract.Mirror {
-		e.needLoad("%s", p.WhyRebuilt)
+		e.NeedLoad("%s", p.WhyRebuilt)
 	}
 	return p
 }
@@ -109,10 +111,10 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 	e.Next.KnowsCounters, e.Next.FormerKeyUntil = old.KnowsCounters, old.FormerKeyUntil
 	e.Next.Departures = d.Departures.Count
 	if old.IsFull != e.Next.IsFull {
-		e.needLoad("%s", CauseOfSwitch(e.Next.IsFull))
+		e.NeedLoad("%s", CauseOfSwitch(e.Next.IsFull))
 	}
 	if departed := old.DepartedIn(d); departed != "" {
-		e.needLoad("it loses the rows of %s, which the source no longer merges into it", departed)
+		e.NeedLoad("it loses the rows of %s, which the source no longer merges into it", departed)
 	}
 	if old.Epoch != d.Epoch {
 		e.WhyLoad = cmp.Or(e.WhyLoad, "the source's table was replaced or rewritten, or its rule was edited")
@@ -122,7 +124,7 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 		ds.addSourceColumn(&e, old, d, i)
 	}
 	if !slices.Equal(old.KeyIDs(old.SourceKey), e.Next.KeyIDs(d.Key)) {
-		e.needLoad("the table has another key")
+		e.NeedLoad("the table has another key")
 	}
 
 	for _, c := range old.Columns {
@@ -130,7 +132,7 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 			continue
 		}
 		if !c.IsKept && ds.findsRowsByHash(d) {
-			e.needLoad("column %s was dropped from a table without a key", c.Source)
+			e.NeedLoad("column %s was dropped from a table without a key", c.Source)
 		}
 
 		// In the same epoch, a waiting column with the name of this one is another column.
@@ -150,22 +152,42 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 	}
 	if ds.cfg.HasSyncedAt {
 		if roles = append(roles, contract.RoleSyncedAt); !old.HasSyncedAt() {
-			e.needLoad("the table gets the column _synced_at")
+			e.NeedLoad("the table gets the column _synced_at")
 		}
 	}
+	if old.HasOriginals() && !e.Next.IsFull {
+		roles = append(roles, contract.RoleOriginals)
+	}
 	for _, role := range roles {
-		c := Column{
-			Source: "_" + string(role),
-			Schema: tablestream.Schema{Schema: roleSchemas[role]},
-			Role:   role,
-			IsKey:  role == contract.RoleID,
-		}
+		c := columnFor(role)
 		if i := slices.IndexFunc(old.Columns, func(c Column) bool { return c.Role == role }); i >= 0 {
 			c = old.Columns[i]
 		}
 		ds.addColumn(e.Next, c)
 	}
 	return e
+}
+
+func columnFor(role contract.Role) Column {
+	return Column{
+		Source: "_" + string(role),
+		Schema: tablestream.Schema{Schema: roleSchemas[role]},
+		Role:   role,
+		IsKey:  role == contract.RoleID,
+	}
+}
+
+// WithOriginals returns a shape that has the column _originals.
+func (ds *Designer) WithOriginals(s *Shape) *Shape {
+	if s.HasOriginals() {
+		return s
+	}
+
+	next := *s
+	next.Columns = slices.Clone(s.Columns)
+	ds.addColumn(&next, columnFor(contract.RoleOriginals))
+	ds.nameColumns(next.Columns)
+	return &next
 }
 
 func (ds *Designer) findsRowsByHash(d *tablestream.Definition) bool {
@@ -194,14 +216,14 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 	identifiesRows := c.IsKey || ds.findsRowsByHash(d)
 	isWider := holdsAllOf(to, from) && (!identifiesRows || to.Scale == from.Scale && to.Unit == from.Unit)
 	if contract.NeedsOriginals(from) != contract.NeedsOriginals(to) && old.IsFull == e.Next.IsFull {
-		e.needLoad("the values of column %s are written in another form from now on", of.Name)
+		e.NeedLoad("the values of column %s are written in another form from now on", of.Name)
 	}
 	if c.Conversion != was.Conversion {
 		isWider, was.Native = false, ""
-		e.needLoad("column %s gets another type in the target", of.Name)
+		e.NeedLoad("column %s gets another type in the target", of.Name)
 	}
 	if !isWider {
-		e.needLoad("column %s has changed from %s to %s", of.Name, from, to)
+		e.NeedLoad("column %s has changed from %s to %s", of.Name, from, to)
 	}
 
 	// The column keeps its identity if its values fit the new type, or if a load replaces them all. Otherwise it becomes a new

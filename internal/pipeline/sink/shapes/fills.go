@@ -26,7 +26,7 @@ func (ds *Designer) FillFor(e *evolution, d *tablestream.Definition, tableAllows
 			field = ds.fitFill(&c, d.Columns[i])
 		}
 		if field == nil {
-			e.needLoad("the new column %s has values in older rows", d.Columns[i].Name)
+			e.NeedLoad("the new column %s has values in older rows", d.Columns[i].Name)
 			return nil
 		}
 

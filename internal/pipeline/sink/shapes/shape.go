@@ -145,6 +145,11 @@ func (s *Shape) HasSyncedAt() bool {
 	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleSyncedAt })
 }
 
+// HasOriginals reports whether a shape, which may be nil, has the column _originals.
+func (s *Shape) HasOriginals() bool {
+	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleOriginals })
+}
+
 // HasConversions reports whether a shape, which may be nil, has a converted column.
 func (s *Shape) HasConversions() bool {
 	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Conversion.To != "" })

@@ -31,7 +31,7 @@ func (c Claim) StartedWith(other Claim) bool {
 func (s *State) TakeFrom(former State) {
 	isOurs := func(owner string) bool { return owner == s.Owner }
 	s.FormerOwners = slices.DeleteFunc(append(slices.Clone(former.FormerOwners), former.Owner), isOurs)
-	s.CreatedMillis = former.CreatedMillis
+	s.CreatedMillis, s.Originals = former.CreatedMillis, former.Originals
 
 	// The former owner must not take the table back by itself, even if its clock is ahead.
 	if s.Claim.Adopts && former.Claim.Millis != 0 {

@@ -11,7 +11,7 @@ import (
 
 // These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
 // hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
-const FirstVersion, loadsVersion, gapsVersion, stampsVersion, scopesVersion, leftOutVersion, latestVersion = 1, 2, 3, 4, 5, 6, 7
+const FirstVersion, loadsVersion, gapsVersion, stampsVersion, scopesVersion, leftOutVersion, pastVersion, latestVersion = 1, 2, 3, 4, 5, 6, 7, 8
 
 // These are the versions of a table that several servers share. Its state has further members, see package merged.
 const SharedVersion, SharedRangesVersion = 4, 5
@@ -55,6 +55,8 @@ type State struct {
 	Blanked []string `json:"blanked,omitempty"`
 
 	Past *Past `json:"past,omitempty"` // nil until the table has met a definition with hidden columns
+
+	Originals Originals `json:"originals,omitzero"`
 
 	Clock Clock `json:"clock,omitzero"`
 
@@ -154,8 +156,10 @@ func Encode(s State) ([]byte, error) {
 	s.NeedsLoad = s.NeedsLoad || s.IsComparing
 
 	switch {
-	case s.Past != nil:
+	case s.Originals.IsNeeded:
 		s.Version = latestVersion
+	case s.Past != nil:
+		s.Version = pastVersion
 	case !s.LeftOut.IsZero():
 		s.Version = leftOutVersion
 	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():

@@ -9,7 +9,7 @@ import (
 )
 
 // AppendOriginals appends the originals of the replicated row. The original of a hidden column never leaves this
-// package. For a hashed column, the result only records that the value has a loss.
+// package. For a hashed column, the result has its hash.
 func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tablestream.Originals {
 	for original := range row.Originals.All() {
 		i := slices.IndexFunc(p.outputs, func(o output) bool { return o.readsColumn() && o.source == original.Column })
@@ -26,7 +26,7 @@ func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tables
 		case o.isText && original.Loss == "": // the text of the field is all that a target needs
 			continue
 		case o.isHashed:
-			original = tablestream.Original{Loss: tablestream.LossOfValue}
+			original = tablestream.Original{Loss: tablestream.LossOfValue, Data: tablestream.AppendHash(nil, p.mac, original.Data)}
 		case o.isText:
 			original.Form = ""
 		}

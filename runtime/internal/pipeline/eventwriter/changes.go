@@ -122,27 +122,28 @@ func (t *table) eventOf(r *tablestream.Record, c *tablestream.Change) (ev event,
 	default:
 		ev.before = c.Row
 	}
-	return ev, t.checkOriginals(r.Definition, c.Originals)
+	ev.originals, err = lostOriginals(r.Definition, c.Originals)
+	return ev, err
 }
 
-// checkOriginals warns of values that an event's fields can't represent. Such a value in the key is an error, since two
-// rows could then have the same key.
-func (t *table) checkOriginals(d *tablestream.Definition, originals tablestream.Originals) error {
-	if len(originals) == 0 {
-		return nil
+// lostOriginals returns a copy of the originals whose values an event's fields can't represent. Such a value in the key is an
+// error, since two rows could then have the same key.
+func lostOriginals(d *tablestream.Definition, sent tablestream.Originals) (lost tablestream.Originals, _ error) {
+	if len(sent) == 0 {
+		return nil, nil
 	}
 
-	for o := range originals.All() {
-		switch name := d.Columns[o.Column].Name; {
+	for o := range sent.All() {
+		switch {
 		case o.Loss == "":
 		case slices.Contains(d.Key, o.Column):
-			return fmt.Errorf("a row has a value in the column %s of its key that an event can't hold. Change that value, "+
-				"or leave its row out with where in the table's rule", name)
+			return nil, fmt.Errorf("a row has a value in the column %s of its key that an event can't hold. Change that value, "+
+				"or leave its row out with where in the table's rule", d.Columns[o.Column].Name)
 		default:
-			t.warn("event-values-replaced", name, "has events whose field "+name+" "+o.Loss.Clause())
+			lost = lost.Append(o)
 		}
 	}
-	return nil
+	return lost, nil
 }
 
 func (t *table) warn(code, column, clause string) {

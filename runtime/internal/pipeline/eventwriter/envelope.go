@@ -29,6 +29,7 @@ type event struct {
 
 	key, before, after  []byte // empty if it has none
 	unavailable, hidden []int  // indexes of columns
+	originals tablestream.Originals // of the values that its fields lack
 
 	millis      int64
 	transaction []byte

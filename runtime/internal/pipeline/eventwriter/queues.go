@@ -93,20 +93,23 @@ func (m *Mask) Screen(ctx context.Context, r *kgo.Record) (gap string, err error
 		id = r.Headers[i].Value
 		r.Headers = slices.Delete(r.Headers, i, i+1)
 	}
-	if m.hiding == nil {
-		return "", nil
+
+	var l maskedLayout
+	if m.hiding != nil {
+		if l, err = m.find(ctx, r.Topic, id); err != nil || l.gap != "" {
+			return l.gap, err
+		}
 	}
 
-	l, err := m.find(ctx, r.Topic, id)
-	if err != nil || l.gap != "" || len(l.hiddenFields) == 0 || r.Value == nil {
-		return l.gap, err
+	screened := *r
+	if len(l.hiddenFields) > 0 && r.Value != nil {
+		screened.Value, err = l.mask(r.Value)
 	}
-
-	masked, err := l.mask(r.Value)
-	if err != nil {
+	if err = cmp.Or(err, screenOriginals(&screened, l.hiddenFields)); err != nil {
 		return "", fmt.Errorf("hiding columns in the event at offset %d of %s: %w", r.Offset, r.Topic, err)
 	}
-	r.Value = masked
+
+	*r = screened
 	return "", nil
 }
 

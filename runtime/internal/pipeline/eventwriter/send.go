@@ -236,6 +236,7 @@ func (k *Task) convertValue(ctx context.Context, r *kgo.Record, ev *event) error
 		return fmt.Errorf("converting an event: %w", err)
 	}
 	r.Value = k.keep(value)
+	ev.addOriginals(r)
 
 	if len(ev.unavailable) > 0 {
 		var names []string

@@ -147,7 +147,7 @@ func (d *Dialect) Fidelity() string {
 func (d *Dialect) OriginalForms(t *replica.Table, c replica.Column) tablestream.Forms {
 	switch kind := c.Type.Kind; {
 	case d.DB.IsOceanBase():
-	case kind.HasDate() && (store.HasSourceTypes(t) || c.IsKey), kind == table.Enum && store.HasSourceTypes(t):
+	case kind.HasDate(), kind == table.Enum && store.HasSourceTypes(t):
 		return tablestream.MySQLValue
 	case kind == table.String && store.HasSourceTypes(t):
 		return tablestream.MySQLText

@@ -40,11 +40,19 @@ func (*Dialect) TypeLike(c *cells.Column, _ map[string]string) string { return c
 func (*Dialect) CheckType(*sqldb.Table, replica.Column) error         { return nil }
 func (*Dialect) RefusedJSON(*cells.Column, string) table.JSONLimits   { return table.JSONLimits{} }
 
-// No source sends originals in a form that SQLite could store.
+// OriginalForms lets the columns for numbers and times take the source's text, such as infinity or 0000-00-00, since any column
+// of SQLite holds a text.
+func (*Dialect) OriginalForms(_ *replica.Table, c replica.Column) tablestream.Forms {
+	if kind := c.Type.Kind; !c.IsKey && (kind.IsNumber() || kind == table.Interval || cells.IsTemporal(kind)) {
+		return tablestream.AnyText
+	}
+	return ""
+}
+
+// No source is a server of the same kind.
 
 func (*Dialect) Fidelity() string                                               { return "" }
 func (*Dialect) Customize(*tablestream.Definition) []tablestream.Column         { return nil }
-func (*Dialect) OriginalForms(*replica.Table, replica.Column) tablestream.Forms { return "" }
 func (*Dialect) ComparesExactlyWith(string) bool                                { return false }
 
 func (*Dialect) ComparedForms(*replica.Table, replica.Column, *cells.Column, tablestream.Forms) tablestream.Forms {
