@@ -77,6 +77,7 @@ With --append or --upsert, the rows go into existing tables of a SQL database, i
 	flags.Var(&o.types, "types", "`types` of columns in the targets, as in 'zip=text,orders.total=decimal(12,2)'")
 	o.adding.addTo(flags)
 	o.reading.addTo(flags)
+	o.targets.AddAllowReplacedTo(command)
 	o.targets.Selection.AddTo(command)
 	o.targets.Selection.AddColumnsTo(command)
 	s.Server.AddFlags(command, false)

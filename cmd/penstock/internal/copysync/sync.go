@@ -55,6 +55,7 @@ table has failed or is paused, after it has finished the others, or if a server 
 	flags.String("data-dir", "", "`folder` for the pipeline's state, or the URL of an object store "+
 		"(default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
 	o.targets.AddTo(command)
+	o.targets.AddAllowReplacedTo(command)
 	o.targets.Selection.AddTo(command)
 	o.targets.Selection.AddColumnsTo(command)
 	s.Server.AddFlags(command, true)

@@ -38,7 +38,7 @@ func (f *TargetFlags) AddTo(command *cobra.Command) {
 	flags.StringVar(&f.consistency, "consistency", "", "`table`, or transactional to keep the source's transactions whole (default: table)")
 }
 
-// AddAllowReplacedTo adds the flag --allow-replaced to a command.
+// AddAllowReplacedTo adds the flag --allow-replaced to a command. A cutover has a flag of that name with a wider meaning.
 func (f *TargetFlags) AddAllowReplacedTo(command *cobra.Command) {
 	command.Flags().BoolVar(&f.AllowsReplaced, "allow-replaced", false,
 		"replace the values that a table can't hold, if it can't get the column _originals (default: the table stops)")

@@ -48,6 +48,7 @@ It exits 1 if penstock sync would refuse the pipeline or pause a table.`,
 	flags.StringVar(&o.dataDir, "data-dir", "",
 		"data `folder` or URL of penstock sync, or the folder of a server, which is only read (default: $"+client.DataDirVariable+" or ./"+client.DefaultDataDir+")")
 	o.targets.AddTo(command)
+	o.targets.AddAllowReplacedTo(command)
 	o.targets.Selection.AddTo(command)
 	s.AddServerFlags(command)
 	s.Server.AddFlags(command, false)

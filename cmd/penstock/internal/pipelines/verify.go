@@ -50,6 +50,7 @@ It uses the penstock sync that runs in the data directory. If none does, it runs
 
 	var targets pipelineclient.TargetFlags
 	targets.AddTo(command)
+	targets.AddAllowReplacedTo(command)
 
 	s.defaultToDataDir(command)
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {

@@ -245,6 +245,10 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 // SendBarrier sends a barrier through all tables of a pipeline. The controller sends later ones until each table has one.
 func (e *editor) SendBarrier(ctx context.Context, name string) (info api.BarrierInfo, err error) {
 	err = e.alter(ctx, name, func(p topics.Pipeline) (err error) {
+		// The barrier must follow those resyncs, or a command could report success before they begin.
+		if err := e.flows.resyncReplacedValues(ctx, p); err != nil {
+			return err
+		}
 		info.Barrier, err = e.flows.requestBarrier(ctx, e.flows.membersOf(p))
 		return err
 	})

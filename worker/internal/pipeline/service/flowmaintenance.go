@@ -31,6 +31,7 @@ const (
 func (s *flowSet) maintain(ctx context.Context, f *flow) {
 	restarts := map[string]*restartSchedule{}
 	backoff := wait.Backoff{First: maintenanceInterval, Max: 30 * time.Second}
+	isUpgraded := false
 
 	for pause := maintenanceInterval; wait.Sleep(ctx, pause); {
 		s.mu.Lock()
@@ -46,6 +47,10 @@ func (s *flowSet) maintain(ctx context.Context, f *flow) {
 		isFirst := m.source == sourcesOf(p)[0] // that flow looks after the connectors of all servers
 		if isFirst && !p.IsDeleting && !p.IsPaused {
 			err = s.restartFailed(ctx, p, restarts)
+		}
+		if isFirst && !p.IsDeleting && !isUpgraded && err == nil {
+			err = s.resyncReplacedValues(ctx, p)
+			isUpgraded = err == nil
 		}
 		if !p.IsDeleting {
 			err = errors.Join(err, s.followBacklogs(ctx, f, m, p.IsPaused))

@@ -80,6 +80,7 @@ type Connectors interface {
 	Resume(ctx context.Context, connector string) error
 	Stop(ctx context.Context, connector string) error
 	RequestRestart(ctx context.Context, connector string, includeTasks, onlyFailed bool) (api.StateInfo, error)
+	AcknowledgeConditions(ctx context.Context, connector, code string) error
 
 	// These are for a connector that is stopped. CleanUp removes what it keeps in another system, such as a replication slot.
 	AwaitTasksEnded(ctx context.Context, connector string) error

@@ -206,6 +206,10 @@ func (h *host) RequestRestart(_ context.Context, name string, _, _ bool) (api.St
 	return api.StateInfo{}, h.effect("restart "+name, nil)
 }
 
+func (h *host) AcknowledgeConditions(_ context.Context, name, code string) error {
+	return h.effect("acknowledge "+name+" "+code, nil)
+}
+
 func (h *host) hasTasks(name string) bool {
 	connector, _ := h.w.config.Configs.Get(name)
 	return len(connector.Tasks) > 0
