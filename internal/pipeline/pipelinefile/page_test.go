@@ -182,6 +182,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"old_values":      {"`false`", "Whether the field `before` of an event has the whole old row."},
 		"initial_load":    {"`true`", "With `false`, the rows that the tables have at the start are not sent as events."},
 		"synced_at":       {"`false`", "Whether tables get the column [`_synced_at`](../pipelines/dbt.md#which-rows-are-new)."},
+		"allow_replaced": {"`false`", "A table that can't get the column `_originals` [replaces the values](../pipelines/original-values.md#tables-without-_originals) " +
+			"that it can't hold, and does not stop."},
 		"past_values": {"the table pauses", "`erase` or `keep`: what becomes of the [clear values](../pipelines/hidden-columns.md#past-values) " +
 			"that a table keeps of a column which a rule now hides."},
 		"keep":      {"for ever", "How long [past rows stay](../pipelines/erasure.md#keep), such as `90d`."},

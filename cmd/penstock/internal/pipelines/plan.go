@@ -156,7 +156,7 @@ func planText(plan api.PipelinePlan, file api.Pipeline, showsColumns bool) strin
 	section("Columns that wait", describeWaitingColumns(plan))
 	section("Layouts", describeLayouts(plan))
 	section("Paid writes while all tables change", describeWrites(plan))
-	section("Values that a target can't hold", describeLosses(plan))
+	section("Values that a target can't hold (rows keep them in _originals; a table without that column stops)", describeLosses(plan))
 	section("Left out", pipelineclient.DescribeLeftOut(plan))
 	section("Changes in the source", describeSourceChanges(plan))
 	section("Existing tables", describeCauses(plan))

@@ -145,6 +145,7 @@ var keyEntries = []keyEntry{
 	{name: "targets.names", rule: "add: {MyNumber: '42'}", target: "names: snake_case", effect: selects("my_number = 42 FROM people")},
 	{name: "targets.synced_at", target: "synced_at: true", effect: selects("_synced_at IS NOT NULL FROM people")},
 	{name: "targets.resyncs", target: "resyncs: load"},
+	{name: "targets.allow_replaced", target: "allow_replaced: true"},
 	{name: "targets.past_values", target: "past_values: erase"},
 	{name: "targets.keep", target: "mode: soft_delete, keep: 1d", effect: selects("_synced_at IS NOT NULL FROM people")},
 
