@@ -72,6 +72,7 @@ func (l Limits) excessesOf(t *Type) (found []*excess) {
 	add(limitsDates && l.OnlyShowsYears, hiddenDate)
 	add(limitsDates && !l.OnlyShowsYears, distantDate)
 	add(k == Geometry && l.OnlyPlainShapes && !t.IsPoint, moreAxes, unusualShape)
+	add(k == Geometry && l.OnlyWGS84, lostReference)
 	add(l.RoundsJSONNumbers && (k == JSON || k == Decimal) || l.MisreadsJSONNumbers && k == Float64, roundedNumber)
 	add(k == Time && l.OnlyTimesOfDay, notTimeOfDay)
 	add((k == Float32 || k == Float64) && l.OnlyFiniteNumbers, notFinite)

@@ -36,7 +36,10 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 			return otherEncoding, t.withWKB(v, extended)
 		}
 	}
-	if !l.OnlyPlainShapes || t.IsPoint {
+
+	const wgs84 = 4326
+	losesReference := l.OnlyWGS84 && srid != 0 && srid != wgs84 && IsInDegrees(srid)
+	if !l.OnlyPlainShapes || t.IsPoint && !losesReference {
 		return nil, nil
 	}
 
@@ -46,6 +49,8 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 		return unusualShape, nil
 	case r.hasMoreAxes:
 		return moreAxes, t.withWKB(v, plain)
+	case losesReference:
+		return lostReference, t.withWKB(v, plain)
 	case !bytes.Equal(plain, wkb):
 		return otherEncoding, t.withWKB(v, plain)
 	}

@@ -95,7 +95,7 @@ func (t Tuple) WithoutOriginals() Tuple {
 }
 
 func (e *Encoder) useForms(limits []table.Limits) {
-	e.limits, e.originals = limits, make([]tablestream.Original, len(limits))
+	e.limits, e.originals, e.lost = limits, make([]tablestream.Original, len(limits)), make([]lostValue, len(limits))
 	if !HasForms(limits) {
 		return
 	}
@@ -115,7 +115,7 @@ func (e *Encoder) KeyNeedsOriginals() bool {
 	return slices.ContainsFunc(e.definition.Key, func(i int) bool { return HasOnlyExactTexts(e.types[i], e.formsOf(i)) })
 }
 
-// takeOriginals notes the originals of a row that the target has, and counts the values that it lacks.
+// takeOriginals notes the originals of a row that are compared in their forms, and those of lost values.
 func (e *Encoder) takeOriginals(originals tablestream.Originals) {
 	if len(originals) == 0 && !e.hadOriginals {
 		return
@@ -123,13 +123,13 @@ func (e *Encoder) takeOriginals(originals tablestream.Originals) {
 
 	e.hadOriginals = len(originals) > 0
 	clear(e.originals)
+	clear(e.lost)
 	for o := range originals.All() {
 		if e.formsOf(o.Column).Has(o.Form) {
 			e.originals[o.Column] = o
 		} else if o.Loss != "" {
-			name := e.definition.Columns[o.Column].Name
-			reason := fmt.Sprintf("column %s of %s %s", name, e.definition.Name, o.Loss.Clause())
-			e.replaced[o.Column] = Exception{Replaced, name, reason, e.replaced[o.Column].Count + 1}
+			reason := fmt.Sprintf("column %s of %s %s", e.definition.Columns[o.Column].Name, e.definition.Name, o.Loss.Clause())
+			e.noteLost(o.Column, lostValue{isInCell: e.storedFormsOf(o.Column).Takes(o), text: o.Data}, reason)
 		}
 	}
 }

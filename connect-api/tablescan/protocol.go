@@ -243,9 +243,9 @@ func (o *Output) textOf(row *Row, column int) []byte {
 	case !o.request.Abbreviates:
 		return o.plain.withoutDetails(column, row.Text(column))
 	case column < len(row.hasForms) && row.hasForms[column]:
-		return row.exact.Text(column)
+		return row.withOriginal(column, row.exact.Text(column))
 	}
-	return row.Text(column)
+	return row.withOriginal(column, row.Text(column))
 }
 
 func (o *Output) abbreviate(text []byte) []byte {

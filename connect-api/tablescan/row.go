@@ -60,6 +60,8 @@ type Row struct {
 
 	plain plainTypes // set in the row of an [Encoder]
 
+	originals tablestream.Originals // see [Row.AddOriginal]
+
 	// These are set by [Row.SetExact].
 	hasForms []bool
 	exact    *Row
@@ -74,9 +76,9 @@ func (r *Row) Reset() {
 	r.hasForms = nil
 }
 
-// Truncate keeps only so many texts.
+// Truncate keeps only so many texts, and no originals.
 func (r *Row) Truncate(count int) {
-	r.data, r.ends = r.data[:r.startOf(count)], r.ends[:count]
+	r.data, r.ends, r.originals = r.data[:r.startOf(count)], r.ends[:count], r.originals[:0]
 }
 
 func (r *Row) startOf(column int) int {
@@ -112,6 +114,12 @@ func (r *Row) copyWithNulls(from *Row, columns []int) {
 		}
 	}
 
+	for o := range from.originals.All() {
+		if !slices.Contains(columns, o.Column) {
+			r.AddOriginal(o.Column, o.Data)
+		}
+	}
+
 	if from.hasForms != nil {
 		r.SetExact(from.hasForms[:from.Len()], func(dst []byte, column int) []byte { return append(dst, from.exact.Text(column)...) })
 	}
@@ -131,10 +139,15 @@ func (r *Row) Text(column int) []byte {
 
 // Hash returns a number that depends on all texts.
 func (r *Row) Hash() uint64 {
-	if r.hasForms != nil {
-		return r.hashWith(r.exact)
+	var ofOriginals uint64
+	if len(r.originals) > 0 {
+		ofOriginals = xxhash.Sum64(r.originals)
 	}
-	return xxhash.Sum64(r.data)
+
+	if r.hasForms != nil {
+		return r.hashWith(r.exact) ^ ofOriginals
+	}
+	return xxhash.Sum64(r.data) ^ ofOriginals
 }
 
 // AppendKey appends the tuple of some columns. Without any, it appends the key of a row in a table that has none.
@@ -172,7 +185,9 @@ type Encoder struct {
 	originals []tablestream.Original // of the present row, by column. Without a form: the target does not have it
 	values    []connectapi.Value     // the same, as they are fitted
 
-	hadOriginals bool // the last row
+	lost []lostValue // the same
+
+	hadOriginals bool // the last row had originals or lost values
 
 	fitted []byte
 	row    Row
@@ -245,7 +260,8 @@ func (e *Encoder) fit(values []connectapi.Value, err error) (*Row, error) {
 	for i := 0; i < len(values) && err == nil; i++ {
 		var replacements []connectapi.Condition
 		if e.fitted, replacements, err = e.fitters[i].Append(e.fitted, values[i]); len(replacements) > 0 && e.originals[i].Form == "" {
-			e.replaced[i] = Exception{Replaced, e.definition.Columns[i].Name, replacements[0].Message, e.replaced[i].Count + 1}
+			text := table.TypeOf(e.definition.Columns[i].Schema.Schema).AppendSourceText(nil, values[i])
+			e.noteLost(i, lostValue{isInCell: e.storedFormsOf(i).Has(tablestream.AnyText), text: text}, replacements[0].Message)
 		}
 	}
 	if err != nil {
@@ -276,6 +292,9 @@ func (e *Encoder) readFitted() (*Row, error) {
 		case e.hasForms != nil && e.hasForms[i]:
 			e.values[i] = in.Value(t.Schema)
 			e.addWithForms(i)
+		case e.hadOriginals && e.lost[i].isInCell:
+			in.Skip(t.Schema)
+			e.row.Add(AppendText(e.row.data, t, e.lost[i].text))
 		case !in.Union():
 			e.row.AddNull()
 		case e.normalizers[i] != nil:
@@ -299,6 +318,9 @@ func (e *Encoder) readFitted() (*Row, error) {
 		}
 	}
 
+	if e.hadOriginals {
+		e.addOriginals()
+	}
 	if e.hasForms != nil {
 		e.row.SetExact(e.hasForms, e.appendExact)
 	}

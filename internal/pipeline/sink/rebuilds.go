@@ -29,7 +29,7 @@ import (
 
 // feed is what a table that is fed has found out about a definition.
 type feed struct {
-	table *storedTable
+	table      *storedTable
 	definition *tablestream.Definition
 	live       *shapes.Shape
 

@@ -95,8 +95,10 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 	}
 
 	columns := slices.Clone(l.Columns[:len(s.definition.Columns)])
-	if deleted := l.ColumnWith(contract.RoleDeleted); deleted != nil {
-		columns = append(columns, *deleted)
+	for _, role := range []contract.Role{contract.RoleDeleted, contract.RoleOriginals} {
+		if c := l.ColumnWith(role); c != nil {
+			columns = append(columns, *c)
+		}
 	}
 
 	if keeper := s.target.OriginalKeeper; keeper != nil && s.definition.Dialect != "" {
@@ -126,6 +128,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 				limits = table.Limits{NormalForm: string(cast.NormalForm())}
 			}
 			limits.Details = sourceDetails(l, columns, i)
+			limits.StoredForms, limits.KeepsOriginals = string(l.FormsOf(i)), s.canKeepOriginals(l.Table)
 			result.Limits = append(result.Limits, limits)
 		}
 		if result.KnowsRanges = true; l.HasSourceKey() {
@@ -172,13 +175,25 @@ func (s *scanSession) scanRows(ctx context.Context, scan storedScan, out *tables
 		return err
 	}
 
-	count := len(s.definition.Columns)
+	indexOf := func(role contract.Role) int {
+		return slices.IndexFunc(scan.columns, func(c contract.Column) bool { return c.Role == role })
+	}
+	count, deletedAt, originalsAt := len(s.definition.Columns), indexOf(contract.RoleDeleted), indexOf(contract.RoleOriginals)
+
+	var object []byte
 	return s.scanAsSource(ctx, scan, func(row *tablescan.Row) error {
-		isDeleted := len(scan.columns) > count && string(row.Text(count)) == "true"
+		isDeleted := deletedAt >= 0 && string(row.Text(deletedAt)) == "true"
+		if originalsAt >= 0 {
+			object = append(object[:0], row.Text(originalsAt)...)
+		}
 		if row.Truncate(count); isDeleted || !scan.filter.Accepts(row) {
 			return nil
 		}
+
 		row.CheckVectors(s.definition)
+		if len(object) > 0 {
+			addOriginalsTo(row, object, scan.columns[:count])
+		}
 		return out.Add(row)
 	})
 }

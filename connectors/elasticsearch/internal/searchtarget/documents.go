@@ -27,6 +27,7 @@ func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
 	native, limits := defaultTypeOf(c)
 	native = cmp.Or(chosenTypeOf(c.Type), native)
 	limits.OnlyPlainShapes = c.Type.Contains(func(t *table.Type) bool { return formOf(t) == placeForm })
+	limits.OnlyWGS84 = limits.OnlyPlainShapes
 
 	if formOf(c.Type) == vectorForm {
 		native += fmt.Sprintf("(%d)", tablestream.DimensionsOf(c.Type.Schema))

@@ -103,4 +103,3 @@ func (p *Patches) Next(maxBytes int) (*contract.Batch, error) {
 
 // Close frees the temporary file.
 func (p *Patches) Close() { p.file.Close() }
-

@@ -16,7 +16,7 @@ type Builder struct {
 	State   *tablestate.State // the builder moves its position, and counts rows and their numbers in it
 	Encoder *Encoder
 	Buffer  *Buffer
-	Hidden  []int                   // the columns whose values must not be written
+	Hidden  []int // the columns whose values must not be written
 	Losses  Losses
 
 	NotesUnchanged bool // the batches get [contract.Batch.Unchanged]

@@ -17,7 +17,7 @@ import (
 type Encoder struct {
 	*contract.Table
 	Shape   *shapes.Shape
-	Casts   []*columntypes.Cast // for each column; nil unless the engine converts its values
+	Casts   []*columntypes.Cast     // for each column; nil unless the engine converts its values
 	keeper  contract.OriginalKeeper // nil if the target stores no originals
 	fitters []*table.Fitter
 	whole   *table.RowFitter // for the source's columns; nil if one has a cast
@@ -47,7 +47,7 @@ func NewEncoder(target *abilities.Target, t *contract.Table, s *shapes.Shape) (*
 		Table:    t,
 		Shape:    s,
 		Casts:    casts,
-		keeper: target.OriginalKeeper,
+		keeper:   target.OriginalKeeper,
 		integers: make([][]byte, len(s.Columns)),
 		values:   make([]connectapi.Value, len(s.Columns)),
 		parts:    map[string]*contract.Batch{},

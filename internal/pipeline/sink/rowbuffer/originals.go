@@ -42,7 +42,7 @@ func (rb *Builder) takeOriginals(sent tablestream.Originals) error {
 	for o := range sent.All() {
 		switch c := &enc.Columns[o.Column]; {
 		case slices.Contains(rb.Hidden, o.Column):
-		case enc.formsOf(o.Column).Takes(o):
+		case enc.FormsOf(o.Column).Takes(o):
 			enc.originals = enc.originals.Append(o)
 		case o.Loss == "":
 		case c.IsKey:
@@ -64,7 +64,8 @@ func (rb *Builder) noteInvalidDates(sent tablestream.Originals) {
 	}
 }
 
-func (enc *Encoder) formsOf(column int) tablestream.Forms {
+// FormsOf returns the forms of the originals that a column stores.
+func (enc *Encoder) FormsOf(column int) tablestream.Forms {
 	if enc.keeper == nil {
 		return ""
 	}
@@ -183,7 +184,7 @@ func (enc *Encoder) appendField(dst []byte, column int) ([]byte, error) {
 	}
 
 	text := table.TypeOf(enc.Shape.Columns[column].Schema.Schema).AppendSourceText(nil, v)
-	if enc.formsOf(column).Has(tablestream.AnyText) {
+	if enc.FormsOf(column).Has(tablestream.AnyText) {
 		o := tablestream.Original{Column: column, Form: tablestream.AnyText, Loss: tablestream.LossOfValue, Data: text}
 		enc.originals = enc.originals.Append(o)
 		return connectapi.AppendNull(dst), nil

@@ -27,9 +27,9 @@ type event struct {
 	envelope *envelope
 	op       tablestream.Op
 
-	key, before, after  []byte // empty if it has none
-	unavailable, hidden []int  // indexes of columns
-	originals tablestream.Originals // of the values that its fields lack
+	key, before, after  []byte                // empty if it has none
+	unavailable, hidden []int                 // indexes of columns
+	originals           tablestream.Originals // of the values that its fields lack
 
 	millis      int64
 	transaction []byte

@@ -51,9 +51,9 @@ func (*Dialect) OriginalForms(_ *replica.Table, c replica.Column) tablestream.Fo
 
 // No source is a server of the same kind.
 
-func (*Dialect) Fidelity() string                                               { return "" }
-func (*Dialect) Customize(*tablestream.Definition) []tablestream.Column         { return nil }
-func (*Dialect) ComparesExactlyWith(string) bool                                { return false }
+func (*Dialect) Fidelity() string                                       { return "" }
+func (*Dialect) Customize(*tablestream.Definition) []tablestream.Column { return nil }
+func (*Dialect) ComparesExactlyWith(string) bool                        { return false }
 
 func (*Dialect) ComparedForms(*replica.Table, replica.Column, *cells.Column, tablestream.Forms) tablestream.Forms {
 	return ""
