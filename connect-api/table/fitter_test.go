@@ -68,8 +68,16 @@ func TestShapesBecomePlain(t *testing.T) {
 	}
 
 	plain, _ := hex.DecodeString(point)
-	if _, code := fitOne(t, Limits{NoReferenceSystems: true}, schema, map[string]any{"wkb": plain, "srid": int32(4326)}); code == "" {
-		t.Error("a lost reference system is not reported")
+	v, code := fitOne(t, Limits{NoReferenceSystems: true}, schema, map[string]any{"wkb": plain, "srid": int32(4326)})
+	if got, _, _ := TypeOf(v.Schema()).Geometry(v); hex.EncodeToString(got) != "0101000020e6100000"+point[10:] || code != "" {
+		t.Errorf("a column without reference systems gets %x, with the condition %q", got, code)
+	}
+
+	for srid, want := range map[int32]string{0: "", 4326: "", 3857: "", 4269: CodeShapeChanged} {
+		limits := Limits{OnlyPlainShapes: true, OnlyWGS84: true}
+		if _, code := fitOne(t, limits, schema, map[string]any{"wkb": plain, "srid": srid}); code != want {
+			t.Errorf("GeoJSON for the SRID %d has the condition %q", srid, code)
+		}
 	}
 }
 

@@ -93,7 +93,7 @@ func TestTheStateOfVersion1(t *testing.T) {
 		t.Errorf("the row %q lacks the hash %s", row, hash)
 	}
 
-	if _, err := tablestate.Decode([]byte(`{"version": 8}`)); err == nil || !strings.Contains(err.Error(), "Upgrade") {
+	if _, err := tablestate.Decode([]byte(`{"version": 9}`)); err == nil || !strings.Contains(err.Error(), "Upgrade") {
 		t.Errorf("a later version gives %v", err)
 	}
 }

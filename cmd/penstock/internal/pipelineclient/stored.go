@@ -62,6 +62,7 @@ func (s *Session) AdjustToStored(ctx context.Context, file api.Pipeline, from Or
 	for name, target := range file.Targets {
 		target.Schema = cmp.Or(given.Schema, stored.Targets[name].Schema)
 		target.Consistency = cmp.Or(given.Consistency, stored.Targets[name].Consistency)
+		target.AllowsReplaced = given.AllowsReplaced || stored.Targets[name].AllowsReplaced
 		target.Types = stored.Targets[name].Types
 		file.Targets[name] = target
 	}

@@ -1,6 +1,7 @@
 package values
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"strings"
@@ -75,8 +76,12 @@ func (c *column) originalOfDate(t types.DateTime, cause error) error {
 	}
 
 	o := tablestream.Original{Form: tablestream.MySQLValue, Loss: tablestream.LossOfDate}
-	if o.Data = appendDateText(nil, mysql.MYSQL_TYPE_DATETIME, t); c.Type == "date" {
+	if c.Type == "date" {
 		o.Data = appendDateText(nil, mysql.MYSQL_TYPE_DATE, t)
+	} else { // the server prints as many digits of a second as the column has
+		const maxScale = 6
+		text := appendDateText(nil, mysql.MYSQL_TYPE_DATETIME, t)
+		o.Data = bytes.TrimSuffix(text[:len(text)-maxScale+min(c.Scale, maxScale)], []byte("."))
 	}
 
 	if cause == nil {

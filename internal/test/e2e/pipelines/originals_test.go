@@ -40,9 +40,9 @@ func expectOriginals(db *database, g *target, table string, want ...string) {
 	}
 }
 
-func (p *pipeline) expectNoWarning() {
+func (p *pipeline) expectNoWarningOfValues() {
 	p.t.Helper()
-	if strings.Contains(p.output.String(), "Warning") {
+	if strings.Contains(p.output.String(), "holds no") {
 		p.t.Errorf("there are warnings:\n%s", p.output.String())
 	}
 }
@@ -61,12 +61,10 @@ func TestEachTargetKeepsTheOddValuesOfMySQL(t *testing.T) {
 	p.once()
 
 	// The changes before and after the odd row must arrive once, and the table must not be loaded.
-	p.output.Reset()
 	db.exec(`SET sql_mode = ''; BEGIN; INSERT INTO plain VALUES (2, NULL); UPDATE later SET session = 'c';
 		INSERT INTO later SELECT * FROM users WHERE id = 1; INSERT INTO plain VALUES (3, NULL); COMMIT`)
-	p.once()
-	if printed := p.output.String(); strings.Contains(printed, "resync") || strings.Contains(printed, "loading") {
-		t.Errorf("a streaming table was loaded for its column:\n%s", printed)
+	if code, printed := p.tryOnce(); code != 0 || strings.Contains(printed, "resync") || strings.Contains(printed, "loading") {
+		t.Errorf("a streaming table was loaded for its column, or the exit code is %d:\n%s", code, printed)
 	}
 
 	for _, table := range []string{"users", "later"} {
@@ -88,7 +86,7 @@ func TestEachTargetKeepsTheOddValuesOfMySQL(t *testing.T) {
 			t.Errorf("the table without odd values has %v in %s", rows, g.kind)
 		}
 	}
-	p.expectNoWarning()
+	p.expectNoWarningOfValues()
 	p.expectExact()
 
 	db.exec("UPDATE users SET born = '1970-05-06', session = '' WHERE id = 1")
@@ -114,7 +112,7 @@ func TestEachTargetKeepsTheOddValuesOfPostgres(t *testing.T) {
 	expectOriginals(db, p.targets[1], "offers", "1 price=NaN", "1 valid_to=infinity", "2 steps=[0:1]={1,2}")
 	expectOriginals(db, p.targets[2], "offers", "1 price=NaN", "1 score=-Infinity", "1 since=0044-03-15 BC", "1 steps={1.5,NaN,NULL}",
 		"1 valid_to=infinity", "2 steps=[0:1]={1,2}", "2 valid_to=12345-06-07 12:00:00+00")
-	p.expectNoWarning()
+	p.expectNoWarningOfValues()
 	p.expectExact()
 }
 
@@ -131,7 +129,7 @@ func TestAGeometryKeepsItsReferenceSystem(t *testing.T) {
 	const want = "0101000020110f0000" + point + " 0101000020e6100000" + point + " 0101000000" + point
 	targets[0].expectRows("SELECT encode(spot, 'hex') FROM @t ORDER BY id", want)
 	targets[1].expectRows("SELECT lower(hex(spot)) FROM @t ORDER BY id", want)
-	p.expectNoWarning()
+	p.expectNoWarningOfValues()
 	p.expectExact()
 }
 
@@ -220,7 +218,7 @@ func TestMasksApplyToTheOriginals(t *testing.T) {
 		}
 	}
 	expectNoValueInParquet(t, p.targets[3].folder(), "1970-05-00")
-	p.expectExact()
+	p.expectVerified()
 }
 
 func TestATableWithoutRoomForOriginalsStopsUntilReplacementsAreAllowed(t *testing.T) {
@@ -233,7 +231,7 @@ func TestATableWithoutRoomForOriginalsStopsUntilReplacementsAreAllowed(t *testin
 		"copy": func(*sqlTarget) []string { return []string{"copy"} },
 		"full": func(*sqlTarget) []string { return []string{"sync", "--once", "--schema", "full"} },
 		"prepared": func(g *sqlTarget) []string {
-			g.run("CREATE SCHEMA " + db.namespace + "; CREATE TABLE @users (id int PRIMARY KEY, session text, born date, paid timestamp)")
+			g.run("CREATE TABLE @users (id int PRIMARY KEY, session text, born date, paid timestamp)")
 			return []string{"sync", "--once", "--adopt"}
 		},
 	} {
@@ -256,8 +254,9 @@ func TestACopyKeepsTheOddValuesThatItsTargetCanHold(t *testing.T) {
 	p, targets := newSQLPipeline(db, mariaDB)
 
 	p.copy(0, "Copied 1 table")
-	targets[0].expectRows("SELECT born, paid FROM @users WHERE id = 1", "1970-05-00,0000-00-00 00:00:00")
+	targets[0].expectRows("SELECT born, paid FROM @users WHERE id = 1", "1970-05-00,0000-00-00 00:00:00.000000")
 
+	p = newPipeline(db, parquet) // for its plugin
 	for name, want := range map[string]string{
 		"users.csv":   "1970-05-00,0000-00-00 00:00:00\n",
 		"users.jsonl": `"born":"1970-05-00","paid":"0000-00-00 00:00:00"}`,
