@@ -72,6 +72,9 @@ const (
 	LossOfDate   Loss = "date"      // it has null for a date that no calendar has
 	LossOfZero   Loss = "zero-date" // it has null for 0000-00-00
 
+	// LossOfHash is that of a masked column. Its field has the hash of another value, or null, and the original has the right hash.
+	LossOfHash Loss = "hash"
+
 	// LossOfCharacter is that of a text which has a question mark for a character that Unicode lacks.
 	LossOfCharacter Loss = "character"
 

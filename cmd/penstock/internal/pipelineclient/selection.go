@@ -266,7 +266,10 @@ func fitsFlags(p api.Pipeline) bool {
 		plain.Queries[name] = api.Query{SQL: query.SQL}
 	}
 	for name, t := range p.Targets {
-		plain.Targets[name] = api.PipelineTarget{URL: t.URL, Adopt: t.Adopt, Schema: t.Schema, Consistency: t.Consistency, Types: t.Types}
+		plain.Targets[name] = api.PipelineTarget{
+			URL: t.URL, Adopt: t.Adopt, Schema: t.Schema, Consistency: t.Consistency, Types: t.Types,
+			AllowsReplaced: t.AllowsReplaced,
+		}
 	}
 	return len(p.Queries) <= 1 && pipelinefile.Equal(plain, p)
 }

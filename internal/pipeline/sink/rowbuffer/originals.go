@@ -47,6 +47,7 @@ func (rb *Builder) takeOriginals(sent tablestream.Originals) error {
 		case o.Loss == "":
 		case c.IsKey:
 			return keyError(c, o.Data)
+		case o.Loss == tablestream.LossOfHash && rb.Losses != AskForColumn: // the user has given up the value itself
 		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero:
 			return enc.castError(o.Column, fmt.Errorf("its value %.40q would be replaced", o.Data))
 		default:

@@ -26,7 +26,7 @@ func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tables
 		case o.isText && original.Loss == "": // the text of the field is all that a target needs
 			continue
 		case o.isHashed:
-			original = tablestream.Original{Loss: tablestream.LossOfValue, Data: tablestream.AppendHash(nil, p.mac, original.Data)}
+			original = tablestream.Original{Loss: tablestream.LossOfHash, Data: tablestream.AppendHash(nil, p.mac, original.Data)}
 		case o.isText:
 			original.Form = ""
 		}

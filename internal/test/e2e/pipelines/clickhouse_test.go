@@ -90,8 +90,8 @@ func TestFarDatesKeepTheirValuesInClickHouse(t *testing.T) {
 	if _, rows := p.targets[0].read(sourceTable{name: "open"}); len(rows) != 3 {
 		t.Errorf("three keys have become %v", rows)
 	}
-	if got := fmt.Sprint(p.countLosses()); got != "map[date-out-of-range open.until:1]" {
-		t.Errorf("the conditions are %s", got)
+	if got := fmt.Sprint(columnsInOriginals(db, p.targets[0], "open")); got != "[until]" {
+		t.Errorf("the table has the originals of %s", got)
 	}
 	db.exec("DROP TABLE open")
 	expectEqual(db, p.targets...)

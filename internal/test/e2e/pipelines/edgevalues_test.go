@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -62,13 +63,13 @@ var edgeValues = map[string][]edgeValue{
 	},
 }
 
-func TestEdgeValuesAreKeptOrReplacedWithAWarning(t *testing.T) {
+func TestEdgeValuesAreKept(t *testing.T) {
 	tier.In(t, tier.Full)
 	testEdgeValues(t, postgres, mariaDB, sqlite)
 	testEdgeValues(t, mariaDB, sqlite)
 }
 
-func TestEdgeValuesAreKeptOrReplacedWithAWarningInAllTargets(t *testing.T) {
+func TestEdgeValuesAreKeptInAllTargets(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	for _, kinds := range [][]string{
 		{postgres, mariaDB, sqlite},
@@ -129,7 +130,7 @@ func testEdgeValues(t *testing.T, source string, kinds ...string) {
 
 	choose("copied")
 	db.exec(strings.ReplaceAll(insert, "#", "copied"))
-	p.expectEdgeValues(db, "copied", "copy")
+	p.expectEdgeValues(db, "copied", "copy", "--allow-replaced")
 	if strings.HasPrefix(kinds[0], "export") {
 		return
 	}
@@ -140,7 +141,8 @@ func testEdgeValues(t *testing.T, source string, kinds ...string) {
 	p.expectEdgeValues(db, "streamed", "sync", "--once")
 }
 
-// expectEdgeValues runs a command. Each target must then have each value, unless the command has warned of its column.
+// expectEdgeValues runs a command. Each target must then have each value in its cell or in _originals. Only a copy may
+// warn of its column instead.
 func (p *pipeline) expectEdgeValues(db *database, table string, command ...string) {
 	p.t.Helper()
 	code, printed := p.run(append(command, p.args...)...)
@@ -153,11 +155,16 @@ func (p *pipeline) expectEdgeValues(db *database, table string, command ...strin
 		for id, v := range edgeValues[db.kind] {
 			at := slices.IndexFunc(rows, func(r row) bool { return r["id"] == fmt.Sprint(id) })
 			warning := regexp.MustCompile(fmt.Sprintf(`(?m)^Warning: (t%d|source): .*\b%s\b`, i, v.column))
-			switch {
-			case at < 0:
+			if at < 0 {
 				p.t.Errorf("%s in %s lacks the row with %s", table, g.kind, v.column)
-			case !regexp.MustCompile(v.kept).MatchString(rows[at][v.column]) && !warning.MatchString(printed):
-				p.t.Errorf("%s.%s in %s is %.80q without a warning", table, v.column, g.kind, rows[at][v.column])
+				continue
+			}
+
+			texts, _ := originals.Parse([]byte(rows[at]["_originals"])) // most rows have none
+			kept := regexp.MustCompile(v.kept)
+			isReported := command[0] == "copy" && warning.MatchString(printed)
+			if !kept.MatchString(rows[at][v.column]) && !kept.Match(texts[v.column]) && !isReported {
+				p.t.Errorf("%s.%s in %s is %.80q, with the original %.80q", table, v.column, g.kind, rows[at][v.column], texts[v.column])
 			}
 		}
 	}

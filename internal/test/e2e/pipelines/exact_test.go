@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,27 +24,7 @@ func (p *pipeline) expectExact() {
 	}
 }
 
-// starredColumns returns the columns for which verify gives a star, by their targets. All tables must be equal otherwise.
-func (p *pipeline) starredColumns() map[string]string {
-	p.t.Helper()
-	columns := map[string][]string{}
-	for _, table := range p.verify().Tables {
-		if table.Verdict != api.VerdictEqual {
-			p.t.Errorf("verify reports %+v", table)
-		}
-		for _, e := range table.Exceptions {
-			columns[table.Target] = append(columns[table.Target], e.Column)
-		}
-	}
-
-	joined := map[string]string{}
-	for target, names := range columns {
-		joined[target] = strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " ")
-	}
-	return joined
-}
-
-func TestOnlyATargetThatChangesAValueReportsIt(t *testing.T) {
+func TestOnlyATargetThatLacksAValueKeepsItsOriginal(t *testing.T) {
 	tier.In(t, tier.Full)
 	for _, loads := range []string{"ranges", "blocks"} {
 		t.Run(loads, func(t *testing.T) {
@@ -62,12 +43,10 @@ func TestOnlyATargetThatChangesAValueReportsIt(t *testing.T) {
 				g.expectRows("SELECT visits::text, most::text FROM @t ORDER BY id", "{7},1 [0:2]={7,8,9},Infinity [0:1]={7,8},NaN")
 			}
 			targets[0].expectRefusal("INSERT INTO @t (id) VALUES (9)")
-			p.expectOutput("column visits of t holds no lower bounds", "column most of t holds no NaN")
-			if strings.Contains(p.output.String(), "of public.t holds") {
-				t.Error("a target that has the values reports that it lacks them")
-			}
-			if starred := p.starredColumns(); starred["full"] != "pin" || starred["rows"] != "pin" || starred["file"] != "most pin visits" {
-				t.Errorf("verify gives stars to %v", starred)
+			for i, want := range []string{"[]", "[pin]", "[p pin visits]"} {
+				if got := fmt.Sprint(columnsInOriginals(db, p.targets[i], "t")); got != want {
+					t.Errorf("target %d has the originals of %s, want %s", i, got, want)
+				}
 			}
 			expectNowhere(t, filepath.Join(p.folder, "state"), "47114711")
 		})
@@ -139,7 +118,7 @@ func TestKeysThatATargetWouldMergePauseTheTable(t *testing.T) {
 	p.expectFailure("streamed", "column month of its key has the value '2001-01-00'")
 	targets[0].expectRows("SELECT month, total FROM @streamed ORDER BY total", "2001-01-00,1 2001-03-00,2")
 	targets[1].expectRows("SELECT (SELECT count(*) FROM @streamed) AS merged, count(DISTINCT month) FROM @hashed", "0,0")
-	p.expectFailure("hashed", "column month of its key has a value that is empty or hidden")
+	p.expectFailure("hashed", "column month of its key has the value")
 
 	db.exec("UPDATE streamed SET month = MAKEDATE(2001, total)", "UPDATE hashed SET month = MAKEDATE(2001, total)")
 	p.once()
@@ -156,9 +135,10 @@ func TestCharactersWithTwoCodesStayApart(t *testing.T) {
 	p, targets := newSQLPipeline(db, mariaDB, postgres)
 	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {same: {url: 'TARGET0', schema: full}, other: {url: 'TARGET1'}}}`)
 	p.once()
-	if starred := p.starredColumns(); starred["same"] != "" || starred["other"] != "unknown" {
-		t.Errorf("verify gives stars to %v", starred)
+	if got := fmt.Sprint(columnsInOriginals(db, p.targets[1], "keyless")); got != "[unknown]" {
+		t.Errorf("PostgreSQL has the originals of %s", got)
 	}
+	p.expectExact()
 
 	db.exec("INSERT INTO keyed VALUES (x'8790'); DELETE FROM keyless WHERE HEX(s) = '8790'")
 	p.expectFailure("keyed", `column k of its key has the value '\x87\x90'`)
@@ -202,10 +182,8 @@ func TestFullSchemaKeepsZeroDatesWithTheirDefaults(t *testing.T) {
 
 	targets[0].expectRows("SELECT born FROM @visit ORDER BY id", "2000-01-01 0000-00-00 2020-00-00")
 	expectSameSchema(db, targets[0])
-	p.expectOutput("column born of " + db.name + ".visit holds no impossible dates")
-	if starred := p.starredColumns(); starred["same"] != "" || starred["other"] != "born" {
-		t.Errorf("verify gives stars to %v", starred)
-	}
+	expectOriginals(db, p.targets[1], "visit", "2 born=0000-00-00", "3 born=2020-00-00")
+	p.expectExact()
 }
 
 func TestAnUpgradeResyncsOnlyTablesThatAreSurelyWrong(t *testing.T) {

@@ -99,22 +99,6 @@ func (w *threeWays) expectSame(what string, describe func(table string) []string
 	}
 }
 
-var conditionPattern = regexp.MustCompile(`column (c\S+) of (?:\S+\.)?(\w+) (holds no[^,"]*)`)
-
-// expectSameConditions compares what a pipeline has printed about replaced values.
-func (w *threeWays) expectSameConditions(p *pipeline) {
-	w.db.t.Helper()
-	w.expectSame("the conditions", func(table string) []string {
-		found := []string{"some or none"}
-		for _, m := range conditionPattern.FindAllStringSubmatch(p.output.String(), -1) {
-			if m[2] == table {
-				found = append(found, m[1]+" "+m[3])
-			}
-		}
-		return slices.Compact(slices.Sorted(slices.Values(found)))
-	}, fastWay)
-}
-
 func inDuckDB(t *testing.T, query string) []string {
 	t.Helper()
 	result, err := testenv.DuckDB(query)
@@ -150,14 +134,13 @@ func TestLakesGetTheSameValuesInColumnsAsInRows(t *testing.T) {
 				_, folder, _ := strings.Cut(g.url, "://")
 				files := func(table string) string { return "'" + folder + "/*/" + table + "/**/*.parquet'" }
 				w.expectSame("the values in "+g.kind, func(table string) []string {
-					return inDuckDB(t, "SELECT COLUMNS('^[nc]')::VARCHAR FROM read_parquet("+files(table)+") WHERE n IS NOT NULL")
+					return inDuckDB(t, "SELECT COLUMNS('^[nc]|^_originals')::VARCHAR FROM read_parquet("+files(table)+") WHERE n IS NOT NULL")
 				}, fastWay, streamWay)
 				w.expectSame("the statistics in "+g.kind, func(table string) []string {
 					return inDuckDB(t, "SELECT path_in_schema, stats_min_value, stats_max_value, stats_null_count FROM parquet_metadata("+
 						files(table)+") WHERE path_in_schema[1] <> '_' AND row_group_num_rows > 1")
 				}, fastWay)
 			}
-			w.expectSameConditions(p)
 		})
 	}
 }
@@ -182,7 +165,6 @@ func TestClickHouseGetsTheSameValuesInColumnsAsInRows(t *testing.T) {
 				}
 				return slices.Sorted(slices.Values(lines))
 			}, fastWay, streamWay)
-			w.expectSameConditions(p)
 		})
 	}
 }
@@ -221,7 +203,6 @@ func TestPostgreSQLGetsTheSameValuesByCopyAsInRows(t *testing.T) {
 			}
 			w.expectSame("the values", func(table string) []string { return read(table, "^_") }, fastWay, streamWay)
 			w.expectSame("the operations", func(table string) []string { return read(table, "^_ts|^_row_number|^c") }, fastWay)
-			w.expectSameConditions(p)
 		})
 	}
 }

@@ -121,7 +121,7 @@ func TestNamesThatCollideInTheTargetGetAHash(t *testing.T) {
 }
 
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
-func TestNumbersThatMySQLRoundsInJSONAreReported(t *testing.T) {
+func TestNumbersThatMySQLRoundsInJSONAreKept(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, random := newDatabase(t, postgres), rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	numbers := []string{"12345678901234567890123", "1234567890123456.78", "18446744073709551615", "0.5", `"12345678901234567890123"`, "1e22"}
@@ -134,42 +134,17 @@ func TestNumbersThatMySQLRoundsInJSONAreReported(t *testing.T) {
 
 	p.once()
 
-	report := p.countLosses()
-	if report["value-rounded pay.exact"] != 1 || report["value-rounded pay.short"] != 0 {
-		t.Errorf("for arrays the conditions are %v", report)
+	kept := columnsInOriginals(db, p.targets[0], "pay")
+	if !slices.Contains(kept, "exact") || slices.Contains(kept, "short") || columnsInOriginals(db, p.targets[1], "pay") != nil {
+		t.Errorf("MySQL has the originals of %v, or MariaDB has some", kept)
 	}
 	_, stored := query(t, targets[0].DB, "SELECT * FROM pay")
 	for i, number := range numbers {
 		name := "doc" + strconv.Itoa(i)
-		isChanged, count := stored[0][name] != "["+number+"]", report["value-rounded pay."+name]
-		if isChanged != (count == 1) || count > 1 {
-			t.Errorf("MySQL has %s for %s, and %d targets report that", stored[0][name], number, count)
+		if isChanged := stored[0][name] != "["+number+"]"; isChanged != slices.Contains(kept, name) {
+			t.Errorf("MySQL has %s for %s, and the originals of %v", stored[0][name], number, kept)
 		}
 	}
-}
-
-// countLosses counts the targets that have a condition of the severity data-loss, by "CODE TABLE.COLUMN".
-func (p *pipeline) countLosses() map[string]int {
-	p.t.Helper()
-	p.start()
-	p.awaitStreaming()
-	defer p.kill()
-
-	var status api.PipelineStatus
-	_, printed := p.run("pipeline", "status", "-o", "json")
-	must(p.t, json.Unmarshal([]byte(printed), &status))
-
-	counts := map[string]int{}
-	for _, g := range status.Targets {
-		for _, c := range g.Conditions {
-			for _, subject := range c.Subjects {
-				if c.Severity == "data-loss" && subject.Topic != "" {
-					counts[c.Code+" "+subject.Table+"."+subject.Column]++
-				}
-			}
-		}
-	}
-	return counts
 }
 
 func TestShapesOfPostGISGoIntoMySQL(t *testing.T) {
@@ -191,8 +166,10 @@ func TestShapesOfPostGISGoIntoMySQL(t *testing.T) {
 	for _, g := range targets {
 		g.expectRows("SELECT ST_SRID(area), ST_AsText(high), odd FROM shop WHERE id = 1", "4326,LINESTRING(1 2,4 5),NULL")
 	}
-	p.expectVerified()
-	if got := fmt.Sprint(p.countLosses()); got != "map[shape-changed shop.high:2 shape-changed shop.odd:2]" {
-		t.Errorf("the conditions are %s", got)
+	for _, g := range p.targets {
+		if got := fmt.Sprint(columnsInOriginals(db, g, "shop")); got != "[high odd]" {
+			t.Errorf("%s has the originals of %s", g.kind, got)
+		}
 	}
+	p.expectVerified()
 }

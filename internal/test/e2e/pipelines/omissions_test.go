@@ -30,7 +30,8 @@ func TestVerifyNamesWhatItHasNotCompared(t *testing.T) {
 		INSERT INTO t VALUES (1, 'a', 'NaN', 1), (2, 'b', 'Infinity', 'NaN'), (3, 'c', 1, 1);
 		CREATE TABLE plain (id INT PRIMARY KEY); CREATE VIEW summary AS SELECT count(*) FROM t`)
 	p := newPipeline(db, mariaDB)
-	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, tables: [{match: t, exclude: [pin]}, {match: "*"}], targets: {copy: {url: "TARGET0"}}}`)
+	p.useFile(db, `{name: shop, source: {url: "SOURCE"}, tables: [{match: t, exclude: [pin]}, {match: "*"}], 
+		targets: {copy: {url: "TARGET0", schema: full, allow_replaced: true}}}`)
 
 	const view = "public.summary is not replicated"
 	p.expectPrinted(slices.Concat([]string{"sync", "--once"}, p.args), 0, view)

@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,6 +39,20 @@ func expectOriginals(db *database, g *target, table string, want ...string) {
 	if slices.Sort(got); !slices.Equal(got, want) {
 		db.t.Errorf("%s in %s has the originals %q, want %q", table, g.kind, got, want)
 	}
+}
+
+// columnsInOriginals returns the columns of which some row of a table has a value in _originals.
+func columnsInOriginals(db *database, g *target, table string) (names []string) {
+	db.t.Helper()
+	_, rows := g.read(sourceTable{db.namespace, table, nil})
+	for _, r := range rows {
+		if object, exists := r["_originals"]; exists {
+			texts, err := originals.Parse([]byte(object))
+			must(db.t, err)
+			names = slices.AppendSeq(names, maps.Keys(texts))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 func (p *pipeline) expectNoWarningOfValues() {

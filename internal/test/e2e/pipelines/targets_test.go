@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/testenv/mongotest"
 )
@@ -257,6 +258,9 @@ func canonical(c column, text string) string {
 			return fmt.Sprint(f)
 		}
 	case timeKind:
+		if strings.HasPrefix(text, "0000-00-00") { // MariaDB makes a zero date of the number 0
+			return "zero"
+		}
 		for _, layout := range []string{time.DateOnly, time.DateTime, time.DateTime + "Z07:00"} {
 			if at, err := time.Parse(layout, strings.Replace(text, "T", " ", 1)); err == nil {
 				return at.UTC().Format(time.RFC3339Nano)
@@ -276,17 +280,10 @@ func textOf(columns []column, r row) string {
 	return strings.Join(parts, " ")
 }
 
-// wantedRows returns what the targets should have of a table. Zero dates become null, and MariaDB makes them of the number 0.
+// wantedRows returns what the targets should have of a table.
 func (db *database) wantedRows(table sourceTable) []row {
 	db.t.Helper()
 	_, rows := query(db.t, db.DB, "SELECT * FROM "+db.quote(table.name))
-	for _, c := range table.columns {
-		for _, r := range rows {
-			if kindOf(c) == timeKind && !c.isKey && strings.HasPrefix(r[c.name], "0000-00-00") {
-				delete(r, c.name)
-			}
-		}
-	}
 	return rows
 }
 
@@ -309,6 +306,11 @@ func (g *target) expect(t *testing.T, table sourceTable, want []row) {
 	columns, rows := g.read(table)
 	surplus := map[string]int{}
 	for _, r := range rows {
+		texts, _ := originals.Parse([]byte(r["_originals"])) // most rows have none
+		for name, text := range texts {
+			r[name] = string(text)
+		}
+
 		surplus[textOf(table.columns, r)]++
 		for name := range r {
 			if g.kind == elasticsearch && !slices.Contains(columns, name) {
