@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -43,7 +42,7 @@ func TestOnlyATargetThatLacksAValueKeepsItsOriginal(t *testing.T) {
 				g.expectRows("SELECT visits::text, most::text FROM @t ORDER BY id", "{7},1 [0:2]={7,8,9},Infinity [0:1]={7,8},NaN")
 			}
 			targets[0].expectRefusal("INSERT INTO @t (id) VALUES (9)")
-			for i, want := range []string{"[]", "[pin]", "[p pin visits]"} {
+			for i, want := range []string{"[]", "[pin]", "[pin visits]"} {
 				if got := fmt.Sprint(columnsInOriginals(db, p.targets[i], "t")); got != want {
 					t.Errorf("target %d has the originals of %s, want %s", i, got, want)
 				}

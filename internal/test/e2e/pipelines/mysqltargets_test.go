@@ -1,16 +1,15 @@
 package pipelines
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
-	"github.com/penstockio/penstock/rest/api"
 )
 
 // repeated returns a pattern for each number below a count, with commas between them.
