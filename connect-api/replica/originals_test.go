@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +11,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicatest"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/originals"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // keeper is a target that stores the originals of texts in the place of their fields.
@@ -277,4 +281,72 @@ func TestAResyncAfterAnAuditGivesAColumnItsOriginals(t *testing.T) {
 			t.Errorf("the column that has got originals takes fields. The status is %+v", status)
 		}
 	})
+}
+
+// withNULs returns a system whose source has NULs, which the memory can't hold. Its rows are read with the NULs from _originals.
+func withNULs(system replicatest.System) replicatest.System {
+	read := system.Read
+	system.HasNULs = true
+	system.Read = func(t *testing.T, name string) []replicatest.Row {
+		rows := read(t, name)
+		for _, row := range rows {
+			kept, _ := originals.Parse([]byte(row["_originals"])) // most rows have none
+			isPast := row["_op"] != "" || row["_is_deleted"] == "true"
+
+			for column, value := range row {
+				if strings.Contains(value, "\uFFFD") && (kept[column] != nil || isPast && kept != nil) { // a past row has the names of its time
+					row[column] = strings.ReplaceAll(value, "\uFFFD", "\x00")
+					delete(kept, column)
+				}
+			}
+			if len(kept) > 0 && !isPast && system.Mode != replica.SoftDelete { // which may have kept columns
+				row["c_outdated_originals"] = row["_originals"]
+			}
+		}
+		return rows
+	}
+	return system
+}
+
+//tier:slowrace It takes a minute with the race detector.
+func TestReplicasKeepTheValuesThatTheyCannotHold(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
+	for kind, newTarget := range map[string]func(*memory) replica.Target{
+		"blocks":   func(m *memory) replica.Target { return m },
+		"by key":   func(m *memory) replica.Target { return loadingMemory{m} },
+		"receipts": func(m *memory) replica.Target { return &committingMemory{spoolingMemory: spoolingMemory{m}} },
+	} {
+		for _, mode := range []string{replica.Mirror, replica.SoftDelete, replica.History} {
+			for seed := range *seeds / 2 {
+				t.Run(fmt.Sprint(kind, "/", mode, "/", seed), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						m := newMemory(kind != "by key")
+						target := newTarget(m)
+
+						replicatest.Run(t, seed, withNULs(replicatest.System{
+							Read:  m.read,
+							Open:  func(*testing.T) replica.Target { return target },
+							Pause: func() { time.Sleep(70 * time.Millisecond) },
+							Mode:  mode,
+							Steps: 60,
+						}))
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestTheColumnForOriginalsSplitsNoTransaction(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
+	for seed := range 2 * *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				system := withNULs(transactionalMemory(seed))
+				system.Steps = 60
+
+				replicatest.Run(t, seed, system)
+			})
+		})
+	}
 }

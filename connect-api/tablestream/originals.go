@@ -19,6 +19,12 @@ const OriginalsKey = "replica.originals"
 // AllowReplacedKey is the setting of a sink that lets it replace values in the tables which can't get the column _originals.
 const AllowReplacedKey = "replica.allow.replaced"
 
+// The codes of a sink's conditions about a table whose cells do not hold some values.
+const (
+	CodeValuesInOriginals = "values-in-originals" // information: its rows keep those values
+	CodeReplacedAsAllowed = "replaced-as-allowed" // a warning: it replaces them because of [AllowReplacedKey]
+)
+
 // The forms of originals. No cell takes an original without a form.
 const (
 	// PostgreSQLValue is the text that PostgreSQL prints. The type that the column's schema calls for reads it too.

@@ -43,6 +43,9 @@ type System struct {
 
 	HasSyncedAt bool // see replica.Config
 
+	// HasNULs gives some texts a NUL character. If the target replaces it, Read has to take the text from _originals.
+	HasNULs bool
+
 	Mode  string // see replica.Config; empty: mirror
 	Steps int    // changes of the source; 0: 150
 }
@@ -59,6 +62,10 @@ func Run(t *testing.T, seed uint64, system System) {
 
 	random := rand.New(rand.NewPCG(seed, 0))
 	src := newSource(t, random, fmt.Sprintf("%c%d", system.Mode[0], seed))
+	for _, table := range src.tables {
+		table.hasNULs = system.HasNULs
+	}
+
 	w := &worker{t: t, random: random, system: system, source: src, committed: connectapi.Offsets{}, seeks: connectapi.Offsets{}}
 	w.faults, w.copiers = &faults{random: rand.New(rand.NewPCG(seed, 1)), story: src.story}, &copiers{worker: w}
 	w.resyncing = map[*sourceTable]bool{}

@@ -64,6 +64,7 @@ type sourceTable struct {
 	epoch            string
 	columns          []sourceColumn // with hasKey, the first is the key
 	hasKey           bool
+	hasNULs          bool
 	rows             []sourceRow
 
 	load      *rangeLoad // nil unless one is under way
@@ -171,6 +172,14 @@ func (t *sourceTable) readAll() (rows []Row) {
 
 var texts = []string{"", "it's \"é\"\t\\", "Text"}
 
+// textOf returns the text that a number stands for.
+func (t *sourceTable) textOf(n int64) string {
+	if t.hasNULs && n == -1 {
+		return "Te\x00xt"
+	}
+	return texts[(n+3)%3]
+}
+
 // read returns a row as a client shows it.
 func (t *sourceTable) read(row sourceRow) Row {
 	read := Row{}
@@ -178,7 +187,7 @@ func (t *sourceTable) read(row sourceRow) Row {
 		switch n, isSet := row[c.id]; {
 		case !isSet:
 		case c.typ == text:
-			read[c.name] = texts[(n+3)%3]
+			read[c.name] = t.textOf(n)
 		case c.typ >= money:
 			read[c.name] = big.NewRat(n*125, 100).FloatString(2)
 		default:
@@ -209,7 +218,7 @@ func (s *source) encode(columns []sourceColumn, row sourceRow) (encoded []byte) 
 		switch n, isSet := row[c.id]; {
 		case !isSet:
 		case c.typ == text:
-			value = texts[(n+3)%3]
+			value = s.tables[0].textOf(n) // all tables have the same texts
 		case c.typ == money:
 			value = connectapi.Decimal{Unscaled: big.NewInt(n * 125), Scale: 2}
 		case c.typ == finerMoney:
@@ -400,7 +409,7 @@ func (s *source) changeRows(t *sourceTable) {
 		case at < 0:
 			add(tablestream.Insert, t.columns, row)
 			t.rows = append(t.rows, row)
-		case s.random.IntN(3) == 0 && len(t.columns) > 1: // the values that it does not set stay
+		case s.random.IntN(3) == 0 && len(t.columns) > 1 && !t.hasNULs: // the values that it does not set stay
 			var unavailable []int
 			for i, c := range t.columns {
 				if _, isSet := row[c.id]; !isSet {

@@ -135,6 +135,7 @@ func (ld *loader) swap(ctx context.Context) error {
 	next.EndLoad()
 	next.Live, next.Staged, next.FieldIDs = before.Staged, nil, ""
 	next.LeftOut = tablestate.LeftOut{Live: before.LeftOut.Staged}
+	next.ForgetEarlierLostValues()
 	if err := ld.table.guard(ctx); err != nil {
 		return err
 	}

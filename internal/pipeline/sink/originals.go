@@ -3,8 +3,11 @@ package sink
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
@@ -91,10 +94,33 @@ func (ld *loader) takeOriginals(receipt tablestream.Receipt) (isWritten bool, _ 
 	loaded, _ := s.Loaded()
 	for _, c := range loaded.SourceColumns() {
 		if slices.Contains(receipt.Originals, c.Name) {
-			s.Originals.Note(c)
+			s.NoteLostValue(c)
 		}
 	}
 	return true, nil
+}
+
+// showLostValues reports the columns that do not hold some values, as the stored state has them. A cutover looks at that.
+func (t *storedTable) showLostValues() {
+	subject, names := connectapi.Subject{Topic: t.stored.Topic}, strings.Join(t.stored.Originals.Names(), ", ")
+	t.task.Status.Clear(tablestream.CodeValuesInOriginals, subject)
+	t.task.Status.Clear(tablestream.CodeReplacedAsAllowed, subject)
+	if names == "" {
+		return
+	}
+
+	c := connectapi.Condition{
+		Code:     tablestream.CodeValuesInOriginals,
+		Subject:  t.subject(),
+		Severity: connectapi.SeverityInfo,
+		Message:  fmt.Sprintf("table %s can't hold some values of these columns, and keeps them in _originals: %.800s", t.name, names),
+	}
+	if loaded, _ := t.stored.Loaded(); !loaded.HasOriginals() && !t.stored.Originals.IsNeeded {
+		c.Code, c.Severity = tablestream.CodeReplacedAsAllowed, connectapi.SeverityWarning
+		c.Message = fmt.Sprintf("table %s can't hold some values of these columns, and has null or the nearest value in their "+
+			"place, as you have allowed: %.800s", t.name, names)
+	}
+	t.task.Status.Set(c)
 }
 
 // addOriginalsTo gives a scanned row the texts in its column _originals. JSON that somebody else has written there makes the row

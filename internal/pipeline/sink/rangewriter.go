@@ -214,13 +214,8 @@ func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err e
 		return s.receipt, nil
 	}
 
-	for _, m := range t.state.Originals.Members {
-		s.receipt.Originals = append(s.receipt.Originals, m.Name)
-	}
+	s.receipt.Originals = t.state.Originals.Names()
 	s.receipt.Rows, s.receipt.HasInvalidDates = t.state.Rows, !t.state.HasValidDates
-	for _, c := range s.status.replaced {
-		s.receipt.Replaced = append(s.receipt.Replaced, *c)
-	}
 	if s.receipt.Data, err = s.ranges.Commit(ctx); s.receipt.Data == nil {
 		s.receipt.Data = s.refusals.receiptData()
 	}
@@ -237,5 +232,4 @@ func (s *rangeSession) Discard() {
 	s.memory.spareData, s.buffer = s.buffer.Recycle(s.memory.spareData), nil
 	s.table, s.ranges, s.began.Data, s.rows = nil, nil, nil, nil
 	s.own, s.offer, s.refusals = columns.Batch{}, load.Offer{}, refusals{}
-	clear(s.status.replaced)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
@@ -174,15 +173,19 @@ func (w *tableWriter) feed(ctx context.Context, r *tablestream.Record) error {
 func (f *feed) addChanges(b *rowbuffer.Builder, r *tablestream.Record) (err error) {
 	b.Takes = func(c *tablestream.Change) bool { return c.Position.Compare(b.State.Feed.Reached) > 0 }
 
-	// The old table can't be altered any more. If it replaces a value, it can no longer do without its rebuild.
-	b.Losses, b.Report = rowbuffer.Replace, func(connectapi.Condition) { f.table.state.Feed.IsIntact = false }
 	if f.projection != nil {
 		if r, err = f.projection.Project(r, b.Hidden); err != nil {
 			return err
 		}
 		b.Hidden = nil
 	}
-	return b.AddChanges(r)
+
+	// The old table can't be altered any more. If it has to replace a value, it can no longer do without its rebuild.
+	b.Losses = rowbuffer.Replace
+	if err = b.AddChanges(r); b.State.Originals.Members != nil && !f.live.HasOriginals() {
+		f.table.state.Feed.IsIntact = false
+	}
+	return err
 }
 
 // fillOldBuffer buffers the changes of a record for the old table, before the staging table takes them.

@@ -60,6 +60,9 @@ func (t *replica) resume(ctx context.Context, source contract.Name) error {
 
 	t.table.warnOfLayout()
 	t.table.warnOfGap()
+	if t.table.stored.Originals.Members != nil {
+		t.table.showLostValues()
+	}
 	if len(visibleLeftOut(&t.table.stored)) > 0 {
 		t.table.warnOfLeftOut(t.table.name)
 	}

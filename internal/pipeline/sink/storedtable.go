@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -141,9 +142,13 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 	}
 
 	hasLeftOut := len(visibleLeftOut(&t.stored))+len(visibleLeftOut(&s)) > 0
+	hasOtherLostValues := !slices.Equal(t.stored.Originals.Members, s.Originals.Members)
 	t.stored, t.revision, t.storedAt = s, t.revision+1, time.Now()
 	if hasLeftOut && t.task != nil {
 		t.warnOfLeftOut(step.Table.Name)
+	}
+	if hasOtherLostValues && t.task != nil {
+		t.showLostValues()
 	}
 	t.status.noteChange()
 	t.warnOfEmptied(step.EmptiedColumns)

@@ -12,9 +12,6 @@ import (
 // CodeValueReplaced is that of the condition with which earlier releases named a column that lacks the originals of some values.
 const CodeValueReplaced = "value-replaced"
 
-// CodeReplacedAsAllowed is that of the warning about a column whose values are replaced because of [Config.AllowsReplaced].
-const CodeReplacedAsAllowed = "replaced-as-allowed"
-
 // OriginalKeeper is a [Target] that can store some values in the form that their source's server has. In its batches, a row is
 // followed by the [tablestream.Originals] that it stores, with the indexes of the batch's columns. Their fields are stand-ins.
 type OriginalKeeper interface {

@@ -23,7 +23,7 @@ type Builder struct {
 
 	Takes func(*tablestream.Change) bool // nil: the table takes all changes
 
-	Report func(connectapi.Condition) // is called for each value that is replaced, and each delete that is lost
+	Report func(connectapi.Condition) // is called for the deletes that are lost
 }
 
 // truncated is the value of the column with RoleOp after which all earlier rows are gone.

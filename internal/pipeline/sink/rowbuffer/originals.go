@@ -21,11 +21,14 @@ type Losses int
 const (
 	AskForColumn Losses = iota // return [ErrLacksOriginals]
 	Refuse                     // return a [contract.BlockedError]
-	Replace                    // write the row, and pass a warning to [Builder.Report]
+	Replace                    // write the row with the replacement
 )
 
 // ErrLacksOriginals says that a row needs the column _originals.
 var ErrLacksOriginals = errors.New("it needs the column _originals for a value that it can't hold")
+
+var errUnknownOriginals = errors.New("a change lacks an unchanged TOAST value that may be in _originals. " +
+	"Give the table REPLICA IDENTITY FULL in the source")
 
 // lostValue is a value of the present row that its cell does not hold.
 type lostValue struct {
@@ -51,7 +54,8 @@ func (rb *Builder) takeOriginals(sent tablestream.Originals) error {
 		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero:
 			return enc.castError(o.Column, fmt.Errorf("its value %.40q would be replaced", o.Data))
 		default:
-			enc.lost = append(enc.lost, lostValue{o.Column, o.Data, "column " + c.Name + " of " + enc.Name.String() + " " + o.Loss.Clause()})
+			reason := fmt.Sprintf("column %s of %s %s", c.Name, enc.Name, o.Loss.Clause())
+			enc.lost = append(enc.lost, lostValue{o.Column, o.Data, reason})
 		}
 	}
 	return nil
@@ -77,10 +81,7 @@ func (enc *Encoder) FormsOf(column int) tablestream.Forms {
 func (rb *Builder) settleLosses() error {
 	enc := rb.Encoder
 	switch first := enc.lost[0]; {
-	case enc.indexOf(contract.RoleOriginals) != none:
-		for _, v := range enc.lost {
-			rb.State.Originals.Note(enc.Shape.Columns[v.column])
-		}
+	case enc.indexOf(contract.RoleOriginals) != none, rb.Losses == Replace:
 	case rb.Losses == AskForColumn:
 		return ErrLacksOriginals
 	case rb.Losses == Refuse:
@@ -89,15 +90,10 @@ func (rb *Builder) settleLosses() error {
 		return &contract.BlockedError{Err: fmt.Errorf("%s, but the row with %s has such a value. Correct the row. To have the "+
 			"target replace such values, add --allow-replaced, or set allow_replaced for the target in the pipeline file",
 			reason, enc.describeRow())}
-	default:
-		for _, v := range enc.lost {
-			rb.Report(connectapi.Condition{
-				Code:     contract.CodeReplacedAsAllowed,
-				Subject:  connectapi.Subject{Table: enc.Name.String(), Column: enc.Columns[v.column].Name},
-				Severity: connectapi.SeverityWarning,
-				Message:  v.reason,
-			})
-		}
+	}
+
+	for _, v := range enc.lost {
+		rb.State.NoteLostValue(enc.Shape.Columns[v.column])
 	}
 	return nil
 }
@@ -105,7 +101,8 @@ func (rb *Builder) settleLosses() error {
 // addPatch adds the present row without the values that its change lacks, which stay as the target has them.
 //
 // The row's _originals is written whole. If one of those columns may have a value there, it is left as it is too. That is right
-// unless another column may have one as well. The change can't tell the result then, so the table is compared with its source.
+// unless another column may have one as well. The change can't tell the result then, so the table is compared with its source. If that
+// happens during a resync, the table fails, or it could begin again without end.
 func (rb *Builder) addPatch(unavailable []int) error {
 	enc, from := rb.Encoder, len(rb.Buffer.data)
 	if err := rb.encode(false); err != nil {
@@ -121,12 +118,14 @@ func (rb *Builder) addPatch(unavailable []int) error {
 	}
 
 	missing := slices.Clone(unavailable)
-	switch at := enc.indexOf(contract.RoleOriginals); {
+	switch at, s := enc.indexOf(contract.RoleOriginals), rb.State; {
 	case at == none || !keepsSome:
-	case changesSome:
-		rb.State.NeedResync("a change lacks an unchanged TOAST value that may be in _originals. REPLICA IDENTITY FULL avoids that")
-	default:
+	case !changesSome:
 		missing = append(missing, at)
+	case s.IsApplying() || s.IsComparing:
+		return errUnknownOriginals
+	default:
+		s.NeedResync(errUnknownOriginals.Error())
 	}
 	rb.Buffer.add(contract.Patch, from, missing)
 	return nil

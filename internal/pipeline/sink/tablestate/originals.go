@@ -11,24 +11,43 @@ type Originals struct {
 	// AreKept is false for a table of a release that replaced such values, until its rows have been looked at.
 	AreKept bool `json:"kept,omitempty"`
 
-	// IsNeeded says that a row has had such a value. The table and each later staging table get the column _originals.
+	// IsNeeded says that the table and each later staging table get the column _originals.
 	IsNeeded bool `json:"needed,omitempty"`
 
-	// Members has the names that the JSON in that column may have. The slice is never changed.
+	// Members has the columns in which rows may have such values, also if those were replaced. The slice is never changed.
 	Members []OriginalMember `json:"members,omitempty"`
 }
 
 // OriginalMember is a name in _originals, with the ID of the column that had the name when the row was written.
 type OriginalMember struct {
-	Name   string `json:"name"`
-	Column int    `json:"column"`
+	Name       string `json:"name"`
+	Column     int    `json:"column"`
+	Generation int64  `json:"generation,omitempty"` // of the table when a row last had such a value
 }
 
-// Note records that a row has a value of a column in _originals.
-func (o *Originals) Note(c shapes.Column) {
-	if m := (OriginalMember{c.Name, c.ID}); !slices.Contains(o.Members, m) {
-		o.IsNeeded, o.Members = true, append(slices.Clip(o.Members), m)
+// NoteLostValue records that a row has a value which a column does not hold.
+func (s *State) NoteLostValue(c shapes.Column) {
+	m, o := OriginalMember{c.Name, c.ID, s.Generation}, &s.Originals
+	if !slices.Contains(o.Members, m) {
+		isEarlier := func(other OriginalMember) bool { return other.Name == m.Name && other.Column == m.Column }
+		o.Members = append(slices.DeleteFunc(slices.Clone(o.Members), isEarlier), m)
 	}
+}
+
+// ForgetEarlierLostValues is called when the rows of the present load have replaced all others.
+func (s *State) ForgetEarlierLostValues() {
+	isEarlier := func(m OriginalMember) bool { return m.Generation < s.Generation }
+	if s.Originals.Members = slices.DeleteFunc(slices.Clone(s.Originals.Members), isEarlier); len(s.Originals.Members) == 0 {
+		s.Originals.Members = nil
+	}
+}
+
+// Names returns the sorted names of all members.
+func (o *Originals) Names() (names []string) {
+	for _, m := range o.Members {
+		names = append(names, m.Name)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // NamesOf returns the names under which rows may have values of the column with an ID.
@@ -54,7 +73,7 @@ func (o *Originals) PassOn(from, to int) {
 // OutdatedBy returns a name in _originals whose column is dropped or renamed between two shapes, or "".
 func (o *Originals) OutdatedBy(old, next *shapes.Shape) string {
 	for _, m := range o.Members {
-		if m.isIn(old) && !m.isIn(next) {
+		if old.HasOriginals() && m.isIn(old) && !m.isIn(next) {
 			return m.Name
 		}
 	}

@@ -33,6 +33,12 @@ func (s *State) TakeFrom(former State) {
 	s.FormerOwners = slices.DeleteFunc(append(slices.Clone(former.FormerOwners), former.Owner), isOurs)
 	s.CreatedMillis, s.Originals = former.CreatedMillis, former.Originals
 
+	// The generations of another pipeline mean nothing here.
+	s.Originals.Members = slices.Clone(s.Originals.Members)
+	for i := range s.Originals.Members {
+		s.Originals.Members[i].Generation = 0
+	}
+
 	// The former owner must not take the table back by itself, even if its clock is ahead.
 	if s.Claim.Adopts && former.Claim.Millis != 0 {
 		s.Claim.Millis = max(s.Claim.Millis, former.Claim.Millis+1)

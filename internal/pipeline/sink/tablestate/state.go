@@ -156,7 +156,7 @@ func Encode(s State) ([]byte, error) {
 	s.NeedsLoad = s.NeedsLoad || s.IsComparing
 
 	switch {
-	case s.Originals.IsNeeded:
+	case s.Originals.IsNeeded || s.Originals.Members != nil:
 		s.Version = latestVersion
 	case s.Past != nil:
 		s.Version = pastVersion

@@ -29,6 +29,7 @@ import (
 type changeEvent struct {
 	Before, After map[string]any
 	Op            string
+	Originals     json.RawMessage
 	Source        struct {
 		Table, TxID string
 		Unavailable []string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // expectOriginals fails the test unless the rows of a table have some texts in _originals, such as "1 born=1970-05-00". A history
@@ -254,7 +255,7 @@ func TestATableWithoutRoomForOriginalsStopsUntilReplacementsAreAllowed(t *testin
 		command := slices.Concat(prepare(targets[0]), p.args)
 
 		p.expectPrinted(command, 1, stops...)
-		p.expectPrinted(append(command, "--allow-replaced"), 0, "holds no impossible dates")
+		p.expectPrinted(append(command, "--allow-replaced"), 0, "as you have allowed: born, paid, session")
 
 		if columns, rows := p.targets[0].read(sourceTable{db.namespace, "users", nil}); len(columns) != 4 || len(rows) != 2 {
 			t.Errorf("%s: the target has %v", name, rows)
@@ -305,4 +306,54 @@ func TestATableOfSeveralServersKeepsTheOriginals(t *testing.T) {
 		expectOriginals(&database{t: t, namespace: "shop"}, p.targets[0], table, "2 born=1970-05-00")
 	}
 	p.expectExact()
+}
+
+func TestChangeEventsCarryTheOriginals(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, hook := newDatabase(t, mariaDB), startHook(t)
+	db.exec(usersWithOddValues)
+	s := startEventServer(db)
+	s.file.Targets["copy"] = hook.target
+	s.file.Targets["bus"] = api.PipelineTarget{URL: "kafka://", Topic: "bus.{table}"}
+	s.file.Exclude = []string{"paid"}
+	s.apply()
+	s.awaitBarrier()
+	db.exec("SET sql_mode = ''; UPDATE users SET born = '1980-00-00' WHERE id = 2")
+	s.awaitBarrier()
+
+	var inHeaders, inMembers []string
+	for _, r := range recordsIn(t, s.Broker, "bus.users") {
+		for _, h := range r.Headers {
+			if h.Key == "__penstock.originals" {
+				inHeaders = append(inHeaders, string(h.Value))
+			}
+		}
+	}
+	for _, e := range hook.eventsOf("users") {
+		if e.Originals != nil {
+			inMembers = append(inMembers, string(e.Originals))
+		}
+	}
+
+	want := []string{`{"born":"1970-05-00"}`, `{"born":"1980-00-00"}`}
+	if !slices.Equal(inHeaders, want) || !slices.Equal(inMembers, want) {
+		t.Errorf("the topic has %q, and the webhook %q", inHeaders, inMembers)
+	}
+}
+
+func TestAnUpgradeBringsBackTheZeroDatesThatBecameNull(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(usersWithOddValues, "CREATE TABLE fine (id INT PRIMARY KEY, born DATE); INSERT INTO fine VALUES (1, '2020-01-02')")
+	p, targets := newSQLPipeline(db, mariaDB)
+	p.once()
+	targets[0].run(`UPDATE users SET born = NULL, paid = NULL WHERE id = 1;
+		UPDATE _penstock_tables SET state = JSON_REMOVE(state, '$.originals')`) // as an earlier release has left them
+
+	p.once()
+
+	targets[0].expectRows("SELECT born, paid FROM users WHERE id = 1", "1970-05-00,0000-00-00 00:00:00.000000")
+	if p.expectOutput("table users is resynced after an upgrade"); strings.Contains(p.output.String(), "table fine is resynced") {
+		t.Error("a table without null dates is resynced")
+	}
 }
