@@ -63,7 +63,11 @@ func recordsIn(t *testing.T, broker, topic string) (records []kgo.Record) {
 
 	must(t, clients.ReadTopic(t.Context(), admin, topic, kafka.ReadOptions{}, func(r *kgo.Record) error {
 		if r != nil {
-			records = append(records, kgo.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
+			kept := kgo.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+			for _, h := range r.Headers {
+				kept.Headers = append(kept.Headers, kgo.RecordHeader{Key: h.Key, Value: bytes.Clone(h.Value)})
+			}
+			records = append(records, kept)
 		}
 		return nil
 	}))

@@ -43,9 +43,9 @@ func TestExtractReadsARepeatedMemberAsItsSourceDoes(t *testing.T) {
 		db.exec(`INSERT INTO notes VALUES (2, '{"n": 1, "n": 2}')`)
 		p.once()
 
-		want := "2 2"
-		if kind == mariaDB {
-			want = "1 1"
+		want := "1 1"
+		if kind == postgres {
+			want = "2 2"
 		}
 		expectRows(t, openTarget(t, p.targets[0]), "SELECT n FROM notes ORDER BY id", want)
 	})
