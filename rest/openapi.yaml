@@ -2350,6 +2350,16 @@ components:
         tasks: {type: array, items: {type: integer}, description: Those that report it now}
         stored_at: {type: string, description: Set if it stays until it is acknowledged or fixed}
         remedy: {$ref: "#/components/schemas/Remedy"}
+        connector: {type: string, description: "In a pipeline's status, if a second connector of the source or the target has it"}
+
+    Loss:
+      description: Conditions of the severity data-loss in a pipeline
+      allOf:
+        - $ref: "#/components/schemas/ConditionGroup"
+        - type: object
+          required: [side]
+          properties:
+            side: {type: string, description: "Such as the source, or target lake"}
 
     ConditionSubject:
       type: object
@@ -3080,6 +3090,7 @@ components:
         total: {type: integer}
         equal: {type: boolean, description: All tables that were not skipped are equal or repaired and there is one}
         tables: {type: array, items: {$ref: "#/components/schemas/TableVerification"}, description: None while it runs}
+        losses: {type: array, items: {$ref: "#/components/schemas/Loss"}, description: Those that may concern the tables}
 
     TableVerification:
       type: object

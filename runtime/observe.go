@@ -68,8 +68,9 @@ type observer struct {
 	// onReport is called at each look, with the metrics of the plugin. It may be nil.
 	onReport func(now time.Time, reported map[string]float64)
 
-	// tablesDue gets a function before the states of tables are reported, since whoever waits for those must see the conditions too.
-	// The function is called once the new conditions are reported. The channel may be nil.
+	// tablesDue gets a function before the states of tables are reported, and before a follower commits the offsets from which
+	// those states follow. Whoever waits for the tables must see the conditions too. The function is called once the new
+	// conditions are reported. The channel may be nil.
 	tablesDue chan func()
 
 	hasWarnedOfMetric  bool
@@ -257,20 +258,34 @@ func (o *observer) reportActivity(status connectapi.StatusReport, now time.Time)
 	}
 }
 
-// reportNewConditions reports at once if the plugin has a condition that the status lacks.
+// reportNewConditions reports at once if the plugin has a condition that the status lacks. It also does if the conditions of data
+// loss have changed in any way, since commands fail for one that is shown, and an acknowledgement has to cover its last count.
 func (o *observer) reportNewConditions(now time.Time) {
+	var shown []connectapi.Condition
+	if o.reportedActivity.conditions != nil {
+		shown = *o.reportedActivity.conditions
+	}
 	isShown := map[legacy.Identity]bool{}
-	if shown := o.reportedActivity.conditions; shown != nil {
-		for _, c := range *shown {
-			isShown[legacy.IdentityOf(c)] = true
-		}
+	for _, c := range shown {
+		isShown[legacy.IdentityOf(c)] = true
 	}
 	isNew := func(c connectapi.Condition) bool { return !isShown[legacy.IdentityOf(c)] }
 
-	if status := o.task.Report().Status; slices.ContainsFunc(fitting(o.complete(status).Conditions), isNew) {
+	status := o.task.Report().Status
+	current := fitting(o.complete(status).Conditions)
+	if slices.ContainsFunc(current, isNew) || !reflect.DeepEqual(dataLosses(current), dataLosses(shown)) {
 		o.activityReportedAt = time.Time{}
 		o.reportActivity(status, now)
 	}
+}
+
+func dataLosses(conditions []connectapi.Condition) (losses []connectapi.Condition) {
+	for _, c := range conditions {
+		if c.Severity == connectapi.SeverityDataLoss {
+			losses = append(losses, c)
+		}
+	}
+	return losses
 }
 
 // complete returns the status of the plugin with the worker's own conditions added, and without secrets.

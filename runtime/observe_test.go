@@ -243,3 +243,26 @@ func TestOutcomesOfSignalsAreShownWithoutSecrets(t *testing.T) {
 		t.Errorf("the outcomes are shown as %+v", shown)
 	}
 }
+
+func TestEachChangeOfADataLossIsReportedBeforeTheTables(t *testing.T) {
+	var reported []string
+	task, now := &fakeTask{}, time.Unix(1_700_000_000, 0)
+	o := &observer{
+		task:            task,
+		onActivity:      func(a activity) { reported = append(reported, "shown "+a.warning) },
+		hideSecrets:     func(text string) string { return text },
+		hideLongSecrets: func(text string) string { return text },
+		keeper:          conditionKeeper{store: func(c connectapi.Condition) { reported = append(reported, "stored "+c.Message) }},
+	}
+	refused := func(count int64, message string) []connectapi.Condition {
+		return []connectapi.Condition{{Code: "rows-refused", Severity: connectapi.SeverityDataLoss, Count: count, Message: message}}
+	}
+
+	for _, task.status.Conditions = range [][]connectapi.Condition{refused(1, "one"), refused(1, "one"), refused(2, "two"), nil} {
+		o.reportNewConditions(now)
+	}
+
+	if d := cmp.Diff([]string{"stored one", "shown one", "stored two", "shown two", "shown "}, reported); d != "" {
+		t.Error(d)
+	}
+}

@@ -161,12 +161,12 @@ func (p *tablePacer) dueAt(last, now []connectapi.TableStatus) time.Time {
 // awaitConditions waits until the runner has passed on a task's new conditions, or the task has stopped.
 // penstock sync --once ends when the tables have caught up, so it would never print a condition that came after them. The
 // time limit is only for a runner that is stuck, and has to outlast the stalls of a busy machine.
-func (r *Runner) awaitConditions(o *observer, stopped <-chan struct{}) {
+func (r *Runner) awaitConditions(tablesDue chan<- func(), stopped <-chan struct{}) {
 	const patience = 5 * time.Second
 	timeout, passed := time.After(patience), make(chan struct{})
 
 	select {
-	case o.tablesDue <- func() { r.schedule(func() { close(passed) }) }:
+	case tablesDue <- func() { r.schedule(func() { close(passed) }) }:
 	case <-stopped:
 		return
 	case <-timeout:
@@ -226,7 +226,7 @@ func (r *Runner) followTables(t *task, running runningTask, o *observer) (stop f
 				due = time.After(pause)
 				continue
 			}
-			r.awaitConditions(o, stopped)
+			r.awaitConditions(o.tablesDue, stopped)
 			send(tables, log, traffic)
 			last, lastLog, lastTraffic = tables, log, traffic
 			pacer.noteSent(time.Now())

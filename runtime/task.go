@@ -212,6 +212,8 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		log:             log,
 		hideSecrets:     connectorConfig.Hide,
 	}
+	tablesDue := make(chan func())
+	builder.awaitConditions = func() { r.awaitConditions(tablesDue, ctx.Done()) }
 	defer builder.close()
 	running, err := builder.open(ctx)
 	if ctx.Err() == nil {
@@ -243,7 +245,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		hideLongSecrets: func(text string) string { return connectorConfig.HideLong(taskConfig.HideLong(text)) },
 		metrics:         r.rt.metrics.task(r.name, t.id),
 		log:             log,
-		tablesDue:       make(chan func()),
+		tablesDue:       tablesDue,
 	}
 	if sink, hasConditions := running.(interface{ Conditions() []connectapi.Condition }); hasConditions {
 		o.ownConditions = append(o.ownConditions, sink.Conditions)

@@ -48,6 +48,7 @@ type taskBuilder struct {
 	account         *budget.Account
 	log             *slog.Logger
 	hideSecrets     func(string) string
+	awaitConditions func() // returns when the task's new conditions are reported
 
 	transforms  *transform.Chain
 	converters  converters
@@ -278,6 +279,11 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 	}
 	b.onClose(deadLetterQueue.Close)
 
+	var beforeCommit func()
+	if followsEvents(b.connectorConfig) { // its offsets let the barriers of its target pass
+		beforeCommit = b.awaitConditions
+	}
+
 	b.onClose(func() { b.rt.sinkMetrics.Forget(b.connector, b.taskLabel()) })
 	task, err := sink.Open(ctx, sink.Config{
 		Connector:  b.connector,
@@ -310,6 +316,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		CommitInterval: b.rt.commitIntervalOf(b.connectorConfig),
 		StoresOffsets:  IsReplica(b.connectorConfig),
 		CommitsSeldom:  commitsSeldom(b.task.class, b.connectorConfig),
+		BeforeCommit:   beforeCommit,
 		DrainTimeout:   b.rt.drainTimeout,
 		OnTopicUsed:    b.rt.trackTopics(b.connector, b.task.id),
 		OrdersByOffset: ordersByOffset(b.task.class, b.connectorConfig),

@@ -25,6 +25,9 @@ type ConditionGroup struct {
 	StoredAt string `json:"stored_at,omitempty"`
 
 	Remedy *Remedy `json:"remedy,omitempty"` // only if the connector is capable of it
+
+	// Connector is set in the status of a pipeline if a second connector of the source or the target has the conditions.
+	Connector string `json:"connector,omitempty"`
 }
 
 // MessageAbout returns the message about one of the group's subjects.

@@ -193,9 +193,6 @@ const (
 // CodeLoadsInBlocks is the code of the condition about a pipeline whose changes wait while a table is loaded.
 const CodeLoadsInBlocks = "loads-in-blocks"
 
-// CodeChangesMissing is the code of the condition about a gap in a table of the mode history or soft_delete.
-const CodeChangesMissing = "changes-missing"
-
 // PipelineProblemPrefix begins each warning of GET /health that is a problem of a pipeline. The pipeline's name follows.
 const PipelineProblemPrefix = "pipeline "
 
@@ -311,17 +308,6 @@ func (c PipelineConnector) SourceTitle() string {
 
 // IsDown reports whether the connector has failed, or can't reach its server or the broker.
 func (c PipelineConnector) IsDown() bool { return c.State == Failed || c.IsUnreachable || c.IsStalled }
-
-// Gaps returns the conditions of a target which say that its past rows lack changes. They last until a user acknowledges them.
-func (c PipelineConnector) Gaps() (gaps []ConditionGroup) {
-	for _, condition := range c.Conditions {
-		isOfOlderPlugin := condition.Code == "records-expired" && c.Mode != "" && c.Mode != "mirror"
-		if condition.Code == CodeChangesMissing || isOfOlderPlugin {
-			gaps = append(gaps, condition)
-		}
-	}
-	return gaps
-}
 
 // PipelineTable is the status of a table.
 type PipelineTable struct {

@@ -51,6 +51,9 @@ type Verification struct {
 
 	Tables []TableVerification `json:"tables,omitempty"` // none while it runs
 
+	// Losses are those that may concern the tables. They tell what no comparison can see, so a command fails for them too.
+	Losses []Loss `json:"losses,omitempty"`
+
 	// NotReplicated has a message for the tables, files and columns that the rules match, but that the source does not send.
 	NotReplicated []string `json:"not_replicated,omitempty"`
 }

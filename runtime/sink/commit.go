@@ -130,6 +130,9 @@ func (t *Task) commit(ctx context.Context) error {
 		return nil
 	}
 	t.cfg.ErrorPolicy.FlushLog()
+	if t.cfg.BeforeCommit != nil {
+		t.cfg.BeforeCommit()
+	}
 
 	byTopic := map[string]map[int32]kgo.EpochOffset{}
 	for tp, offset := range offsets {

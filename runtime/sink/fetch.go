@@ -205,6 +205,16 @@ func (t *Task) sendRecords(ctx context.Context, batch *outgoingBatch, fetches kg
 	return t.unlessStreamEnded(err)
 }
 
+// noteUse reports that the task reads a topic. By its id, the worker later tells that the topic was created again, and stores a
+// condition of data loss. A plugin that notices gaps resyncs its table then, which would leave that condition behind.
+func (t *Task) noteUse(topic string) {
+	var id [16]byte
+	if !t.cfg.NoticesGaps {
+		id = t.converter.topicIDs[topic]
+	}
+	t.cfg.OnTopicUsed(topic, id, t.partitionCount(topic))
+}
+
 // addRecords converts the records of a partition into the batch, and sends the batch whenever it is full.
 func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.FetchTopicPartition) error {
 	if len(p.Records) == 0 {
@@ -213,7 +223,7 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 	tp := connectapi.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	t.cfg.Metrics.read.Add(float64(len(p.Records)))
 	t.cfg.Trace.Read(p.Records)
-	t.cfg.OnTopicUsed(p.Topic, t.converter.topicIDs[p.Topic], t.partitionCount(p.Topic))
+	t.noteUse(p.Topic)
 	if t.cfg.Log.Enabled(ctx, slog.LevelDebug) {
 		t.cfg.Log.Debug("records were read", "topic", p.Topic, "partition", p.Partition,
 			"first", p.Records[0].Offset, "last", p.Records[len(p.Records)-1].Offset)

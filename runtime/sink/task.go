@@ -52,6 +52,9 @@ type Config struct {
 	// The task then reads on, and raises no condition.
 	NoticesGaps bool
 
+	// BeforeCommit is called before offsets are committed. It may be nil.
+	BeforeCommit func()
+
 	Preparer Preparer // may be nil
 	Screen   Screen   // may be nil
 

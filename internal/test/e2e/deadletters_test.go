@@ -114,7 +114,7 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 
 	sh := newShell(t, s.REST, s.Broker)
 	sh.await("connector list", "\n- task 0: skipped 1 record(s)")
-	sh.expect(0, "connector status", "Warnings for out:", "- task 0: skipped", "penstock connector logs out")
+	sh.expect(1, "connector status", "Warnings for out:", "- task 0: skipped", "penstock connector logs out", "records-discarded")
 	sh.expect(0, "doctor", "connector out warn task 0: skipped")
 }
 

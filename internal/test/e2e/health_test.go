@@ -75,8 +75,7 @@ func TestSinkThatDropsRecordsHasAWarningAsItsVerdict(t *testing.T) {
 	}
 	awaitAnswer(t, s, "/api/v1/connectors?verdict=WARNING", `"name":"out"`)
 	awaitAnswer(t, s, "/api/v1/connectors?verdict=HEALTHY", `"total":0`)
-	sh.expect(0, "connector status out")
-	sh.expect(1, "connector status --strict out", "not healthy: out")
+	sh.expect(1, "connector status out", "not healthy: out", "penstock connector acknowledge out --code records-discarded")
 
 	cfg = jsonFileSink(filepath.Join(s.Dir, "other"), "t", nil)
 	cfg["value.converter"], cfg["colour"] = "org.apache.kafka.connect.storage.StringConverter", "blue"

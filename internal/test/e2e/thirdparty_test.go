@@ -56,7 +56,7 @@ func TestTheSinkOfAThirdPartyIsFixedByItsRemedies(t *testing.T) {
 	awaitCondition(t, s, "out", "line-cut", func(c api.ConditionGroup) bool {
 		return c.Count == 3 && len(c.Subjects) == 2 && len(c.Tasks) == 1 && c.StoredAt != ""
 	})
-	sh.expect(0, "connector status out", "line-cut (data-loss), count 3 It concerns: column a; column b",
+	sh.expect(1, "connector status out", "line-cut (data-loss), count 3 It concerns: column a; column b",
 		"To rebuild the target, run penstock connector fix out line-cut", "To set width=80, run penstock connector fix out too-narrow")
 	const series = `penstock_group_conditions{code="line-cut",connector="out",severity="data-loss"} 2`
 	if page := call(t, s, http.MethodGet, "/metrics", ""); !strings.Contains(page.body, series) {

@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -10,7 +9,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// problemsOf returns what keeps a pipeline from following its source. A load is no problem, and neither is a user's pause.
+// problemsOf returns what keeps a pipeline from following its source, and what its targets are known to lack. A load is no
+// problem, and neither is a user's pause.
 func problemsOf(status *api.PipelineStatus) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 
@@ -33,9 +33,8 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 			add("%.300s", c.Message)
 		}
 	}
-	if names := tablesWithGaps(status.Source); names != "" {
-		add("messages are missing in the source: %s. When you have dealt with that, run penstock pipeline acknowledge %s",
-			names, status.Name)
+	for _, loss := range status.Losses() {
+		add("%s. %s", loss, api.AcknowledgeAdvice(status.Name))
 	}
 	problems = append(problems, status.DescribeWaitingColumns()...)
 
@@ -51,10 +50,6 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.LeftOutRows > 0 }); names != "" {
 			add("refused rows are left out in target %s: %s", target.Name, names)
 		}
-		if names := tablesWithGaps(target); names != "" {
-			add("changes are missing in target %s: %s. When you have dealt with that, run penstock pipeline acknowledge %s",
-				target.Name, names, status.Name)
-		}
 		if names := namesOf(status.Tables, target.Name, isWrong); names != "" {
 			add("verify has found differences in target %s: %s", target.Name, names)
 		}
@@ -64,17 +59,6 @@ func problemsOf(status *api.PipelineStatus) (problems []string) {
 		}
 	}
 	return problems
-}
-
-// tablesWithGaps lists the first tables of a target that lack changes, until a user has acknowledged that.
-func tablesWithGaps(target api.PipelineConnector) string {
-	var names []string
-	for _, c := range target.Gaps() {
-		for _, subject := range c.Subjects {
-			names = append(names, cmp.Or(subject.Table, subject.Topic))
-		}
-	}
-	return listFirst(names)
 }
 
 func isWrong(t api.TableState) bool {

@@ -62,3 +62,20 @@ func TestEachTableMayLagByItsOwnCommitInterval(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryDataLossIsAProblem(t *testing.T) {
+	lost := api.ConditionGroup{Code: "deletes-lost", Severity: "data-loss", Message: "a row stays"}
+	allowed := api.ConditionGroup{Code: "replaced-as-allowed", Severity: "warning"}
+	status := api.PipelineStatus{
+		Name:    "shop",
+		Sources: []api.PipelineConnector{{Name: "eu", Conditions: []api.ConditionGroup{lost}}},
+		Targets: []api.PipelineConnector{{Name: "copy", Conditions: []api.ConditionGroup{allowed, lost}}},
+	}
+
+	got := problemsOf(&status)
+
+	const rest = " has the condition deletes-lost: a row stays. When you have dealt with that, run penstock pipeline acknowledge shop"
+	if want := []string{"server eu" + rest, "target copy" + rest}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -35,6 +35,26 @@ func listConditions(status api.StateInfo) string {
 	return text.String()
 }
 
+// describeLosses returns a line for each code of a connector's conditions of data loss, with the commands that end them.
+func describeLosses(status api.StateInfo) (lines []string) {
+	for _, c := range status.Conditions {
+		if !c.IsDataLoss() {
+			continue
+		}
+
+		line := status.Name + " has the condition " + c.Code + ", so data is missing or wrong. "
+		if c.Remedy != nil && c.Remedy.Command != "" {
+			line += "To fix that, run " + c.Remedy.Command + ". "
+		}
+		lines = append(lines, line+acknowledgeAdvice(status.Name, c))
+	}
+	return slices.Compact(lines)
+}
+
+func acknowledgeAdvice(connector string, c api.ConditionGroup) string {
+	return "When that is dealt with, run penstock connector acknowledge " + connector + " --code " + c.Code
+}
+
 // originOf returns what stands before the message of a condition.
 func originOf(c api.ConditionGroup) string {
 	switch {
@@ -75,7 +95,7 @@ func describeCondition(connector string, c api.ConditionGroup) []string {
 		}
 	}
 	if c.StoredAt != "" {
-		lines = append(lines, "When that is dealt with, run penstock connector acknowledge "+connector+" --code "+c.Code)
+		lines = append(lines, acknowledgeAdvice(connector, c))
 	}
 	return lines
 }

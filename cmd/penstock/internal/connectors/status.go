@@ -21,9 +21,9 @@ import (
 
 func (cc *connectorCommands) statusCommand() *cobra.Command {
 	command := cc.commandForConnectors("status [CONNECTOR...]",
-		"Show the states of connectors and tasks; exit with 1 if one is unhealthy, 3 if one is missing", cobra.ArbitraryArgs)
+		"Show the states of connectors and tasks; exit with 1 if one is unhealthy or has lost data, 3 if one is missing", cobra.ArbitraryArgs)
 	watches := command.Flags().BoolP("watch", "w", false, "print every change until you press Ctrl-C")
-	isStrict := command.Flags().Bool("strict", false, "also exit with 1 for a warning of a task, as when it has skipped records or keeps failing")
+	isStrict := command.Flags().Bool("strict", false, "also exit with 1 for a warning of a task, as when it keeps failing")
 
 	return cc.Remote(command, func(ctx context.Context, args []string) error {
 		if *watches {
@@ -38,17 +38,27 @@ func (cc *connectorCommands) statusCommand() *cobra.Command {
 			return err
 		}
 
-		var unhealthy []string
-		for _, status := range statuses {
-			if ProblemOf(status) != "" || *isStrict && len(TaskWarnings(status)) > 0 {
-				unhealthy = append(unhealthy, status.Name)
-			}
-		}
-		if len(unhealthy) > 0 {
-			err = exit.Errorf(exit.Finding, "not healthy: %s", strings.Join(unhealthy, ", "))
-		}
+		err = checkHealth(statuses, *isStrict)
 		return errors.Join(missingError(missing), err) // the first decides the exit code
 	})
+}
+
+// checkHealth returns an error if a connector is not healthy, or has a condition about missing or wrong data. With isStrict, any
+// warning of a task counts too.
+func checkHealth(statuses []api.StateInfo, isStrict bool) error {
+	var unhealthy, losses []string
+	for _, status := range statuses {
+		own := describeLosses(status)
+		if ProblemOf(status) != "" || len(own) > 0 || isStrict && len(TaskWarnings(status)) > 0 {
+			unhealthy, losses = append(unhealthy, status.Name), append(losses, own...)
+		}
+	}
+
+	if len(unhealthy) == 0 {
+		return nil
+	}
+	lines := append([]string{strings.Join(unhealthy, ", ")}, losses...)
+	return exit.Errorf(exit.Finding, "not healthy: %s", strings.Join(lines, "\n"))
 }
 
 func (cc *connectorCommands) watchStatuses(ctx context.Context, args []string) error {

@@ -328,6 +328,7 @@ func (r *copyRun) runCopyStep(ctx context.Context, file api.Pipeline, progress i
 		}
 
 		isOver, problems = goal.Check(status, time.Now())
+		problems = append(problems, pipelineclient.DescribeLosses(status.Losses())...)
 		for _, t := range status.Tables { // another attempt would only meet the same snapshot
 			if t.Source != nil && t.Source.State == api.TableFailed {
 				problems = append(problems, t.Source.Cause)

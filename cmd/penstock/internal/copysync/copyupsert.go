@@ -18,7 +18,6 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/copies"
@@ -196,9 +195,6 @@ var stagingTable = regexp.MustCompile(`table \S*_penstock_new_\w+`)
 // addRows stages the rows of all tables, and commits them.
 func (r *copyRun) addRows(ctx context.Context, file api.Pipeline) (err error) {
 	if err = r.runCopyStep(ctx, file, r.Stderr); err == nil {
-		err = checkNothingReplaced(r.report.PipelineStatus)
-	}
-	if err == nil {
 		err = r.commitRows(ctx, file)
 	} else if !errors.Is(err, errMayBeWrongGuess) {
 		err = fmt.Errorf("the copy has failed, and no table was changed:\n%s", stagingTable.ReplaceAllString(err.Error(), "the table"))
@@ -238,18 +234,6 @@ func (r *copyRun) commitRows(ctx context.Context, file api.Pipeline) error {
 	}
 	r.failure = failedCommit
 	return fmt.Errorf("%w\nThe tables have all new rows or none. Check that before you repeat the copy", err)
-}
-
-// checkNothingReplaced returns an error if a value was staged as another one, of which other copies only warn.
-func checkNothingReplaced(status api.PipelineStatus) error {
-	for _, connector := range slices.Concat(status.AllSources(), status.Targets) {
-		for _, c := range connector.Conditions {
-			if c.Severity == connectapi.SeverityDataLoss.String() {
-				return fmt.Errorf("%s. Convert such values with --query", c.Message)
-			}
-		}
-	}
-	return nil
 }
 
 // countTables returns how many tables the only target has got.

@@ -128,7 +128,7 @@ func (s *session) sync(ctx context.Context, server pipelineclient.PreparedServer
 	var status api.PipelineStatus
 	if o.isOnce {
 		if status, err = s.CatchUp(ctx, file.Name); err == nil {
-			err = s.ExpireIfDue(ctx, file)
+			err = errors.Join(s.ExpireIfDue(ctx, file), s.CheckLosses(file.Name, status.Losses()))
 		}
 	} else {
 		if server.RESTAddress != "" {

@@ -107,7 +107,7 @@ func (s *Session) WithServer(ctx context.Context, server PreparedServer, run fun
 	}()
 
 	s.Worker, s.OwnServer = client.NewSocketClient(server.Folder), &server
-	s.Worker.HTTP.Timeout = s.Timeout
+	s.Worker.HTTP.Timeout, s.DataDir = s.Timeout, server.DataDir
 	defer func() {
 		s.Worker.HTTP.CloseIdleConnections()
 		stopServer()

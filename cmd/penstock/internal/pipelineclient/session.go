@@ -11,6 +11,7 @@ type Session struct {
 
 	Server    LocalServer
 	OwnServer *PreparedServer // nil unless it runs in this process
+	DataDir   string          // of the server, for the commands that a message names; empty if it is reached by its address
 	noted     map[string]bool // the warnings about a pipeline that were printed
 	Causes    PrintedCauses
 

@@ -41,8 +41,8 @@ func (s *session) pipelineCommand() *cobra.Command {
 	)
 
 	command.Long = `With --data-dir these commands use the socket of the penstock sync or the server that runs there.
-If none does, they start one for their own time. Then apply, status, resume, resync, verify, wait, tag and forget let
-the pipeline catch up, as penstock sync --once does.`
+If none does, they start one for their own time. Then apply, status, resume, resync, acknowledge, verify, wait, tag and
+forget let the pipeline catch up, as penstock sync --once does.`
 	return command
 }
 
@@ -165,7 +165,7 @@ The name may be left out if there is only one pipeline.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	checks := command.Flags().Bool("check", false,
-		"exit with 1 if a table is paused or failed, a history has a gap, a server does not respond, or a target is five minutes behind")
+		"exit with 1 if a table is paused or failed, data is missing or wrong, a server does not respond, or a target is five minutes behind")
 	listsAll := command.Flags().Bool("all", false, "list every table, also of a long list")
 
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {

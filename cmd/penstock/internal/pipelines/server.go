@@ -25,6 +25,8 @@ func (s *session) forPipelines(command *cobra.Command, run client.Action) *cobra
 		if err != nil {
 			return err
 		}
+		s.DataDir = dir
+
 		withRunningServer := func() error {
 			return s.RunAdministrative(command, *given, func() error {
 				if dir != "" {

@@ -42,6 +42,9 @@ func (s *session) verifyServers(ctx context.Context, name string, request api.Ve
 
 		report.Done, report.Total = all.Done+report.Done, all.Total+report.Total
 		report.Tables = append(all.Tables, report.Tables...)
+		report.Losses = append(all.Losses, slices.DeleteFunc(report.Losses, func(loss api.Loss) bool {
+			return slices.ContainsFunc(all.Losses, func(earlier api.Loss) bool { return earlier.String() == loss.String() })
+		})...)
 		if all = report; report.State != api.VerificationDone {
 			break
 		}

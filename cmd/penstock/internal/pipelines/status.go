@@ -175,8 +175,8 @@ func describeConditions(status api.PipelineStatus, causes statusCauses) (lines [
 		}
 	}
 
-	if slices.ContainsFunc(status.Targets, func(target api.PipelineConnector) bool { return target.Gaps() != nil }) {
-		lines = append(lines, "When you have dealt with the missing changes: penstock pipeline acknowledge "+status.Name)
+	if len(status.Losses()) > 0 {
+		lines = append(lines, "When you have dealt with the missing or wrong data: penstock pipeline acknowledge "+status.Name)
 	}
 	return lines
 }

@@ -55,7 +55,7 @@ func (s *session) tag(ctx context.Context, name string, request api.TagRequest, 
 
 	others := pipelineclient.NewCatchUpGoal()
 	others.Targets = job.Tag.Untagged
-	if err := s.waitFor(ctx, name, others, deadline); err != nil {
+	if _, err := s.waitFor(ctx, name, others, deadline); err != nil {
 		return fmt.Errorf("the tag is complete, but %w", err)
 	}
 	return nil

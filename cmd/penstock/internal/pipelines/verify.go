@@ -3,6 +3,7 @@ package pipelines
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -23,7 +24,8 @@ import (
 )
 
 const verifyHelp = `Compares the rows of the targets with those of the source while writes go on, and prints the tables, keys and
-columns that differ. It exits 0 if all tables are equal or were repaired, and otherwise 1.`
+columns that differ. It exits 0 if all tables are equal or were repaired, and no condition says that they have missing or
+wrong data. Otherwise it exits 1.`
 
 func addVerifyFlags(command *cobra.Command, request *api.VerifyRequest) {
 	flags := command.Flags()
@@ -132,8 +134,15 @@ func (s *session) verify(ctx context.Context, name string, request api.VerifyReq
 		return err
 	}
 
-	if err := s.Print(report, verificationTable(report, request)); err != nil || report.IsEqual {
+	if err := s.Print(report, verificationTable(report, request)); err != nil {
 		return err
+	}
+	return errors.Join(checkEqual(name, report), s.CheckLosses(name, report.Losses))
+}
+
+func checkEqual(name string, report api.Verification) error {
+	if report.IsEqual {
+		return nil
 	}
 	if report.State == api.VerificationCancelled {
 		return exit.Errorf(exit.Finding, "the verification was cancelled after %d of %d tables", report.Done, report.Total)

@@ -30,7 +30,8 @@ func (s *session) pipelineWaitCommand() *cobra.Command {
 		Use:   "wait NAME [TABLE...]",
 		Short: "Wait until readers of the targets see all that the source has committed by now",
 		Long: `Waits until readers of the targets see all that the source had committed when the command began. Lakes commit and
-search indexes refresh for that. It exits with 1 if a table has failed or is paused, and with 6 if the time is up.`,
+search indexes refresh for that. It exits with 1 if a table has failed or is paused, or if a condition says that data is
+missing or wrong, and with 6 if the time is up.`,
 		Example: "  penstock pipeline wait shop --within 10m\n  penstock pipeline wait shop orders 'order_*' --target lake",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -40,7 +41,11 @@ search indexes refresh for that. It exits with 1 if a table has failed or is pau
 	return s.forPipelines(command, func(ctx context.Context, args []string) error {
 		goal := pipelineclient.NewCatchUpGoal()
 		goal.Targets, goal.Tables = *targets, args[1:]
-		if err := s.waitFor(ctx, args[0], goal, time.Now().Add(*within)); err != nil {
+		status, err := s.waitFor(ctx, args[0], goal, time.Now().Add(*within))
+		if err == nil || exit.CodeOf(err) == exit.TimedOut { // a loss counts more than the time
+			err = errors.Join(s.CheckLosses(args[0], goal.Losses(status)), err)
+		}
+		if err != nil {
 			return err
 		}
 		return s.PrintOutcomes(client.Outcome{Name: args[0], Result: "caught up"})
@@ -48,20 +53,22 @@ search indexes refresh for that. It exits with 1 if a table has failed or is pau
 }
 
 // waitFor is like reach with a deadline.
-func (s *session) waitFor(ctx context.Context, name string, goal *pipelineclient.CatchUpGoal, deadline time.Time) error {
+func (s *session) waitFor(
+	ctx context.Context, name string, goal *pipelineclient.CatchUpGoal, deadline time.Time,
+) (status api.PipelineStatus, _ error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 
 	if _, err := s.Worker.Pipeline(ctx, name); err != nil { // a wrong address or login should not take until the deadline
-		return err
+		return status, err
 	}
 	goal.HasDeadline = true
 	status, err := s.Reach(ctx, name, goal)
 	switch {
 	case status.State == api.PipelineCutOver:
-		return exit.Errorf(exit.Refused, "pipeline %s was cut over, so it no longer reads its source", name)
+		return status, exit.Errorf(exit.Refused, "pipeline %s was cut over, so it no longer reads its source", name)
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return goal.TimeoutError(name, status)
+		return status, goal.TimeoutError(name, status)
 	}
-	return err
+	return status, err
 }

@@ -387,11 +387,16 @@ func (t *Table) conditionf(code, column, format string, args ...any) connectapi.
 	}
 }
 
-// warnf reports a condition that many events may have, at most once in a second.
+// warnf reports a condition of data loss that many events may have.
 func (t *Table) warnf(code, column, format string, args ...any) {
-	if key := [2]string{code, column}; time.Since(t.warnedAt[key]) >= time.Second {
+	t.reportSeldom(t.conditionf(code, column, format, args...))
+}
+
+// reportSeldom reports a condition at most once in a second.
+func (t *Table) reportSeldom(c connectapi.Condition) {
+	if key := [2]string{c.Code, c.Subject.Column}; time.Since(t.warnedAt[key]) >= time.Second {
 		t.warnedAt[key] = time.Now()
-		t.report(t.conditionf(code, column, format, args...))
+		t.report(c)
 	}
 }
 

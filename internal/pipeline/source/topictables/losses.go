@@ -14,7 +14,7 @@ const codeDateWrapped = "date-wrapped"
 
 // loss is a way in which a message may make a table differ from its source. The table pauses before it takes such a message. The
 // message stays in its topic whatever the user corrects, so resuming accepts that kind of loss in that column, and the table then
-// goes on with a condition.
+// goes on with a warning.
 type loss struct {
 	code, column string
 	cause        string // what the message has
@@ -26,7 +26,9 @@ type loss struct {
 func (t *Table) checkLoss(l loss) error {
 	name := strings.TrimSpace(l.code + " " + l.column)
 	if slices.Contains(t.AcceptedLosses, name) {
-		t.warnf(l.code, l.column, "%s, since a message %s. %s", l.effect, l.cause, l.remedy)
+		c := t.conditionf(l.code, l.column, "%s, since a message %s. %s", l.effect, l.cause, l.remedy)
+		c.Severity = connectapi.SeverityWarning
+		t.reportSeldom(c)
 		return nil
 	}
 

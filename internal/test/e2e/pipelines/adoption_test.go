@@ -129,7 +129,7 @@ func TestAdoptionKeepsDeletedRowsInOtherTargets(t *testing.T) {
 
 	db.exec("DELETE FROM t WHERE id = 3")
 	p = withOptions(db, p, "adopt: true, mode: soft_delete")
-	p.once()
+	p.onceWithGaps()
 
 	p.expectVerified()
 	for _, g := range p.targets {

@@ -130,6 +130,10 @@ func TestAnIncrementalModelOfDbtEqualsItsSource(t *testing.T) {
 	t.Log("Only a resync finds the changes that a lost slot had.")
 	db.exec("DELETE FROM orders WHERE id = 3; UPDATE orders SET total = 7 WHERE id = 4")
 	db.dropSlots()
+	if printed, err := g.run(job); err == nil || nameIfOnlyGaps(printed) == "" {
+		t.Fatalf("the job does not stop at the gap: %v\n%s", err, printed)
+	}
+	g.mustRun("penstock pipeline acknowledge shop --data-dir state\n")
 	g.mustRun(job)
 	expectRows(t, warehouse.DB, facts, "1,11 4,7")
 }

@@ -224,11 +224,10 @@ func TestAHistoryAloneIsWarnedOfCascades(t *testing.T) {
 	p.once()
 
 	db.exec("DELETE FROM a")
-	p.once()
 
-	if want := "a foreign key may have changed rows of table " + db.name + ".b"; !strings.Contains(p.output.String(), want) {
-		t.Errorf("the output lacks %q", want)
-	}
+	p.expectFailure("cascade-missed", "a foreign key may have changed rows of table "+db.name+".b")
+	p.expectOf("acknowledge "+db.name, 0, "acknowledged")
+	p.once()
 }
 
 func TestManyDeletesOfParentsCostFewScans(t *testing.T) {

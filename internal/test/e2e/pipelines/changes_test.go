@@ -122,6 +122,7 @@ func (db *database) fillShop() {
 // followChanges compares the targets after each so many changes.
 func followChanges(db *database, p *pipeline, changes []change, perRun int) {
 	db.t.Helper()
+	p.mayHaveGaps = true
 	p.once()
 	expectEqual(db, p.targets...)
 	for i, c := range changes {
@@ -137,6 +138,7 @@ func followChanges(db *database, p *pipeline, changes []change, perRun int) {
 // rest before its restart. It compares the targets after the load, after the first third, and at the end.
 func followChangesThroughKill(db *database, p *pipeline, changes []change) {
 	db.t.Helper()
+	p.mayHaveGaps = true
 	makeThird := func(number int) {
 		for _, c := range changes[number*len(changes)/3 : (number+1)*len(changes)/3] {
 			db.change(c)

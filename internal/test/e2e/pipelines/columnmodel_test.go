@@ -69,6 +69,7 @@ func runColumnModel(t *testing.T, seed uint64, kind string, targets ...string) {
 		targets[i] += `, names: snake_case, types: [{from: numeric, to: "decimal(14,4)"}, {column: "*.id", to: text}]`
 	}
 	p := newShopInto(db, columnRules, targets...)
+	p.mayHaveGaps = true
 	p.once()
 	m.expectIn(p.targets)
 

@@ -146,8 +146,8 @@ func TestAfterALostLogOnlyTheRowsThatDifferAreWritten(t *testing.T) {
 			code, printed := s.tryOnce()
 
 			s.expectOnlyWritten(changedIDs...)
-			if code != 0 || !strings.Contains(printed, "may lack changes") {
-				t.Errorf("sync --once has exited with %d, and should have warned of the gaps", code)
+			if code != 1 || nameIfOnlyGaps(printed) == "" {
+				t.Errorf("sync --once has exited with %d, and should have failed for the gaps", code)
 			}
 			if written := deleting.writtenIDs()[0]; !slices.Equal(written, slices.Sorted(slices.Values(slices.Concat(changedIDs, deletedIDs)))) {
 				t.Errorf("the table with deleted rows has written %d rows: %v", len(written), written[:min(len(written), 20)])

@@ -70,7 +70,7 @@ func TestNoEventIsGivenUpInSilenceAtTheEndOfTheBudget(t *testing.T) {
 	s.awaitState("blobs", api.TableFailed)
 	db.exec("DELETE FROM blobs WHERE id = 1")
 	insert(9001, 20_000)
-	s.awaitProblem("changes are missing in target copy: public.blobs")
+	s.awaitProblem("target copy has the condition changes-missing (public.blobs)")
 	hook.refused.Clear()
 	s.awaitBarrier()
 	expectEqual(db, consumerOf("webhook", hook.eventsOf))

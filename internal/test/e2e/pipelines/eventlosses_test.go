@@ -116,7 +116,7 @@ func TestEventsFillADeletedTopicAgain(t *testing.T) {
 		db.exec("UPDATE t SET n = n + 1 WHERE id = 1")
 		s.awaitBarrier()
 
-		s.awaitProblem("changes are missing in target copy")
+		s.awaitProblem("target copy has the condition changes-missing")
 		expectEqual(db, consumerOf("kafka", func(table string) []changeEvent { return eventsIn(t, s.Broker, table) }))
 	}
 }

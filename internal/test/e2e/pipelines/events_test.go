@@ -131,7 +131,7 @@ func TestEventsThatAWebhookRefusesFailOnlyTheirTable(t *testing.T) {
 	s.awaitState("a", api.TableFailed)
 	_, err := s.Client().ResyncPipeline(t.Context(), "shop", api.PipelineRequest{Tables: []string{"a"}, SkipsWaiting: true})
 	must(t, err)
-	s.awaitProblem("changes are missing in target copy")
+	s.awaitProblem("target copy has the condition changes-missing")
 	hook.refused.Clear()
 	s.awaitBarrier()
 	expectEqual(db, consumerOf("webhook", hook.eventsOf))

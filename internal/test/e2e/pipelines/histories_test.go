@@ -120,9 +120,9 @@ func TestAHistoryLosesNoChangeUnlessItSaysSo(t *testing.T) {
 	s.awaitValue(copied.DB, "SELECT count(*) FROM t WHERE _op = 'r' AND v = 5", 1)
 	s.awaitBarrier()
 	expectRows(t, copied.DB, "SELECT count(*) FROM t WHERE _op = 't' AND _unavailable = '*'", "1")
-	s.awaitProblem("changes are missing in target copy: public.t")
+	s.awaitProblem("target copy has the condition changes-missing (public.t)")
 	s.await("the warning has the end of the gap", func(status api.PipelineStatus) bool {
-		return !strings.Contains(fmt.Sprint(status.Targets[0].Gaps()), "its next load")
+		return !strings.Contains(fmt.Sprint(status.Losses()), "its next load")
 	})
 	if printed := s.command("pipeline", "acknowledge", "shop"); !strings.Contains(printed, "a user has given up its waiting changes") {
 		t.Errorf("the warning is %s", printed)
@@ -138,13 +138,13 @@ func TestAHistoryLosesNoChangeUnlessItSaysSo(t *testing.T) {
 	s.awaitValue(copied.DB, "SELECT count(*) FROM t WHERE _op = 'r' AND v = 7", 1)
 	s.awaitBarrier()
 	expectRows(t, copied.DB, "SELECT count(*) FROM t WHERE _op = 't' AND _unavailable = '*'", "2")
-	s.awaitProblem("changes are missing in target copy: public.t")
+	s.awaitProblem("target copy has the condition changes-missing (public.t)")
 
 	t.Log("The warning outlasts a restart.")
 	must(t, s.Stop())
 	s.Start(t)
 	s.awaitBarrier()
-	s.awaitProblem("changes are missing in target copy: public.t")
+	s.awaitProblem("target copy has the condition changes-missing (public.t)")
 	if printed := s.command("pipeline", "status"); !strings.Contains(printed, "were made between 20") || !strings.Contains(printed, "slot") {
 		t.Errorf("the status names neither the times nor the slot:\n%s", printed)
 	}

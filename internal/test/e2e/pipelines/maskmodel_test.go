@@ -54,6 +54,7 @@ func TestAFileThatMayRenameAHiddenOrListedColumnRevealsAndLosesNothing(t *testin
 func runMaskModel(t *testing.T, seed uint64, kind string, targets ...string) {
 	const listRule = "columns: [id, name]"
 	db, p, file := newMaskedShop(t, kind, targets)
+	p.mayHaveGaps = true
 	m := &model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db}
 	defer func() {
 		if t.Failed() {

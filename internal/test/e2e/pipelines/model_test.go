@@ -53,6 +53,7 @@ func runModel(t *testing.T, seed uint64, kind string, targets ...string) {
 	db := newDatabase(t, kind)
 	m := &model{Rand: rand.New(rand.NewPCG(seed, 0)), db: db}
 	p := newPipeline(db, targets...)
+	p.mayHaveGaps = true
 	defer func() {
 		if t.Failed() {
 			t.Logf("the statements were:\n%s", strings.Join(m.story, "\n"))

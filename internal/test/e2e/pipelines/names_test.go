@@ -24,6 +24,7 @@ func TestColumnsKeepTheirNamesWhenTheirTableIsCreatedAgain(t *testing.T) {
 	db.exec(`CREATE TABLE t (id INT PRIMARY KEY, "unitPrice" TEXT); INSERT INTO t VALUES (1, 'old')`)
 	p := newPipeline(db, postgres, sqlite)
 	p.useFile(db, file)
+	p.mayHaveGaps = true // after each adoption
 	p.once()
 	db.exec("ALTER TABLE t ADD unit_price TEXT; UPDATE t SET unit_price = 'new'")
 	mirror, softDeletes := openTarget(t, p.targets[0]), openTarget(t, p.targets[1])
@@ -79,7 +80,7 @@ func TestATableKeepsItsNameWhenItsSourceSpellsItDifferently(t *testing.T) {
 	expectRows(t, history, "SELECT _op, id FROM orders ORDER BY _row_number", "r,1 c,9")
 
 	p.loseState()
-	p.once()
+	p.onceWithGaps()
 
 	expectRows(t, history, tables, names)
 	expectRows(t, mirror, tables, names)

@@ -391,6 +391,7 @@ func runPollingModel(db *database, seed uint64) {
 		loads: {readers: 3, rows_per_second: %d}}`
 	m.rows = int(seed%2) * 60 // with a limit, these tables have several ranges, and most statements meet a load
 	p.useFile(db, fmt.Sprintf(file, 3*m.rows))
+	p.mayHaveGaps = true
 	for i := range 3 {
 		m.createTable(i)
 	}

@@ -74,13 +74,13 @@ func TestHashedHistoriesAreContinuedOnlyWithTheirSecret(t *testing.T) {
 	p.once()
 
 	p.loseDataDirectory()
-	p.adoptOnce()
+	p.onceWithGaps("--adopt")
 	targets[0].expectRows(events, "r t* r")
 	targets[0].expectRows("SELECT count(DISTINCT email) FROM t", "1")
 
 	p.loseDataDirectory()
 	p.useFile(db, file)
-	p.adoptOnce()
+	p.onceWithGaps("--adopt")
 	p.expectOutput("without the secret of its former pipeline", "now in t_archived_1")
 	targets[0].expectRows(events, "r")
 	targets[0].expectRows("SELECT count(*), (SELECT count(*) FROM plain) AS continued FROM t_archived_1", "3,5")

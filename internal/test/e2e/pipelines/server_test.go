@@ -260,6 +260,6 @@ func TestATargetThatIsDownFillsTheBudgetBeforeTheSourcesDisk(t *testing.T) {
 	must(t, targetServer.Start())
 	s.awaitValue(flaky.DB, "SELECT count(*) FROM blobs WHERE _unavailable = '*'", 1)
 	s.awaitBarrier()
-	s.awaitProblem("changes are missing in target copy: public.blobs")
+	s.awaitProblem("target copy has the condition changes-missing (public.blobs)")
 	expectEqual(db, historyIn(flaky))
 }

@@ -292,7 +292,8 @@ func TestPastRowsOfServersStayApart(t *testing.T) {
 			t.Log("One server has a gap.")
 			eu.dropSlots()
 			eu.exec("DELETE FROM orders WHERE id = 1")
-			f.expectRun("sync --once", 0, "orders@eu may lack changes")
+			f.expectRun("sync --once", 1, "orders@eu may lack changes")
+			f.onceWithGaps()
 			expectRows(t, openTarget(t, f.targets[0]), c.query, c.want)
 
 			t.Log("Past rows keep their values when all servers change a type.")

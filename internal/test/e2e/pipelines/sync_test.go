@@ -33,6 +33,10 @@ type pipeline struct {
 	variables []string // are added to the environment
 	stateURL  string   // "": the data directory is in the folder
 
+	// mayHaveGaps is for a test whose statements can leave gaps in a history, as the swap of a table does. If nothing else fails
+	// sync --once or wait, the gaps are acknowledged, and the command is repeated.
+	mayHaveGaps bool
+
 	running *exec.Cmd
 	output  *output
 }
@@ -120,6 +124,18 @@ func (p *pipeline) command(ctx context.Context, args ...string) *exec.Cmd {
 
 // run runs a command to its end, and returns its exit code and what it has printed.
 func (p *pipeline) run(args ...string) (code int, printed string) {
+	p.t.Helper()
+	code, printed = p.runExactly(args...)
+	if name := nameIfOnlyGaps(printed); p.mayHaveGaps && code == 1 && name != "" && !slices.Contains(args, "verify") {
+		p.expectOf("acknowledge "+name, 0, "acknowledged")
+		code, repeated := p.runExactly(args...)
+		return code, printed + repeated
+	}
+	return code, printed
+}
+
+// runExactly is like run, but never acknowledges anything.
+func (p *pipeline) runExactly(args ...string) (code int, printed string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 4*time.Minute)
 	defer cancel()

@@ -26,7 +26,8 @@ func (p *pipeline) verify(flags ...string) (report api.Verification) {
 	p.t.Helper()
 	code, printed := p.run(slices.Concat([]string{"verify"}, p.args, flags, []string{"-o", "json"})...)
 	_, text, _ := strings.Cut("\n"+printed, "\n{")
-	if err := json.NewDecoder(strings.NewReader("{" + text)).Decode(&report); err != nil || (code == 0) != report.IsEqual || code > 1 {
+	err := json.NewDecoder(strings.NewReader("{" + text)).Decode(&report)
+	if isGood := report.IsEqual && len(report.Losses) == 0; err != nil || (code == 0) != isGood || code > 1 {
 		p.t.Fatalf("verify has exited with %d, and its report is equal=%t: %v", code, report.IsEqual, err)
 	}
 	return report

@@ -268,7 +268,7 @@ func TestAnApprovedColumnStaysInItsTargetsWhenAnEarlierStateIsRestored(t *testin
 				expectRows(t, openTarget(t, p.targets[2]), "SELECT max(city) FROM users", "Oslo")
 			}
 
-			p.run("pipeline", "approve", "shop", "users", "city") // it fails if the history has got a gap
+			p.run("pipeline", "approve", "shop", "users", "city")
 			expectRows(t, openTarget(t, p.targets[0]), "SELECT city FROM users", "Oslo")
 		})
 	}

@@ -136,7 +136,7 @@ test('a gap is told once and can be acknowledged, and the budget says how long i
   const list = await (await fetch(`${server}/pipelines/shop/tables`)).json();
   const [target] = list.pipeline.targets;
   target.conditions = [gap];
-  list.pipeline.problems = ['changes are missing in target sqlite: orders'];
+  list.pipeline.problems = ['target sqlite has the condition changes-missing (orders): orders lacks changes'];
   list.pipeline.backlog = { used_ratio: 0.6, left_ms: 2 * 3600_000 };
   await page.route('**/pipelines/shop/tables*', (route) => route.fulfill({ json: list }));
 

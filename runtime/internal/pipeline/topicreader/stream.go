@@ -381,10 +381,14 @@ func (s *stream) noteGap(cause string) {
 	})
 }
 
-// noteLoss reports a condition of data loss. The runtime stores that a little later, so the state has it meanwhile.
+// noteLoss reports a condition about missing or wrong data. The runtime stores that a little later, so the state has it meanwhile.
+// A loss that a user has accepted is only a warning, and is not stored.
 func (s *stream) noteLoss(c connectapi.Condition) {
 	const maxLosses = 20
 	s.task.status.Add(c)
+	if c.Severity != connectapi.SeverityDataLoss {
+		return
+	}
 
 	isSame := func(l loss) bool { return l.Code == c.Code && l.subject() == c.Subject }
 	if s.lossAt, s.isDirty = time.Now(), true; len(s.Losses) < maxLosses && !slices.ContainsFunc(s.Losses, isSame) {

@@ -7,10 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/errs"
@@ -210,10 +212,18 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 				return err
 			}
 		}
+
+		resync := func(signals ...tablestream.Signal) error {
+			began := time.Now()
+			if err := e.flows.signal(ctx, p, signals...); err != nil || request.Compares || len(targets) < len(flow.Targets) {
+				return err
+			}
+			return e.deleteFixedConditions(ctx, p, flow, tables, began)
+		}
 		if len(request.Tables) == 0 {
 			signal := tablestream.Signal{Action: tablestream.ActionLoad, Targets: request.Targets, Reason: pipeline.UserReason}
 			signal.MayCompare = request.Compares
-			return e.flows.signal(ctx, p, signal)
+			return resync(signal)
 		}
 
 		loads := map[string][]string{}
@@ -237,9 +247,34 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 		for i := range signals {
 			signals[i].MayCompare = request.Compares
 		}
-		return e.flows.signal(ctx, p, signals...)
+		return resync(signals...)
 	})
 	return result, err
+}
+
+// deleteFixedConditions deletes the stored conditions of a pipeline's sources that a resync of some tables fixes. It does so
+// when the resync begins, since its end could not tell an old condition from one that the load has raised again. Commands wait
+// for the resync anyway. A condition that a task still reports stays, since that task would not report it a second time.
+func (e *editor) deleteFixedConditions(
+	ctx context.Context, p topics.Pipeline, flow pipeline.Flow, tables []connectapi.TableStatus, began time.Time,
+) error {
+	for _, server := range pipelinefile.Servers(p.File) {
+		source := sourceOn(p.File.Name, server)
+		isReported := map[connectapi.Subject]bool{}
+		for _, task := range e.statuses.Tasks(source) {
+			for _, c := range task.TaskConditions() {
+				isReported[c.Subject] = isReported[c.Subject] || c.Severity == connectapi.SeverityDataLoss
+			}
+		}
+
+		isFixed := func(c topics.StoredCondition) bool {
+			return c.At < began.UnixMilli() && !isReported[c.Subject] && pipeline.IsFixedByResync(flow, server, tables, c.Condition)
+		}
+		if err := e.statuses.DeleteConditions(ctx, source, isFixed); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // SendBarrier sends a barrier through all tables of a pipeline. The controller sends later ones until each table has one.

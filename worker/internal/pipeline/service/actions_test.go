@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -124,5 +125,32 @@ func TestAColumnBeyondTheEndOfAReportCanBeApproved(t *testing.T) {
 		w.contains(approve("items"), `No column "z" waits`)
 		w.equal("approval", approve("orders"), nil)
 		w.equal("signals", w.happened("signal"), tablestream.ActionApprove)
+	})
+}
+
+func TestAResyncIntoAllTargetsEndsTheSourcesConditionAboutAColumn(t *testing.T) {
+	withShop(t, func(w *world) {
+		for code, subject := range map[string]connectapi.Subject{
+			"value-replaced": {Table: w.status().Tables[1].Source.Table, Column: "price"},
+			"invalid-text":   {Table: "db.embedded", Column: "name"},
+			"cascade-missed": {Table: w.status().Tables[1].Source.Table},
+		} {
+			c := connectapi.Condition{Code: code, Subject: subject, Severity: connectapi.SeverityDataLoss}
+			w.equal("storing", w.config.Statuses.PutCondition(w.ctx, "shop.source", 0, c), nil)
+		}
+		codesAfter := func(request api.PipelineRequest) (codes []string) {
+			time.Sleep(2 * loadTime)
+			must(w.leader.ResyncPipeline(w.ctx, "shop", request))
+			for _, c := range w.config.Statuses.StoredConditions("shop.source") {
+				codes = append(codes, c.Code)
+			}
+			return slices.Sorted(slices.Values(codes))
+		}
+
+		const all = "[cascade-missed invalid-text value-replaced]"
+		w.equal("after a resync of one target", codesAfter(api.PipelineRequest{Targets: []string{"a"}}), all)
+		w.equal("after a comparison", codesAfter(api.PipelineRequest{Compares: true}), all)
+		w.equal("after a resync of orders", codesAfter(api.PipelineRequest{Tables: []string{"orders"}}), "[cascade-missed invalid-text]")
+		w.equal("after a resync of all tables", codesAfter(everything), "[cascade-missed]")
 	})
 }

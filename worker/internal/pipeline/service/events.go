@@ -76,8 +76,7 @@ func (e *editor) describeTarget(p topics.Pipeline, side pipeline.Side) api.Pipel
 	follower := e.describeSide(observed, "")
 
 	described.Follower = name
-	described.Conditions = append(described.Conditions[:len(described.Conditions):len(described.Conditions)],
-		follower.Conditions...)
+	described.Conditions = slices.Concat(described.Conditions, labelledConditions(follower))
 	if follower.IsDown() && !described.IsDown() {
 		described.State, described.IsUnreachable, described.Problem = follower.State, follower.IsUnreachable, follower.Problem
 	}

@@ -199,6 +199,15 @@ func (e *editor) describeSide(side pipeline.Side, url string) api.PipelineConnec
 	return described
 }
 
+// labelledConditions returns the conditions of a side's second connector with its name, under which they are acknowledged.
+func labelledConditions(second api.PipelineConnector) (conditions []api.ConditionGroup) {
+	for _, c := range second.Conditions {
+		c.Connector = second.Connector
+		conditions = append(conditions, c)
+	}
+	return conditions
+}
+
 var (
 	pipelineTables = prometheus.NewDesc("penstock_pipeline_tables",
 		"Tables of a pipeline in a target, by their state.", []string{"pipeline", "target", "state"}, nil)

@@ -28,7 +28,7 @@ func (e *editor) addSourceConnector(source *api.PipelineConnector, p topics.Pipe
 
 	connector, _ := e.configs.Get(sourceConnectorOf(p))
 	own := e.describeSide(e.flows.observeSide(sourceConnectorOf(p), connector), "")
-	source.URL, source.Conditions = pipelinefile.SourceAddress(p.File), slices.Concat(source.Conditions, own.Conditions)
+	source.URL, source.Conditions = pipelinefile.SourceAddress(p.File), slices.Concat(source.Conditions, labelledConditions(own))
 	if own.IsDown() && !source.IsDown() {
 		source.State, source.Problem = own.State, own.Problem
 		source.IsUnreachable, source.IsStalled = own.IsUnreachable, own.IsStalled

@@ -145,18 +145,17 @@ func (v *verifier) verify(ctx context.Context, p topics.Pipeline, request api.Ve
 	slices.SortStableFunc(results, func(a, b api.TableVerification) int { return cmp.Compare(a.Table, b.Table) })
 
 	status := v.pipelines.describePipeline(p)
-	for i := range results {
-		verify.AddLosses(&results[i], status.Source.Conditions)
-		for _, target := range status.Targets {
-			if target.Name == results[i].Target {
-				verify.AddLosses(&results[i], target.Conditions)
-			}
-		}
+	isVerified := map[pipeline.Key]bool{}
+	for _, table := range work {
+		isVerified[table.Key] = true
 	}
+	losses := status.LossesIn(func(table api.PipelineTable, target string) bool {
+		return isVerified[pipeline.Key{Target: target, Topic: table.Topic}]
+	})
 
 	v.runs.mu.Lock()
 	defer v.runs.mu.Unlock()
-	run.report.NotReplicated = verify.NotReplicated(status.Source.Conditions)
+	run.report.Losses, run.report.NotReplicated = losses, verify.NotReplicated(status.Source.Conditions)
 	run.report.Tables, run.report.State = results, api.VerificationCancelled
 	if len(results) == len(work) {
 		isInDoubt := func(r api.TableVerification) bool { return !isRight(r) && r.Verdict != api.VerdictSkipped }

@@ -88,6 +88,7 @@ export interface Condition {
   tasks?: number[];
   stored_at?: string;
   remedy?: Remedy;
+  connector?: string;
 }
 
 export interface Capabilities {

@@ -26,9 +26,6 @@ const repeatingAlerts = [
   'PenstockTaskStalled',
 ];
 
-/** gapCodes are those of the conditions which say that a history lacks changes. Older plugins use the second. */
-const gapCodes = ['changes-missing', 'records-expired'];
-
 const isOfHaltedTables = ({ code }: Condition) => code === 'table-paused' || code === 'table-failed';
 
 /** noticesOf returns the conditions of a side that no row of a table tells, each with its different messages. */
@@ -62,18 +59,13 @@ function problemsOf(pipeline: Pipeline) {
   // A condition that is a problem is shown as the condition, which has the whole text and the button. The list cuts it off.
   const isCondition = (problem: string) =>
     notices.some(({ messages }) => messages.some((message) => repeats(problem, message)));
-  const isGap = (problem: string) =>
-    notices.some(
-      ({ side, condition }) =>
-        gapCodes.includes(condition.code) && problem.startsWith(`changes are missing in target ${side.name}:`),
-    );
 
   const maxInProblems = 300; // characters
   const uncut = (listed: string) => {
     const whole = sidesOf(pipeline).find(({ problem }) => problem && repeats(listed, problem))?.problem ?? '';
     return listed.replace([...whole].slice(0, maxInProblems).join(''), () => whole);
   };
-  return pipeline.problems?.filter((problem) => !isCondition(problem) && !isGap(problem)).map(uncut) ?? [];
+  return pipeline.problems?.filter((problem) => !isCondition(problem)).map(uncut) ?? [];
 }
 
 export function Problems({ pipeline }: { pipeline: Pipeline }) {
@@ -101,7 +93,7 @@ export function Problems({ pipeline }: { pipeline: Pipeline }) {
           ))}
         </Notice>
       )}
-      {notices.map(({ side, condition: { code, severity, stored_at }, messages: [first, ...others] }) => (
+      {notices.map(({ side, condition: { code, severity, connector }, messages: [first, ...others] }) => (
         <Notice key={side.name + code + severity + first} tone={tones[severity]}>
           <span>{`${side.name}: ${first}`}</span>
           {others.length > 0 && (
@@ -112,12 +104,12 @@ export function Problems({ pipeline }: { pipeline: Pipeline }) {
               ))}
             </details>
           )}
-          {(code === 'source-replaced' || code === 'changes-missing' || stored_at) && (
+          {(code === 'source-replaced' || severity === 'data-loss') && (
             <div class="buttons">
               {code === 'source-replaced' ? (
                 <Action onClick={() => askToAccept(name)}>{t('Accept this source')}</Action>
               ) : (
-                <Action onClick={() => askToAcknowledge(side.connector, code)}>{t('Acknowledge')}</Action>
+                <Action onClick={() => askToAcknowledge(connector ?? side.connector, code)}>{t('Acknowledge')}</Action>
               )}
             </div>
           )}
