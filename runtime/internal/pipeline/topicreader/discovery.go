@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -36,6 +38,8 @@ type listing struct {
 	id     string
 	policy string            // its cleanup.policy; "" if that can't be read
 	parts  []kafka.TopicPart // by partition
+
+	tombstoneRetention time.Duration // its delete.retention.ms
 }
 
 // leftOut is a selected topic that has no table.
@@ -138,7 +142,7 @@ func (k *Task) list(ctx context.Context) (map[string]*listing, error) {
 
 	listings := map[string]*listing{}
 	for _, topic := range names {
-		l := &listing{id: kafka.TopicID(details[topic].ID)}
+		l := &listing{id: kafka.TopicID(details[topic].ID), tombstoneRetention: defaultTombstoneRetention}
 		for i := range int32(min(len(starts[topic]), len(ends[topic]))) {
 			l.parts = append(l.parts, kafka.TopicPart{
 				Topic:     topic,
@@ -153,11 +157,11 @@ func (k *Task) list(ctx context.Context) (map[string]*listing, error) {
 }
 
 func (k *Task) addPolicies(ctx context.Context, listings map[string]*listing) error {
-	const key = "cleanup.policy"
+	const policyKey, retentionKey = "cleanup.policy", "delete.retention.ms"
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	for topic := range listings {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{key},
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{policyKey, retentionKey},
 		})
 	}
 
@@ -167,8 +171,14 @@ func (k *Task) addPolicies(ctx context.Context, listings map[string]*listing) er
 	}
 	for _, resource := range response.Resources { // one that is denied has no settings
 		for _, c := range resource.Configs {
-			if l := listings[resource.ResourceName]; l != nil && c.Name == key && c.Value != nil {
+			switch l := listings[resource.ResourceName]; {
+			case l == nil || c.Value == nil:
+			case c.Name == policyKey:
 				l.policy = *c.Value
+			case c.Name == retentionKey:
+				if millis, err := strconv.ParseInt(*c.Value, 10, 64); err == nil {
+					l.tombstoneRetention = time.Duration(min(millis, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+				}
 			}
 		}
 	}

@@ -5,6 +5,7 @@
 //	discovery.go  finds topics and partitions, and makes a table from the first messages of a topic
 //	consumer.go   fetches messages into a queue for each partition
 //	input.go      merges the partitions of a topic, and notices expired messages
+//	tombstones.go notices that compaction may have removed tombstones unread
 //	stream.go     turns messages into the records of a table stream
 //	loads.go      reads topics again for a resync or a new target
 //	store.go      writes those records and the state, and recovers after a crash

@@ -50,6 +50,7 @@ type input struct {
 	isListed, hasPolicy bool
 	isDenied            bool  // the pipeline selects the topic, but may not read it
 	unreadable          int64 // messages in the present replay
+	tombstoneRetention  time.Duration
 }
 
 // partition is a partition of an input, with the messages that were fetched and not taken yet.
@@ -152,7 +153,7 @@ func (in *input) follow(l *listing) {
 		in.restore(inputState{Loss: "topic " + topic + " was deleted and created again"})
 		s.noteGap(in.Loss)
 	}
-	in.ID, in.hasPolicy = cmp.Or(l.id, in.ID), l.policy != ""
+	in.ID, in.hasPolicy, in.tombstoneRetention = cmp.Or(l.id, in.ID), l.policy != "", l.tombstoneRetention
 	if strings.Contains(l.policy, "compact") && !in.WasCompacted {
 		s.abandonReplay()
 		in.WasCompacted, s.isDirty = true, true
@@ -258,6 +259,7 @@ func (in *input) decodeHead(ctx context.Context, p *partition) error {
 			return nil
 		}
 		if mayBeCompacted := in.WasCompacted || !in.hasPolicy; mayBeCompacted && r.Offset > p.cursor.Next {
+			in.checkHole(r)
 			p.cursor.IsAfterHole = true
 		}
 		if !r.Attrs.IsControl() {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -30,11 +31,12 @@ const orders = "shop.orders"
 // world is a fake cluster with the topic orders, and a task whose steps the test takes itself.
 type world struct {
 	*Task
-	t      *testing.T
-	cfg    Config
-	own    topicspec.Config
-	writer *kgo.Client
-	adm    *kadm.Client
+	t       *testing.T
+	cfg     Config
+	own     topicspec.Config
+	cluster *kfake.Cluster
+	writer  *kgo.Client
+	adm     *kadm.Client
 
 	signalCount int64
 	sent        time.Time // the timestamp of new messages; zero: now
@@ -49,13 +51,13 @@ func must(t testing.TB, err error) {
 
 func newWorld(t *testing.T, partitions int32, rules string) *world {
 	t.Parallel()
-	_, clients := kafkatest.NewCluster(t)
+	cluster, clients := kafkatest.NewCluster(t)
 	writer, err := clients.Internal("test", kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(10*time.Millisecond))
 	must(t, err)
 	t.Cleanup(writer.Close)
 
-	w := &world{t: t, writer: writer, adm: kadm.NewClient(writer)}
+	w := &world{t: t, cluster: cluster, writer: writer, adm: kadm.NewClient(writer)}
 	w.own = topicspec.Config{
 		Patterns:    []string{"*"},
 		MaxColumns:  5,
