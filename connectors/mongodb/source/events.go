@@ -109,7 +109,8 @@ func (w *rowWriter) write(c *collection, key, document bsoncore.Document) *cdc.R
 		w.Originals = w.Originals.Append(tablestream.Original{Loss: tablestream.LossOfText, Data: bytes.Clone(w.text)})
 	}
 	if w.add(w.appendJSON(w.Data, style, document, c.excluded)); c.isReplica && document != nil && hasReplacements(w.text, document) {
-		w.Originals = w.Originals.Append(tablestream.Original{Column: 1, Loss: tablestream.LossOfText})
+		text := originalStyle.appendDocument(nil, document, c.excluded)
+		w.Originals = w.Originals.Append(tablestream.Original{Column: 1, Loss: tablestream.LossOfText, Data: text})
 	}
 	return &w.Row
 }

@@ -30,6 +30,7 @@ type style struct {
 	isRelaxed    bool // version 2 in the relaxed mode, and not version 1 in the strict mode
 	isOfJava     bool // strings are escaped as by the Java driver
 	hasPaths     bool // the names at the top are paths with dots
+	keepsBytes   bool // bytes that are not UTF-8 stay, although the result is no valid JSON then
 }
 
 // Debezium has three styles. They are kept to the byte, since the text of a key chooses its partition.
@@ -39,6 +40,9 @@ var (
 	updateStyle = &style{colon: ": ", comma: ", ", isOfJava: true, isRelaxed: true, hasPaths: true}
 	rowStyle    = &style{colon: ":", comma: ",", isRelaxed: true}
 )
+
+// originalStyle is for the original of a document that rowStyle can't write exactly.
+var originalStyle = &style{colon: ":", comma: ",", isRelaxed: true, keepsBytes: true}
 
 // elements yields the names and the values of a document or an array. It ends at what is malformed.
 func elements(document bsoncore.Document) iter.Seq2[[]byte, bsoncore.Value] {
@@ -222,6 +226,9 @@ var printedByJava = []*unicode.RangeTable{unicode.Lu, unicode.Ll, unicode.Lt, un
 
 func (s *style) appendString(dst, text []byte) []byte {
 	const special, letters = "\"\\\b\f\n\r\t", `"\bfnrt`
+	if s.keepsBytes {
+		return appendStringWithBytes(dst, text)
+	}
 	if !s.isOfJava {
 		return jsonvalue.AppendString(dst, text)
 	}
@@ -249,6 +256,20 @@ func (s *style) appendString(dst, text []byte) []byte {
 		}
 		text = text[size:]
 	}
+}
+
+// appendStringWithBytes appends a JSON string in which the bytes that are not UTF-8 stay as they are.
+func appendStringWithBytes(dst, text []byte) []byte {
+	dst = append(dst, '"')
+	for _, b := range text {
+		if b < ' ' || b == '"' || b == '\\' {
+			quoted := jsonvalue.AppendString(nil, []byte{b})
+			dst = append(dst, quoted[1:len(quoted)-1]...)
+		} else {
+			dst = append(dst, b)
+		}
+	}
+	return append(dst, '"')
 }
 
 // appendRowID appends the column _id of a table stream. That is the digits of an ObjectId, a string as it is, or else JSON. A

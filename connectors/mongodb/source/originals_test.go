@@ -19,3 +19,14 @@ func TestARowTellsOfBytesThatAreNoUTF8(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOriginalOfADocumentHasItsBytes(t *testing.T) {
+	document := bsoncore.NewDocumentBuilder().AppendInt32("_id", 1).AppendString("name", "\"é\xff\n").Build()
+
+	row := new(rowWriter).write(&collection{isReplica: true}, document, document)
+
+	const want = `{"_id":1,"name":"\"é` + "\xff" + `\n"}`
+	if got, _ := row.Originals.Of(1); string(got.Data) != want {
+		t.Errorf("the original is %q, want %q", got.Data, want)
+	}
+}
