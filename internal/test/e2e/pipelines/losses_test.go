@@ -90,6 +90,21 @@ func TestALossOnlyFailsTheCommandsThatSelectItsTable(t *testing.T) {
 	p.expectOf("wait shop", 0, "caught up")
 }
 
+func TestRecordsThatAFollowerSkipsFailTheSameRun(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, _ := newSQLiteSource(t)
+	db.exec("CREATE TABLE a (id INTEGER PRIMARY KEY); INSERT INTO a VALUES (1)")
+	p := newPipelineOf(t, db.url, "jdbc", &target{plugin: "events"}, &target{plugin: "file"})
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE', changes: poll}, targets: {out: {connector: {
+  connector.class: file-sink, file: '`+p.pathOf("out.txt")+`', errors.tolerance: all,
+  transforms: x, transforms.x.type: org.apache.kafka.connect.transforms.ExtractField$Value, transforms.x.field: absent}}}}`)
+
+	p.expectFailure("target out has the condition records-discarded")
+
+	p.expectOf("acknowledge shop", 0, "acknowledged")
+	p.once()
+}
+
 func TestAResyncEndsTheConditionAboutAReplacedValueOfADocument(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)

@@ -39,7 +39,7 @@ func TestRecipeToKeepWhatTheSourcePurges(t *testing.T) {
 
 	db.exec("DELETE FROM orders WHERE id IN (3, 100)")
 	db.loseLog()
-	p.once()
+	p.onceWithGaps()
 	expectInView("after a purge and a real delete that only a comparison has found", "4 89 100 200")
 	p.expect(0, []string{"pipeline", "resync", db.name, "orders"})
 	expectInView("after a load", "4 89 100 200")
