@@ -96,6 +96,9 @@ func explain(err error) error {
 	case failed.Code() == sqlite3.SQLITE_READONLY_DIRECTORY:
 		return fmt.Errorf("%w. To read a file in WAL mode, SQLite must create two files beside it. Run Penstock as a user who "+
 			"may write to its folder, or read a copy of the file", err)
+	case strings.Contains(failed.Error(), "no such module"): // it has no code of its own
+		return fmt.Errorf("%w. Penstock can't load that extension. Leave the virtual table out, with --exclude-tables or in "+
+			"the pipeline file's tables", err)
 	}
 	return err
 }
@@ -146,7 +149,17 @@ func (s *session) Tables(ctx context.Context) ([]tablesource.Name, error) {
 	return s.list(ctx, "table")
 }
 
-func (s *session) Views(ctx context.Context) ([]tablesource.Name, error) { return s.list(ctx, "view") }
+// Views includes the virtual tables. One such as a full-text table may have rows that exist nowhere else, and like a view it may
+// show the hidden columns of another table. The shadow tables in which it stores its rows are left out.
+func (s *session) Views(ctx context.Context) ([]tablesource.Name, error) {
+	views, err := s.list(ctx, "view")
+	if err != nil {
+		return nil, err
+	}
+
+	virtual, err := s.list(ctx, "virtual")
+	return append(views, virtual...), err
+}
 
 func (s *session) list(ctx context.Context, kind string) (names []tablesource.Name, _ error) {
 	const query = "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = ? AND name NOT GLOB 'sqlite_*' ORDER BY name"
