@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -26,6 +27,9 @@ type storedState struct {
 
 	// Staging is the UUID of the staging collection during a resync in ranges. Collection is then that of the table's own.
 	Staging string `bson:"staging,omitempty"`
+
+	Lease  lease     `bson:"lease,omitempty"`
+	ReadAt time.Time `bson:"read_at,omitempty"` // by the server's clock. It is not stored
 }
 
 // collection returns a collection whose reads see all writes, whatever read preference the URI has.
@@ -75,7 +79,8 @@ func (t *target) checkIdentity(ctx context.Context, described *replica.Table, st
 }
 
 func (t *target) readState(ctx context.Context, name replica.Name) (stored storedState, err error) {
-	if err = t.states().FindOne(ctx, bson.M{"_id": name.Table}).Decode(&stored); errors.Is(err, mongo.ErrNoDocuments) {
+	fields := options.FindOne().SetProjection(t.leases.stateFields())
+	if err = t.states().FindOne(ctx, bson.M{"_id": name.Table}, fields).Decode(&stored); errors.Is(err, mongo.ErrNoDocuments) {
 		return stored, nil
 	}
 	return stored, t.classify(err)
@@ -98,10 +103,15 @@ func (t *target) checkRevision(ctx context.Context, name replica.Name, s *replic
 	return stored, err
 }
 
-// storeState replaces the state before a step. If there is another one, the upsert fails for its _id. next has the UUIDs.
+// storeState replaces the state before a step. If there is another one, the upsert fails for its _id. next has the UUIDs,
+// and the lease that the step has had.
 func (t *target) storeState(ctx context.Context, s *replica.Step, next storedState) error {
 	next.Name, next.Revision, next.State = s.Table.Name.Table, s.State.Revision, string(s.State.Data)
 	filter := bson.M{"_id": next.Name, "revision": next.Revision - 1}
+	next.ReadAt = time.Time{}
+	if !next.Lease.IsZero() {
+		filter["lease.holder"] = next.Lease.Holder
+	}
 	result, err := t.states().ReplaceOne(ctx, filter, next, options.Replace().SetUpsert(next.Revision == 1))
 	if server.HasCode(err, server.DuplicateKey) || err == nil && result.MatchedCount+result.UpsertedCount == 0 {
 		return replica.ErrConflict
@@ -109,18 +119,22 @@ func (t *target) storeState(ctx context.Context, s *replica.Step, next storedSta
 	return t.classify(err)
 }
 
-// step runs a change of the table's collection, and then stores the state (I2). The change must have the comment (I3).
-func (t *target) step(ctx context.Context, s *replica.Step, change func(c *mongo.Collection, comment string) error) (err error) {
+// step runs a change of the table's collection, and then stores the state (I2). The change must have the comment and the
+// variables (I3).
+func (t *target) step(
+	ctx context.Context, s *replica.Step, change func(c *mongo.Collection, comment string, variables any) error,
+) (err error) {
 	defer t.end(s, &err)
 	stored, p, err := t.begin(ctx, s)
-	if err == nil {
-		err = p.renew(ctx)
+	if err != nil {
+		return err
 	}
+	variables, err := p.renew(ctx)
 	if err != nil {
 		return err
 	}
 
-	if err := change(t.collectionOf(s.Table), p.comment); err != nil {
+	if err := change(t.collectionOf(s.Table), p.comment, variables); err != nil {
 		return errorOfRows(err)
 	}
 	return t.storeState(ctx, s, stored)
@@ -236,7 +250,7 @@ func (t *target) Swap(ctx context.Context, s *replica.Step) (err error) {
 	if err := t.copyIndexes(ctx, live, staging); err != nil {
 		return errorOfRows(err)
 	}
-	if err := p.renew(ctx); err != nil { // the indexes may have taken long
+	if _, err := p.renew(ctx); err != nil { // the indexes may have taken long
 		return err
 	}
 	if err := t.rename(ctx, staging, live, true); err != nil {
@@ -325,9 +339,9 @@ func (t *target) Alter(ctx context.Context, s *replica.Step) error {
 	}
 	update := bson.M{"$rename": renamed, "$unset": dropped, "$set": bson.Raw(endDocument(filled, start))}
 
-	return t.step(ctx, s, func(collection *mongo.Collection, comment string) (err error) {
+	return t.step(ctx, s, func(collection *mongo.Collection, comment string, variables any) (err error) {
 		if len(newNames) > 0 || s.Fill != nil {
-			_, err = collection.UpdateMany(ctx, bson.M{}, update, options.UpdateMany().SetComment(comment))
+			_, err = collection.UpdateMany(ctx, bson.M{}, update, options.UpdateMany().SetComment(comment).SetLet(variables))
 		}
 		return err
 	})
@@ -335,8 +349,8 @@ func (t *target) Alter(ctx context.Context, s *replica.Step) error {
 
 // Truncate deletes the documents, so that the indexes stay.
 func (t *target) Truncate(ctx context.Context, s *replica.Step) error {
-	return t.step(ctx, s, func(collection *mongo.Collection, comment string) error {
-		_, err := collection.DeleteMany(ctx, bson.M{}, options.DeleteMany().SetComment(comment))
+	return t.step(ctx, s, func(collection *mongo.Collection, comment string, variables any) error {
+		_, err := collection.DeleteMany(ctx, bson.M{}, options.DeleteMany().SetComment(comment).SetLet(variables))
 		return err
 	})
 }
@@ -351,9 +365,9 @@ func (t *target) Sweep(ctx context.Context, s *replica.Step, generation int64) (
 	}
 	update := bson.M{"$set": bson.Raw(endDocument(bsoncore.AppendBooleanElement(fields, deleted, true), start))}
 
-	return t.step(ctx, s, func(collection *mongo.Collection, comment string) error {
+	return t.step(ctx, s, func(collection *mongo.Collection, comment string, variables any) error {
 		filter := bson.M{s.Table.ColumnWith(replica.RoleGeneration).Name: bson.M{"$ne": generation}, deleted: bson.M{"$ne": true}}
-		_, err := collection.UpdateMany(ctx, filter, update, options.UpdateMany().SetComment(comment))
+		_, err := collection.UpdateMany(ctx, filter, update, options.UpdateMany().SetComment(comment).SetLet(variables))
 		return err
 	})
 }

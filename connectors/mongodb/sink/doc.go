@@ -9,5 +9,6 @@
 //
 //	I1  An offset is reported only when the server has acknowledged all writes before it, with the URI's write concern.
 //	I2  A replica's state is stored after its rows, and each step can be repeated.
-//	I3  A table is written only after the server has finished the writes of earlier tasks for it (fence.go).
+//	I3  A table is written only after the server has finished the writes of earlier tasks for it (fence.go), and refuses
+//	    their further updates and deletes (lease.go).
 package sink

@@ -25,8 +25,8 @@ import (
 // The server goes on with a request after its client has left, and an update of all documents can take minutes. So each write
 // has a comment that names its table, and a task's first step for a table waits until the server runs no such write any more.
 //
-// A process may freeze between the check of the revision and its request. So a permit lets a request go out only if that check is
-// recent, and repeats the check otherwise.
+// A process may freeze between the check of the revision and its request, or the network may delay that request. So a permit
+// lets a request go out only if that check is recent, and the server refuses the request after a deadline (lease.go).
 
 const (
 	// permitTime is far shorter than the time that a worker's tasks need to move.
@@ -45,26 +45,29 @@ const (
 // permit allows the writes of one step, or of one batch of a range. It is safe for concurrent use.
 type permit struct {
 	comment string
-	check   func(context.Context) error // returns an error if the table has another writer by now
+
+	// check returns an error if the table has another writer by now. Otherwise it returns the deadline for requests, which is
+	// zero if they have none.
+	check func(context.Context) (time.Time, error)
 
 	mu        sync.Mutex
 	checkedAt time.Time
+	deadline  time.Time
 }
 
-// renew returns nil if a request may be sent now.
-func (p *permit) renew(ctx context.Context) error {
+// renew returns no error if a request may be sent now. The request should have the variables, which may be nil.
+func (p *permit) renew(ctx context.Context) (variables any, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.checkedAt) < permitTime {
-		return nil
-	}
 
-	began := time.Now()
-	if err := p.check(ctx); err != nil {
-		return err
+	if began := time.Now(); began.Sub(p.checkedAt) >= permitTime {
+		deadline, err := p.check(ctx)
+		if err != nil {
+			return nil, err
+		}
+		p.checkedAt, p.deadline = began, deadline
 	}
-	p.checkedAt = began
-	return nil
+	return variablesUntil(p.deadline), nil
 }
 
 func (t *target) commentOf(writer string, name replica.Name) string {
@@ -75,6 +78,9 @@ func (t *target) commentOf(writer string, name replica.Name) string {
 func (t *target) begin(ctx context.Context, s *replica.Step) (stored storedState, p *permit, err error) {
 	name := s.Table.Name
 	if _, isSettled := t.settled.Load(name); !isSettled {
+		if err := t.takeLease(ctx, s); err != nil {
+			return stored, nil, err
+		}
 		if err := t.awaitWrites(ctx, ofTask, name); err != nil {
 			return stored, nil, err
 		}
@@ -82,18 +88,34 @@ func (t *target) begin(ctx context.Context, s *replica.Step) (stored storedState
 	}
 
 	p = &permit{comment: t.commentOf(ofTask, name), checkedAt: time.Now()}
-	p.check = func(ctx context.Context) error {
-		_, err := t.checkRevision(ctx, name, s)
-		return err
+	if stored, err = t.checkRevision(ctx, name, s); err != nil {
+		return stored, nil, err
 	}
-	stored, err = t.checkRevision(ctx, name, s)
-	return stored, p, err
+	if stored.Revision > 0 && stored.Lease.Holder != t.leases.holder() { // the table was with another task meanwhile
+		t.settled.Delete(name)
+		return t.begin(ctx, s)
+	}
+
+	held := stored.Lease
+	p.deadline = stored.deadline()
+	p.check = func(ctx context.Context) (time.Time, error) {
+		now, err := t.checkRevision(ctx, name, s)
+		if err == nil && now.Lease != held {
+			err = replica.ErrConflict
+		}
+		return now.deadline(), err
+	}
+	return stored, p, nil
 }
 
 // end notes the error of a step. After a failure, a write of this task or of another one may still be running.
 func (t *target) end(s *replica.Step, err *error) {
 	if *err != nil {
 		t.settled.Delete(s.Table.Name)
+	}
+	if isLate(*err) {
+		t.leases.lengthen()
+		*err = connectapi.Retry(errors.New("a write has taken too long to reach the server, and is repeated"), 0)
 	}
 }
 

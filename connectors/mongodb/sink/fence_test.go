@@ -82,7 +82,7 @@ func (x *twoTasks) expectRow(generation int64) {
 }
 
 func (x *twoTasks) holdUpdates(mode string) {
-	x.run(bson.D{{Key: "configureFailPoint", Value: "hangDuringBatchUpdate"}, {Key: "mode", Value: mode}})
+	x.run(bson.D{{Key: "configureFailPoint", Value: "hangDuringBatchUpdate"}, {Key: "mode", Value: mode}, {Key: "data", Value: bson.M{"nss": "d.t"}}})
 }
 
 func (x *twoTasks) isUpdating() bool {
@@ -110,15 +110,20 @@ func TestATaskWaitsForTheRunningWriteOfAStoppedTask(t *testing.T) {
 			stop()
 			<-stopped
 
-			// An insert is not held. Its step would then wait for the update of its state.
+			// An insert is not held.
 			writeNewer := func() error {
 				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 				defer cancel()
 				return x.later.Write(ctx, x.step(2), []*replica.Batch{x.row(replica.Append, 2)})
 			}
-			if err := writeNewer(); !errors.Is(err, replica.ErrPending) {
-				t.Fatalf("the later task has not waited: %v", err)
-			}
+			testenv.Eventually(t, time.Minute, "the later task names the running write", func() bool {
+				err := writeNewer()
+				if !errors.Is(err, replica.ErrPending) {
+					t.Fatalf("the later task has not waited: %v", err)
+				}
+				_, isNamed := errors.AsType[*replica.BlockedError](err)
+				return isNamed
+			})
 			x.holdUpdates("off")
 			testenv.Eventually(t, time.Minute, "the later task writes", func() bool { return writeNewer() == nil })
 
@@ -135,11 +140,46 @@ func TestATaskThatWakesUpWithinAStepWritesNothing(t *testing.T) {
 	x.must(err)
 
 	p.checkedAt = p.checkedAt.Add(-time.Minute) // it was frozen
-	x.must(x.later.Write(t.Context(), x.step(2), []*replica.Batch{x.row(replica.Upsert, 2)}))
+	x.takeOver()
 	err = x.earlier.writeBatch(t.Context(), p, x.table, x.row(replica.Upsert, 1))
 
 	if !errors.Is(err, replica.ErrConflict) {
 		t.Errorf("the late write has ended with %v", err)
 	}
+	x.expectRow(2)
+}
+
+// takeOver lets the later task write the row with the generation 2.
+func (x *twoTasks) takeOver() {
+	testenv.Eventually(x.t, time.Minute, "the later task writes", func() bool {
+		return x.later.Write(x.t.Context(), x.step(2), []*replica.Batch{x.row(replica.Upsert, 2)}) == nil
+	})
+}
+
+func TestTheServerRefusesADelayedWriteOfAReplacedTask(t *testing.T) {
+	tier.In(t, tier.Full)
+	x := startTwoTasks(t)
+	_, p, err := x.earlier.begin(t.Context(), x.step(2))
+	x.must(err)
+
+	x.takeOver()
+	for _, b := range []*replica.Batch{x.row(replica.Upsert, 1), x.row(replica.Patch, 1), x.row(replica.Delete, 1)} {
+		p.checkedAt = time.Now() // the request has left in time
+		if err := x.earlier.writeBatch(t.Context(), p, x.table, b); !isLate(err) {
+			t.Errorf("the late write has ended with %v", err)
+		}
+	}
+
+	x.expectRow(2)
+}
+
+func TestATaskNeedNotWaitForOneThatWasClosed(t *testing.T) {
+	tier.In(t, tier.Full)
+	x := startTwoTasks(t)
+	x.must(x.earlier.Write(t.Context(), x.step(2), []*replica.Batch{x.row(replica.Upsert, 1)}))
+	x.must(x.earlier.Close(t.Context()))
+
+	x.must(x.later.Write(t.Context(), x.step(3), []*replica.Batch{x.row(replica.Upsert, 2)}))
+
 	x.expectRow(2)
 }

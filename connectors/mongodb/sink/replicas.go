@@ -30,6 +30,7 @@ const nanosPrefix = "_nanos_"
 type target struct {
 	*connection
 	settled sync.Map // has the names of the tables for which no earlier write is running, see fence.go
+	leases  leases
 }
 
 func (t *target) Traits() replica.Traits {
@@ -98,12 +99,12 @@ func (t *target) Write(ctx context.Context, s *replica.Step, batches []*replica.
 
 // OpenRanges implements [replica.Loader].
 func (t *target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
-	checkLoad := func(ctx context.Context) error {
+	checkLoad := func(ctx context.Context) (noDeadline time.Time, _ error) {
 		stored, err := t.readState(ctx, l.Table.Name)
 		if err == nil && !l.IsCurrent(replica.State{Revision: stored.Revision, Data: []byte(stored.State)}) {
-			return replica.ErrLoadEnded
+			err = replica.ErrLoadEnded
 		}
-		return err
+		return noDeadline, err
 	}
 	return replica.RangeWriterFunc(func(ctx context.Context, b *replica.Batch) error {
 		comment := t.commentOf(ofRanges+l.Server, l.Table.Name)
@@ -155,7 +156,7 @@ func (t *target) writeRows(ctx context.Context, p *permit, described *replica.Ta
 
 	collection := t.collectionOf(described)
 	if b.Op == replica.Append {
-		if err := p.renew(ctx); err != nil {
+		if _, err := p.renew(ctx); err != nil {
 			return err
 		}
 		_, err := collection.InsertMany(ctx, documents, options.InsertMany().SetOrdered(true).SetComment(p.comment))
@@ -175,10 +176,11 @@ func (t *target) writeRows(ctx context.Context, p *permit, described *replica.Ta
 			models[i] = replacement(byID(id), document)
 		}
 	}
-	if err := p.renew(ctx); err != nil {
+	variables, err := p.renew(ctx)
+	if err != nil {
 		return err
 	}
-	_, err := collection.BulkWrite(ctx, models, options.BulkWrite().SetOrdered(false).SetComment(p.comment))
+	_, err = collection.BulkWrite(ctx, models, options.BulkWrite().SetOrdered(false).SetComment(p.comment).SetLet(variables))
 	return errorOfRows(err)
 }
 

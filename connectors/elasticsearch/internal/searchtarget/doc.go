@@ -2,8 +2,9 @@
 //
 // For a table called orders a cluster has these:
 //
-//	orders                        an alias, which readers and writes use
+//	orders                        an alias, which readers and the writers of ranges use
 //	orders_replica.0123456789ab   its index. The digits are random, and the name stays when the table is renamed
+//	orders_replica.w0123456789    a hidden alias, through which the present task writes
 //	orders_replica.staging        a hidden alias, while a hidden index is filled that will take the place of that one
 //	orders_replica.retired        a hidden alias of the index that has been replaced, until that is deleted
 //	penstock_replica.states       a hidden index with a document for each table, see docs/internals/formats/replica-state.md
@@ -20,4 +21,5 @@
 //	I5  No name of a table contains "_replica.".
 //	I6  The _meta of an index lists the columns that its documents have. So an Alter can be repeated after an interruption.
 //	I7  An alias never gets a second index, even if the server carries out the request of a killed task late.
+//	I8  Once a task has written the changes of a table, the server refuses those of all earlier tasks (fence.go).
 package searchtarget

@@ -263,6 +263,7 @@ func (t *Target) swap(ctx context.Context, table string) error {
 		}
 		actions = append(actions, addAlias(name, retiredAlias(table), map[string]any{"is_hidden": true}))
 	}
+	maps.DeleteFunc(aliases, func(alias string, _ map[string]any) bool { return writerAlias.MatchString(alias) })
 	aliases[table] = asWriteIndex(aliases[table])
 	for alias, properties := range aliases {
 		actions = append(actions, addAlias(staged, alias, properties))

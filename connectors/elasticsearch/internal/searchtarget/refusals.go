@@ -57,14 +57,16 @@ func (b *bulk) refuse(id, reason string, err error) error {
 	return nil
 }
 
-// writeBatches writes rows into a table. With mayLeaveOut, a refusal is a [replica.RefusalError].
-func (t *Target) writeBatches(ctx context.Context, into *replica.Table, batches []*replica.Batch, mayLeaveOut bool) error {
+// writeBatches writes rows into a table through an alias. With mayLeaveOut, a refusal is a [replica.RefusalError].
+func (t *Target) writeBatches(
+	ctx context.Context, alias string, into *replica.Table, batches []*replica.Batch, mayLeaveOut bool,
+) error {
 	var refused *refusedDocuments
 	if mayLeaveOut {
 		refused = &refusedDocuments{reasons: map[string]string{}}
 	}
 
-	err := t.bulk(ctx, aliasOf(into), func(b *bulk) error {
+	err := t.bulk(ctx, alias, func(b *bulk) error {
 		b.refused = refused
 		for _, batch := range batches {
 			if err := addBatch(b, into, batch); err != nil {

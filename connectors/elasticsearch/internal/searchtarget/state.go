@@ -121,7 +121,7 @@ func (t *Target) store(ctx context.Context, s *slot, state replica.State) error 
 	if s.SeqNo == nil {
 		request.OpType = "create"
 	}
-	return t.call(ctx, "storing the state of "+s.table, request, nil)
+	return t.call(ctx, "storing the state of "+s.table, request, s) // the slot can then be written again
 }
 
 // remove deletes the record in a slot.

@@ -33,6 +33,7 @@ type Target struct {
 	options Options
 
 	isSlowed sync.Map // of bool, by alias; see paceRefreshes
+	fences   sync.Map // of fence, by the name of a table
 }
 
 // New returns a target, which closes the client with itself.
@@ -149,11 +150,15 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 
 // Write sends bulk requests, several at once since their rows have different keys.
 func (t *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
-	return t.step(ctx, s, func(*slot) error {
-		if err := t.paceRefreshes(ctx, s, batches); err != nil {
+	return t.writeStep(ctx, s, func(writer func() (string, error)) error {
+		if err := t.paceRefreshes(ctx, s, batches); err != nil || len(batches) == 0 {
 			return err
 		}
-		return t.writeBatches(ctx, s.Table, batches, s.MayLeaveOut)
+		alias, err := writer()
+		if err != nil {
+			return err
+		}
+		return t.writeBatches(ctx, alias, s.Table, batches, s.MayLeaveOut)
 	})
 }
 
@@ -167,7 +172,7 @@ func (t *Target) OpenRanges(_ context.Context, l *replica.Load) (replica.RangeWr
 		if !l.IsCurrent(replica.State{Revision: s.Record.Revision, Data: s.Record.State}) {
 			return replica.ErrLoadEnded
 		}
-		return t.writeBatches(ctx, l.Table, []*replica.Batch{batch}, l.MayLeaveOut)
+		return t.writeBatches(ctx, aliasOf(l.Table), l.Table, []*replica.Batch{batch}, l.MayLeaveOut)
 	}), nil
 }
 
@@ -243,7 +248,7 @@ func (t *Target) fill(ctx context.Context, s *replica.Step) error {
 	if err := e.encode(cluster.OpUpdate, s.Fill.Rows[0]); err != nil {
 		return table.Reject(err)
 	}
-	return t.updateAll(ctx, s, object{"match_all": object{}}, e.source)
+	return t.updateAll(ctx, aliasOf(s.Table), s, object{"match_all": object{}}, e.source)
 }
 
 // copyRenamed adds the documents of a table to a bulk, with the names that their fields have after a step.
@@ -321,12 +326,18 @@ func (t *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) e
 		return err
 	}
 	unmarked := object{"must_not": []object{term(deleted, true), term(s.Table.ColumnWith(replica.RoleGeneration).Name, generation)}}
-	return t.step(ctx, s, func(*slot) error { return t.updateAll(ctx, s, object{"bool": unmarked}, mark) })
+	return t.writeStep(ctx, s, func(writer func() (string, error)) error {
+		alias, err := writer()
+		if err != nil {
+			return err
+		}
+		return t.updateAll(ctx, alias, s, object{"bool": unmarked}, mark)
+	})
 }
 
 // updateAll sets some fields, which are given as a JSON object, in the documents of a step's scope that a query matches.
-func (t *Target) updateAll(ctx context.Context, s *replica.Step, query object, fields []byte) error {
-	return t.bulk(ctx, aliasOf(s.Table), func(b *bulk) error {
+func (t *Target) updateAll(ctx context.Context, alias string, s *replica.Step, query object, fields []byte) error {
+	return t.bulk(ctx, alias, func(b *bulk) error {
 		for h, err := range t.searchScope(ctx, s, query) {
 			if err != nil {
 				return err
