@@ -96,8 +96,8 @@ func clausesFor(of *replica.Table, l replica.Layout) string {
 	for _, f := range l.PartitionBy {
 		partitions = append(partitions, partitionExpression(f, of))
 	}
-	return fmt.Sprintf("PARTITION BY tuple(%s) PRIMARY KEY (%s) ORDER BY (%[2]s) SETTINGS allow_nullable_key = 1 COMMENT %s",
-		strings.Join(partitions, ", "), server.List(sortingKey(of, l)), server.Literal(commentFor(l)))
+	return fmt.Sprintf("PARTITION BY tuple(%s) PRIMARY KEY (%s) ORDER BY (%[2]s) %s, allow_nullable_key = 1 COMMENT %s",
+		strings.Join(partitions, ", "), server.List(sortingKey(of, l)), server.Settings, server.Literal(commentFor(l)))
 }
 
 // lookupIndexes returns the definitions of the data skipping indexes that speed up retire.

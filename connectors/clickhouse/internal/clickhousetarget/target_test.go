@@ -215,6 +215,22 @@ func TestChangesBehindTheSinkAreNoticed(t *testing.T) {
 	}
 }
 
+func TestTablesSyncTheirInsertsToDisk(t *testing.T) {
+	tier.In(t, tier.Full)
+	s := testenv.SharedClickHouse(t)
+	of, _, _ := sample(t, "synced")
+	target := open(s)
+
+	must(t, target.Create(t.Context(), stepOf(of, 1)))
+
+	for _, name := range []string{nameOf(of), statesTable} {
+		engine, err := target.client.Query(t.Context(), "SELECT engine_full FROM system.tables WHERE "+target.isTable("name", name))
+		if err != nil || len(engine) != 1 || !strings.Contains(engine[0][0], "fsync_after_insert = 1") {
+			t.Errorf("table %s has the engine %v: %v", name, engine, err)
+		}
+	}
+}
+
 func TestIndexesOfUsersSurviveAResync(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	s, ctx := testenv.SharedClickHouse(t), t.Context()

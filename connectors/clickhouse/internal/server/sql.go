@@ -40,16 +40,20 @@ func List(names []string) string {
 // ReplacingEngine is the engine of the tables that have a key.
 const ReplacingEngine = "ReplacingMergeTree(" + VersionColumn + ", " + DeletedColumn + ")"
 
+// Settings is the clause that makes the server sync an insert to disk before it responds. After a power loss, a table could
+// otherwise lack rows whose offsets were stored.
+const Settings = "SETTINGS fsync_after_insert = 1, fsync_part_directory = 1"
+
 // CreateTable creates a table, and its database if necessary. Its parts are the definitions of its columns and indexes. With a
 // key it is a ReplacingMergeTree.
 func (c *Client) CreateTable(ctx context.Context, name string, parts, key []string) error {
 	if len(key) == 0 {
-		return c.create(ctx, name, parts, "MergeTree ORDER BY tuple()")
+		return c.create(ctx, name, parts, "MergeTree ORDER BY tuple() "+Settings)
 	}
-	return c.CreateReplacing(ctx, name, parts, "ORDER BY ("+List(key)+")")
+	return c.CreateReplacing(ctx, name, parts, "ORDER BY ("+List(key)+") "+Settings)
 }
 
-// CreateReplacing is like CreateTable for a ReplacingMergeTree with some clauses, such as ORDER BY.
+// CreateReplacing is like CreateTable for a ReplacingMergeTree with some clauses, such as ORDER BY and [Settings].
 func (c *Client) CreateReplacing(ctx context.Context, name string, parts []string, clauses string) error {
 	parts = append(slices.Clip(parts), VersionColumn+" UInt64", DeletedColumn+" UInt8")
 	return c.create(ctx, name, parts, ReplacingEngine+" "+clauses)
