@@ -59,6 +59,11 @@ func TestAnAlterThatMySQLHasFinishedAfterAStopIsNotRepeated(t *testing.T) {
 }
 
 func TestColumnsThatMySQLHasSwappedBeforeAStopAreNotSwappedBack(t *testing.T) {
+	t.Run("rows", func(t *testing.T) { testRepeatedSwapOfNames(t, false) })
+	t.Run("full schema", func(t *testing.T) { testRepeatedSwapOfNames(t, true) })
+}
+
+func testRepeatedSwapOfNames(t *testing.T, isFull bool) {
 	onEach(t, func(t *testing.T, db *database) {
 		if !db.Dialect.IsMySQL() {
 			return
@@ -67,6 +72,7 @@ func TestColumnsThatMySQLHasSwappedBeforeAStopAreNotSwappedBack(t *testing.T) {
 		l.end(t)
 		alter := func(from, to replica.Table) {
 			s := l.step(false)
+			from.IsFull, to.IsFull = isFull, isFull
 			s.From, s.Table = &from, &to
 			must(t, l.target.Alter(t.Context(), s))
 		}

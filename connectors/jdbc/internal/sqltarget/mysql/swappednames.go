@@ -18,7 +18,7 @@ import (
 
 // takersOfNames returns the columns of a table with past rows that are renamed to the old name of another renamed column.
 func takersOfNames(t *replica.Table, alterations []replica.Alteration) (takers []*replica.Column) {
-	if !store.KeepsPastRows(t) || t.IsFull {
+	if !store.KeepsPastRows(t) {
 		return nil
 	}
 
