@@ -46,7 +46,8 @@ func (b *Batch) execute(ctx context.Context, tx *Transaction, s step) error {
 // patch updates rows, and inserts those that are missing. An upsert could not do it: the databases refuse its row for
 // a required column that it lacks, before they look for its key.
 func (b *Batch) patch(ctx context.Context, tx *Transaction, s step) error {
-	found, err := b.Run(ctx, tx, statements.Statement{Verb: statements.Update, Shape: s.Shape}, s.rows)
+	update := statements.Statement{Verb: statements.Update, Shape: s.Shape, HasExactKeys: s.HasExactKeys}
+	found, err := b.Run(ctx, tx, update, s.rows)
 	switch {
 	case err != nil || found >= int64(len(s.rows)):
 		return err
@@ -62,8 +63,8 @@ func (b *Batch) patch(ctx context.Context, tx *Transaction, s step) error {
 }
 
 // Patch updates some columns of rows, and inserts the rows that are missing.
-func (b *Batch) Patch(ctx context.Context, tx *Transaction, shape *catalog.Shape, rows []*Change) error {
-	return b.patch(ctx, tx, step{Statement: statements.Statement{Verb: statements.Patch, Shape: shape}, rows: rows})
+func (b *Batch) Patch(ctx context.Context, tx *Transaction, s statements.Statement, rows []*Change) error {
+	return b.patch(ctx, tx, step{Statement: s, rows: rows})
 }
 
 // Run runs a statement for rows, and returns how many it has found.
@@ -97,6 +98,8 @@ func (b *Batch) Run(ctx context.Context, tx *Transaction, s statements.Statement
 		return found, nil
 	case isGuardError(err) && s.Verb == statements.Upsert:
 		return 0, table.Reject(fmt.Errorf("writing table %s: %w", s.Table.Name, ErrOtherKey))
+	case statements.IsAboutSimilarKey(err):
+		return 0, table.Reject(fmt.Errorf("writing table %s: %w", s.Table.Name, statements.ErrSimilarKey))
 	case lacksUniqueKey(err) && s.Verb == statements.Upsert:
 		return 0, catalog.NoUniqueKeyError(s.Shape)
 	case isCollationError(err) && (s.Verb == statements.Remove || s.Verb == statements.Update):
@@ -169,10 +172,7 @@ func (b *Batch) runPrepared(ctx context.Context, tx *Transaction, s statements.S
 			return 0, err
 		}
 
-		args = args[:0]
-		for _, row := range rows[:n] {
-			args = b.appendArguments(args, s, row)
-		}
+		args = b.appendAllArguments(args[:0], s, rows[:n])
 		count, err := tx.runOnce(ctx, s, prepared, args)
 		if err != nil {
 			return 0, err
@@ -218,6 +218,19 @@ func (b *Batch) rowsPerStatement(s statements.Statement, rows []*Change) int {
 		n++
 	}
 	return n
+}
+
+// appendAllArguments appends the arguments of a statement for some rows.
+func (b *Batch) appendAllArguments(args []any, s statements.Statement, rows []*Change) []any {
+	for _, row := range rows {
+		args = b.appendArguments(args, s, row)
+	}
+	if !s.RepeatsKeys() {
+		return args
+	}
+
+	// Only an update has other columns, and it has one row, whose key is last.
+	return append(args, args[len(args)-len(rows)*s.KeyCount:]...)
 }
 
 func (b *Batch) appendArguments(args []any, s statements.Statement, row *Change) []any {

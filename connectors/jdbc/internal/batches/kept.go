@@ -97,11 +97,14 @@ func mayKeep(s statements.Statement, rows []*Change) bool {
 }
 
 func (b *Batch) runKept(ctx context.Context, kept *KeptStatements, s statements.Statement, rows []*Change) error {
+	padded := slices.Clone(rows)
+	for len(padded) < roundRows(s, rows) {
+		padded = append(padded, rows[len(rows)-1])
+	}
+
 	var args []driver.NamedValue
-	for i := range roundRows(s, rows) {
-		for _, value := range b.appendArguments(nil, s, rows[min(i, len(rows)-1)]) {
-			args = append(args, driver.NamedValue{Ordinal: len(args) + 1, Value: value})
-		}
+	for i, value := range b.appendAllArguments(nil, s, padded) {
+		args = append(args, driver.NamedValue{Ordinal: i + 1, Value: value})
 	}
 	return kept.exec(ctx, s.SQL(b.db.Dialect, roundRows(s, rows)), args)
 }

@@ -56,6 +56,9 @@ func (c *Column) IsBinary(d sqldb.Dialect) bool {
 	return c.Kind == table.Bytes || d.IsMySQL() && (c.Kind == table.Geometry || c.Type == "vector")
 }
 
+// HoldsText reports whether the column has a type for plain texts, which a collation compares.
+func (c *Column) HoldsText() bool { return c.Kind == table.String && plainTextType.MatchString(c.Type) }
+
 // element returns a column of arrays as if it held one of their elements.
 func (c *Column) element(d sqldb.Dialect) *Column {
 	element := *c

@@ -27,7 +27,7 @@ func keptDetails(d sqldb.Dialect, t *table.Type, c *Column) table.Details {
 	switch {
 	case c.Kind == table.Array && t.Kind == table.Array:
 		return keptDetails(d, t.Elem, c.element(d))
-	case c.Kind == table.String && plainTextType.MatchString(c.Type) && !c.isPadded(d), c.Type == "json" && isPostgreSQL:
+	case c.HoldsText() && !c.isPadded(d), c.Type == "json" && isPostgreSQL:
 		return table.KeepsAll
 	case c.Kind == table.JSON && d != sqldb.SQLite && t.Kind == table.JSON:
 		return detailsOfJSON(d, c)

@@ -64,6 +64,9 @@ func (s Statement) FindKeySQL() string {
 func (w *sqlWriter) withArrays() string {
 	rows := rowsOfArrays("$%d", len(w.Columns))
 	match := w.matchKey()
+	if isSame := w.hasSameTexts(w.value); isSame != "" {
+		match += " AND " + isSame
+	}
 
 	switch w.Verb {
 	case Remove:
@@ -95,7 +98,7 @@ func (s Statement) MergeSQL() string {
 	w := sqlWriter{Statement: s, dialect: sqldb.PostgreSQL}
 	text := fmt.Sprintf("MERGE INTO ONLY %s AS t USING %s ON %s",
 		w.dialect.QuoteTable(s.Table.Name), rows, w.matchKey())
-	if guard := w.sameIdentities(w.value); guard != "" {
+	if guard := w.upsertGuard(w.value); guard != "" {
 		text += " WHEN MATCHED AND " + guard + " THEN UPDATE SET " + w.assignments("t.")
 	} else if len(w.otherColumns()) > 0 {
 		text += " WHEN MATCHED THEN UPDATE SET " + w.assignments("")

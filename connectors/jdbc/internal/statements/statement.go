@@ -39,6 +39,7 @@ type Statement struct {
 	StandIns *catalog.Shape
 
 	IsForOceanBase bool
+	HasExactKeys   bool // see exactkeys.go
 }
 
 // standIn is a valid text, byte string and JSON.
@@ -155,19 +156,23 @@ func (w *sqlWriter) assignments(tablePrefix string) string {
 }
 
 func (w *sqlWriter) update() string {
-	return fmt.Sprintf("UPDATE %s SET %s WHERE %s",
-		w.name, w.assignments(""), w.list(w.keyColumns(), "# = ?", " AND "))
+	return fmt.Sprintf("UPDATE %s SET %s WHERE %s%s",
+		w.name, w.assignments(""), w.list(w.keyColumns(), "# = ?", " AND "), w.andExactKeys(1))
 }
 
 // whereKeys returns the clause that finds rows. Keys of several columns are not listed after IN: MariaDB does not convert their texts to the
 // character set of the column there, and then finds no rows.
 func (w *sqlWriter) whereKeys(rows int) string {
 	if rows > 1 && len(w.Columns) == 1 {
-		return fmt.Sprintf(" WHERE (%s) IN (%s)", w.list(w.Columns, "#", ", "), w.tuples(rows))
+		return fmt.Sprintf(" WHERE (%s) IN (%s)", w.list(w.Columns, "#", ", "), w.tuples(rows)) + w.andExactKeys(rows)
 	}
 
 	match := w.list(w.Columns, "# = ?", " AND ")
-	return " WHERE " + match + strings.Repeat(" OR "+match, rows-1)
+	match += strings.Repeat(" OR "+match, rows-1)
+	if w.RepeatsKeys() {
+		match = "(" + match + ")" + w.andExactKeys(rows)
+	}
+	return " WHERE " + match
 }
 
 func (w *sqlWriter) insert(rows int) string {
@@ -184,9 +189,10 @@ func (w *sqlWriter) listStandIns(pattern string) string {
 }
 
 // insertTarget returns the table of an insert. In an upsert of PostgreSQL or SQLite, excluded stands for the new row, so a table
-// with that name gets an alias. So does a table whose identity columns are compared.
+// with that name gets an alias. So does a table whose identity columns or keys are compared.
 func (w *sqlWriter) insertTarget() string {
-	needsAlias := strings.EqualFold(w.Table.Name.Table, "excluded") || len(w.assignedColumns()) < len(w.otherColumns())
+	needsAlias := strings.EqualFold(w.Table.Name.Table, "excluded") || len(w.assignedColumns()) < len(w.otherColumns()) ||
+		w.hasLooseKey()
 	if w.Verb == Upsert && !w.dialect.IsMySQL() && needsAlias {
 		return w.name + " AS t"
 	}
@@ -206,7 +212,7 @@ func (w *sqlWriter) onConflict() string {
 		return ""
 	case w.dialect.IsMySQL():
 		return w.onDuplicateKey()
-	case len(w.otherColumns()) == 0:
+	case len(w.otherColumns()) == 0 && !w.hasLooseKey():
 		return " ON CONFLICT (" + w.list(w.keyColumns(), "#", ", ") + ") DO NOTHING"
 	}
 
@@ -217,7 +223,7 @@ func (w *sqlWriter) onConflict() string {
 	clause := fmt.Sprintf(" ON CONFLICT (%s) DO UPDATE SET %s", w.list(w.keyColumns(), "#", ", "), w.list(assigned, "# = excluded.#", ", "))
 
 	excluded := func(c *cells.Column) string { return "excluded." + w.dialect.Quote(c.Name) }
-	if guard := w.sameIdentities(excluded); guard != "" {
+	if guard := w.upsertGuard(excluded); guard != "" {
 		clause += " WHERE " + guard
 	}
 	return clause
@@ -233,7 +239,7 @@ func (w *sqlWriter) onDuplicateKey() string {
 		guard = "IF(IF(%[2]s, 0, 1) + " + MaxUnsigned + " > 0, %[1]s, NULL)"
 	}
 	isSame := "# = VALUES(#)"
-	if w.Columns[0].IsPrepared { // its collation may take different keys for equal
+	if w.Columns[0].IsPrepared || w.hasLooseKey() { // its collation may take different keys for equal
 		isSame += " AND CAST(# AS BINARY) = CAST(VALUES(#) AS BINARY)"
 	}
 	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %[1]s = "+guard, first, w.list(w.keyColumns(), isSame, " AND "))

@@ -271,4 +271,8 @@ type Batch struct {
 	// Unchanged has for each row of an Upsert the indexes of the columns whose large values have not changed. If the table has the
 	// row, the target need not write those values. It is nil if no row has any, and without [Traits.SkipsUnchanged].
 	Unchanged [][]int
+
+	// ReplacesByKey is set for messages. If the table takes different keys for equal, as a user's collation may, such a row replaces
+	// or deletes the one with a similar key. Otherwise that is another row of the source, which the batch must leave alone.
+	ReplacesByKey bool
 }

@@ -58,7 +58,7 @@ func (d *Dialect) writeWithoutUnchanged(
 	}
 
 	for _, p := range parts {
-		some := &replica.Batch{Op: b.Op, Columns: b.Columns, Schema: b.Schema, Rows: p.rows}
+		some := &replica.Batch{Op: b.Op, Columns: b.Columns, Schema: b.Schema, Rows: p.rows, ReplacesByKey: b.ReplacesByKey}
 
 		// Besides a missing row, a constraint may refuse the incomplete row that the server would insert. The whole rows then
 		// replace any that were written, and their error is the one that counts.

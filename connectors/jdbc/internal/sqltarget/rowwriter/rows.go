@@ -226,6 +226,7 @@ func EncodeMore(ctx context.Context, into *batches.Batch, usual *batches.Layout,
 // EncodeUpTo is like EncodeMore with a limit for the changes in the batch.
 func EncodeUpTo(ctx context.Context, into *batches.Batch, usual *batches.Layout, b *Rows, maxChanges int) error {
 	statement := statements.Statement{Verb: cmp.Or(b.Verb, verbs[b.Op]), Shape: usual.Shape, StandIns: b.StandIns}
+	statement.HasExactKeys = !b.ReplacesByKey
 	if first := usual.Shape.Columns[0]; b.Op == replica.Patch && (first.IsPrepared || first.HasFullSchema) {
 		// The server checks the row that an upsert would insert, and refuses it if it lacks a column that allows no null.
 		statement.Verb = statements.Patch
@@ -290,7 +291,7 @@ func RunBatch(ctx context.Context, tx *batches.Transaction, b *batches.Batch) er
 				return deleteEqualRows(ctx, tx, b, changes[:alike])
 			}
 			if first.Verb == statements.Patch {
-				return b.Patch(ctx, tx, first.Shape, changes[:alike])
+				return b.Patch(ctx, tx, first.Statement, changes[:alike])
 			}
 			found, err := b.Run(ctx, tx, first.Statement, changes[:alike])
 			if err == nil && first.Verb == statements.Lock && found < int64(alike) {

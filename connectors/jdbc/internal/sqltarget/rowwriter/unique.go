@@ -122,7 +122,7 @@ func (w reinsertion) lackedBy(b *replica.Batch) []string {
 
 // writeInto writes the rows of a batch with another operation, and perhaps into another table.
 func (w reinsertion) writeInto(ctx context.Context, target *catalog.Table, b *replica.Batch, op replica.Op) error {
-	other := replica.Batch{Op: op, Columns: b.Columns, Schema: b.Schema, Rows: b.Rows}
+	other := replica.Batch{Op: op, Columns: b.Columns, Schema: b.Schema, Rows: b.Rows, ReplacesByKey: b.ReplacesByKey}
 	l, err := w.NewLayout(target, &other)
 	if err != nil {
 		return err
