@@ -131,6 +131,9 @@ type Header struct {
 	// SendsOriginals says that the source had [OriginalsKey] set, so a row without originals needs none.
 	SendsOriginals bool `json:"sends_originals,omitempty"`
 
+	// MayRepeatKeys is true if only a rule names the key of the changes, so that an insert may have the key of another row.
+	MayRepeatKeys bool `json:"may_repeat_keys,omitempty"`
+
 	// HasNewRows is true if all changes insert whole rows, with keys that the table has never had. In a table without a key, no
 	// change will delete these rows. A sink may ignore it.
 	HasNewRows bool `json:"new_rows,omitempty"`

@@ -109,11 +109,20 @@ func (s rowStore) keyOf(fields Fields) string {
 	var parts []string
 	for _, i := range s.table.Key {
 		c := s.table.Columns[i]
-		text := string(s.appendText(nil, c, fields[c.Name]))
-		if len(s.table.Key) == 1 {
-			return text
-		}
-		parts = append(parts, keyEscaper.Replace(text))
+		parts = append(parts, string(s.appendText(nil, c, fields[c.Name])))
+	}
+	return joinKey(parts)
+}
+
+// joinKey returns the [Row.Key] for the canonical texts of its columns.
+func joinKey(texts []string) string {
+	if len(texts) == 1 {
+		return texts[0]
+	}
+
+	parts := make([]string, len(texts))
+	for i, text := range texts {
+		parts[i] = keyEscaper.Replace(text)
 	}
 	return strings.Join(parts, ",")
 }

@@ -27,6 +27,30 @@ func (s rowStore) scan(ctx context.Context, emit func(Fields) error) error {
 	return nil
 }
 
+// scanKeys is like scan, but reads only the rows with some keys, unless those are nil.
+func (s rowStore) scanKeys(ctx context.Context, keys [][]string, emit func(Fields) error) error {
+	if keys == nil {
+		return s.scan(ctx, emit)
+	}
+
+	for some := range slices.Chunk(keys, s.traits.BatchRows) {
+		joined := make([]string, len(some))
+		for i, texts := range some {
+			joined[i] = joinKey(texts)
+		}
+		rows, err := s.reader.Get(ctx, s.described, joined)
+		if err != nil {
+			return err
+		}
+		for _, fields := range rows {
+			if err := emit(fields); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // rowOf returns a scanned row without the fields that are null or no columns, and about its size in memory.
 func (s rowStore) rowOf(scanned Fields) (_ Row, size int) {
 	const fieldOverhead = 64
@@ -163,11 +187,11 @@ func (t Traits) keptDetails(column *table.Type) table.Details {
 }
 
 func (a scanningAdapter) Scan(
-	ctx context.Context, t *replica.Table, columns []replica.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
+	ctx context.Context, t *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
 	var row tablescan.Row
 	s := a.rowsOf(t)
-	return s.scan(ctx, func(fields Fields) error {
+	return s.scanKeys(ctx, t.KeysFor(columns, f), func(fields Fields) error {
 		row.Reset()
 		for _, c := range columns {
 			if field := fields[c.Name]; s.isNull(c, field) {

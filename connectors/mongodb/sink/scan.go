@@ -61,10 +61,10 @@ func (t *target) NoteDetails(_ context.Context, _ *replica.Table, columns []repl
 }
 
 func (t *target) Scan(
-	ctx context.Context, described *replica.Table, columns []replica.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
+	ctx context.Context, described *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
 	var texts tablescan.Row
-	query := server.Query{Collection: t.collectionOf(described), Filter: bson.M{}, Options: options.Find()}
+	query := server.Query{Collection: t.collectionOf(described), Filter: filterFor(described, columns, f), Options: options.Find()}
 	return t.classify(query.Each(ctx, func(document bson.Raw) error {
 		texts.Reset()
 		for _, c := range columns {
@@ -80,6 +80,34 @@ func (t *target) Scan(
 		}
 		return emit(&texts)
 	}))
+}
+
+// filterFor returns the filter for the documents that a scan has to read. The ids are those of rowEncoder.appendID.
+func filterFor(described *replica.Table, columns []replica.Column, f *tablescan.Filter) bson.M {
+	const maxBytes = 8 << 20 // half of what a request may have
+
+	ids, size := bson.A{}, 0
+	for _, key := range described.KeysFor(columns, f) {
+		var parts bson.D
+		for n, text := range key {
+			part := bson.E{Key: "k" + strconv.Itoa(n+1), Value: text}
+			if described.Columns[described.Key[n]].Type.Kind.IsInteger() {
+				part.Value, _ = strconv.ParseInt(text, 10, 64) // it is a canonical text
+			}
+			parts, size = append(parts, part), size+len(text)
+		}
+
+		if len(parts) == 1 {
+			ids = append(ids, parts[0].Value)
+		} else {
+			ids = append(ids, parts)
+		}
+	}
+
+	if len(ids) == 0 || size > maxBytes {
+		return bson.M{}
+	}
+	return bson.M{"_id": bson.M{"$in": ids}}
 }
 
 // appendCanonical appends the canonical text of a value. One of another type than the sink writes gets a text that differs.
@@ -162,4 +190,10 @@ func appendPlainJSON(dst []byte, v bson.RawValue) []byte {
 		return append(dst, brackets[1])
 	}
 	return append(dst, v.String()...)
+}
+
+// HasRows implements abilities.RowCounter.
+func (t *target) HasRows(ctx context.Context, described *replica.Table, count int64) (bool, error) {
+	found, err := t.collectionOf(described).CountDocuments(ctx, bson.M{}, options.Count().SetLimit(count))
+	return found >= count, t.classify(err)
 }

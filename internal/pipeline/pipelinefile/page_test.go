@@ -129,8 +129,8 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 		"add": {"", "New columns, each with an expression in CEL, as in `{domain: 'row.email.split(\"@\")[1]'}`. An expression " +
 			"sees the values before they are masked."},
 		"key": {"", "The columns that identify a row, for a table that has neither a primary key nor a unique index without " +
-			"nulls. Each load checks that they are unique, and pauses the table otherwise. If a duplicate is inserted later, it " +
-			"replaces the earlier row in the targets, and `penstock verify` reports that."},
+			"nulls. Each load checks that they are unique, and pauses the table otherwise. A later insert with the key of another " +
+			"row resyncs the table, and so pauses it too."},
 		"mapping": {"", "Elasticsearch's [mapping parameters](../targets/elasticsearch.md#mappings-and-index-settings) for each " +
 			"column, as in `{title: {analyzer: english}}`. An edit changes only search targets."},
 		"index_settings": {"", "Settings of the table's Elasticsearch index, as in `{number_of_shards: 3}`."},

@@ -30,6 +30,7 @@ type caller struct {
 	slots chan struct{} // has an element for each call that overlaps others
 
 	inspections wave.Group[*inspectionRequest]
+	emptiness   wave.Group[*emptinessRequest]
 	groups      [contract.CallFurnish + 1]wave.Group[*contract.Call]
 	isBroken    bool // a call has failed in the open transaction
 }

@@ -21,6 +21,7 @@ type catalog struct {
 	newTable func(contract.Name) *storedTable
 
 	identities map[string]string                     // by topic, see contract.Identifier; kept here since an error discards a table's replica
+	wasEmptied map[string]bool                       // by topic, see rowcounts.go
 	beganAt    map[string]int64                      // for each topic that has had no record yet, the offset at which the task has begun
 	prefetched map[contract.Name]contract.Inspection // each result is used once, or for as long as isPlanning is set
 	isPlanning bool                                  // a plan is being made, which changes no table
@@ -36,8 +37,13 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 	var first *storedTable
 	var isInherited bool
 	var obstacle error
-	for _, name := range c.designer.TableNames(source) {
+	for i, name := range c.designer.TableNames(source) {
 		t, err := c.inspect(ctx, c.shared.NameOf(name, topic))
+		isOfNamesake := c.isOfNamesake(name, d)
+		if isOfNamesake && err == nil && c.hasLostState(t, source) {
+			isOfNamesake, err = c.isLeftToNamesake(ctx, name, d)
+		}
+
 		switch s := &t.state; {
 		case err != nil:
 			return nil, err
@@ -49,7 +55,9 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 			if !t.mayAttach() && !c.mayTake(s, source) {
 				obstacle = cmp.Or[error](obstacle, notOursError{c.notOurs(t, source)})
 			}
-		case first != nil || obstacle != nil || c.isOfNamesake(name, d):
+		case i > 0 && c.hasLostState(t, source): // its name has the hash of this very table
+			first, obstacle = t, c.checkCutoverMark(ctx, t)
+		case first != nil || obstacle != nil || isOfNamesake:
 		case d.FormerTopic != "" && t.mayHandOverName():
 			first = c.newTable(name)
 			first.awaitsName = true
@@ -98,6 +106,29 @@ func (c *catalog) isOfNamesake(name contract.Name, d *tablestream.Definition) bo
 	return slices.ContainsFunc(d.Namesakes, func(older contract.Name) bool {
 		return !c.ignores(older) && c.isSameName(c.designer.TableNames(older)[0], name)
 	})
+}
+
+// hasLostState reports whether a table that is to be adopted has no state, so that only its name can tell what it is a copy of.
+func (c *catalog) hasLostState(t *storedTable, source contract.Name) bool {
+	return t.exists && t.state.Version == 0 && c.shared == nil && !c.isCopy() && c.mayTake(&t.state, source)
+}
+
+// isLeftToNamesake is like isOfNamesake for a table that has lost its state. A new pipeline does not know which of two colliding
+// tables is older. But a namesake that has a table under its name with a hash was the younger one.
+func (c *catalog) isLeftToNamesake(ctx context.Context, name contract.Name, d *tablestream.Definition) (bool, error) {
+	for _, other := range d.Namesakes {
+		names := c.designer.TableNames(other)
+		if c.ignores(other) || !c.isSameName(names[0], name) {
+			continue
+		}
+		if len(names) == 1 {
+			return true, nil
+		}
+		if hashed, err := c.inspect(ctx, names[1]); err != nil || !hashed.exists {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 // ignores reports whether replica.tables leaves a table out.

@@ -25,6 +25,9 @@
 // A session (session.go) uses the catalog and stored tables to write ranges, to scan, to plan and to cut over.
 // It also tags versions (tags.go), and has package erasure remove past rows.
 //
+// Three checks keep a table from losing rows or values unnoticed: for the columns that a user has added (owncolumns.go), for a key
+// that only a rule names (repeatedkeys.go), and for a table that somebody has emptied (rowcounts.go).
+//
 // wiring.go connects these types. Package abilities finds out once which optional interfaces the target has.
 //
 // The other packages below do no input or output. shapes decides on names, types and schema changes, rowbuffer makes the

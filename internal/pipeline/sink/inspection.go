@@ -95,6 +95,10 @@ func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 	isKnown := time.Since(stored.inspectedAt) < age || time.Since(stored.storedAt) < age && isCharged(stored.traits.Traffic)
 	isDue := t.hasOnlyStoredRows() && !isKnown
 
+	if isDue && stored.isEmptied(ctx) {
+		return true
+	}
+
 	// A Grouper returns the table's identity and its state in one call, which saves a round trip.
 	if isDue && stored.calls.canGroup() && !stored.transactions.hasWritten(stored) {
 		found, err := stored.calls.inspect(ctx, stored.name)
@@ -130,8 +134,9 @@ func (t *storedTable) checkIdentity(ctx context.Context) {
 	}
 }
 
-// checkFoundIdentity is checkIdentity for a table that has just been opened.
+// checkFoundIdentity is checkIdentity for a table that has just been opened. It also notices a table that was emptied.
 func (t *storedTable) checkFoundIdentity(ctx context.Context) {
+	t.checkEmptiness(ctx)
 	if !t.calls.canGroup() {
 		t.checkIdentity(ctx)
 	} else if t.exists && t.isReplaced(t.found.Identity) {

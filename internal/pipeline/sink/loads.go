@@ -75,6 +75,9 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	if err := ld.table.checkExistence(ctx); err != nil {
 		return next, err
 	}
+	if err := ld.table.checkOwnColumns(ctx, r.Definition); err != nil {
+		return next, err
+	}
 	if ld.table.state.Mode != contract.Mirror && ld.table.state.Live != nil {
 		if err := ld.schema.alter(ctx, r); err != nil {
 			return next, err
@@ -97,6 +100,7 @@ func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next 
 	ld.table.forgetIdentity()
 	ld.table.checkIdentity(ctx) // with no identity known, this only notes the present one
 	next = ld.table.state
+	next.MinRows = 0
 	ld.chooseLoadStamp(&next)
 
 	// With the full schema, a barrier also stands for the indexes and constraints. So the table gives up its last barrier. The

@@ -133,6 +133,7 @@ func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) e
 	}
 
 	s.Rows += receipt.Rows
+	s.MinRows += receipt.Rows
 	s.HasValidDates = s.HasValidDates && !receipt.HasInvalidDates
 	s.EditLoad(func(l *tablestate.RangeLoad) {
 		l.Done, l.LastID = l.Done.With(mark.Ranges), max(l.LastID, receipt.LastID)
@@ -174,6 +175,12 @@ func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestre
 	isLast := mark.Step == tablestream.StepEnd
 	if isLast && ld.table.state.Load.Done.Count() != mark.Count {
 		return ld.writer.abandonRanges("the topic lacks some ranges of its load")
+	}
+
+	if lacksRows, err := ld.table.lacksLoadedRows(ctx); err != nil {
+		return err
+	} else if lacksRows {
+		return ld.writer.abandonRanges("somebody has removed rows from the target's table during its load")
 	}
 
 	// During the load of a scope, the table takes the changes outside the scope. Those must be stored before the replay, which

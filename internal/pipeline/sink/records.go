@@ -272,6 +272,9 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action
 		return err
 	}
 	if t.table.state.IsFollowing() {
+		if err := t.writer.noteKeys(r); err != nil {
+			return err
+		}
 		if err := t.writer.fill(r, add); err != nil {
 			return err
 		}

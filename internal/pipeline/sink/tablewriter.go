@@ -35,6 +35,7 @@ type tableWriter struct {
 	counted int               // how much of the buffer's size is counted in memory.bufferedBytes
 	hidden  []int             // the columns whose values in the present record must not be written
 	index   hashIndex
+	keys    keyCheck
 
 	oldBuffer *rowbuffer.Buffer // has the changes of buffer for the old table, if both tables are fed (rebuilds.go); or nil
 
@@ -122,6 +123,9 @@ func (w *tableWriter) writeBuffer(ctx context.Context) error {
 		return w.commitReceipts(ctx)
 	}
 
+	if err := w.checkKeys(ctx); err != nil {
+		return err
+	}
 	if err := w.findRows(ctx); err != nil {
 		return err
 	}
@@ -145,6 +149,10 @@ func (w *tableWriter) writeBuffer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, b := range batches {
+		b.ReplacesByKey = w.table.state.IsOnlyCopy
+	}
+	w.table.state.MinRows = minRowsAfter(w.table.state.MinRows, batches)
 	if err := w.writeBatches(ctx, batches); err != nil {
 		return err
 	}
@@ -172,6 +180,7 @@ func (w *tableWriter) dropBuffer() {
 	}
 	w.uncountBuffer()
 	w.buffer, w.oldBuffer = nil, nil
+	w.keys.forgetInserts()
 }
 
 // uncountBuffer takes the buffer out of the task's memory, which other tables can then use.
@@ -237,7 +246,7 @@ func (w *tableWriter) removeRows(ctx context.Context, next tablestate.State) err
 			return err
 		}
 	}
-	next.LeftOut.Live = nil
+	next.LeftOut.Live, next.MinRows = nil, 0
 	return w.unlessLoadIsNeeded(w.table.change(ctx, next, nil, w.target.Truncate))
 }
 

@@ -70,6 +70,7 @@ func newParts(cfg contract.Config, target *abilities.Target) *parts {
 		calls:      p.calls,
 		newTable:   p.newTable,
 		identities: map[string]string{},
+		wasEmptied: map[string]bool{},
 		beganAt:    map[string]int64{},
 	}
 	p.status = &reporter{memory: p.memory, replaced: map[conditionKey]*connectapi.Condition{}}

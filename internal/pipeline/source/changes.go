@@ -156,6 +156,7 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 		return err
 	}
 
+	t.stream.mayRepeatKeys = p.MayRepeatKeys()
 	if w.settings.Details != "" {
 		w.addWithDetails(t, c, rowEffect{removes: removes, adds: isThere, wasThere: wasThere, isBeforeWhole: isBeforeWhole})
 	} else {

@@ -99,7 +99,9 @@ type tableStream struct {
 	isInvalid bool   // Invalid was sent, and no load has begun since
 	hasGap    bool   // like isInvalid, but changes were lost rather than rewritten
 	gapReason string // see Loads.noteGap
-	movedTo   string
+
+	mayRepeatKeys bool // its changes come from a log, and the database does not enforce their key
+	movedTo       string
 
 	isChanged, hasOtherMembers bool // since the last call of settle
 	isUndescribed              bool

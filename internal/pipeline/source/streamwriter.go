@@ -169,6 +169,7 @@ func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data
 	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
 	w.addRun(s, &header)
 	header.SendsOriginals, header.BaseEpoch, header.FieldIDs = w.settings.SendsOriginals, s.base, s.fieldIDs
+	header.MayRepeatKeys = s.mayRepeatKeys && header.Kind == tablestream.Changes
 	if s.gapReason != "" {
 		header.FollowsGap, header.Reason, s.gapReason = true, s.gapReason, ""
 	}

@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"

@@ -28,6 +28,25 @@ func (t *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	return replica.Survey{Columns: slices.Collect(maps.Keys(fields)), HasRows: counted.Count > 0}, err
 }
 
+// HasRows implements abilities.RowCounter. It only refreshes an index that seems to have too few documents.
+func (t *Target) HasRows(ctx context.Context, of *replica.Table, count int64) (bool, error) {
+	alias := aliasOf(of)
+	hasEnough := func() (bool, error) {
+		var counted struct{ Count int64 }
+		request := esapi.CountRequest{Index: cluster.InPath(alias), TerminateAfter: new(int(count))}
+		err := t.call(ctx, "counting the documents of index "+alias, request, &counted)
+		return counted.Count >= count, err
+	}
+
+	if isFound, err := hasEnough(); isFound || err != nil {
+		return isFound, err
+	}
+	if err := t.refresh(ctx, alias); err != nil { // it also fails if a shard is missing
+		return false, err
+	}
+	return hasEnough()
+}
+
 // readFields returns the mappings of the fields that a name has. Of several indices, that with the last name wins.
 func (t *Target) readFields(ctx context.Context, name string) (map[string]any, error) {
 	var found map[string]struct {

@@ -174,6 +174,10 @@ func TestAColumnThatAnotherEngineHasAddedStays(t *testing.T) {
 	change(t, p.load(), func(tx *table.Transaction) error {
 		return tx.UpdateSchema(true, false).RenameColumn([]string{"a"}, "renamed").Commit()
 	})
+	lost, err := p.target.LostColumns(t.Context(), &replica.Step{From: p.table, Table: p.table})
+	if err != nil || !slices.Equal(lost, []string{"segment"}) {
+		t.Errorf("a load is said to lose the columns %q: %v", lost, err)
+	}
 	swap := p.resync(tableWith("a", number))
 	if got := columnsOf(p.load()); got != "id a segment" || !slices.Equal(swap.EmptiedColumns, []string{"segment"}) {
 		t.Errorf("after a resync, the table has the columns %s, and %q are reported as empty", got, swap.EmptiedColumns)

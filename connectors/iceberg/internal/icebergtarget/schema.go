@@ -179,6 +179,15 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	})
 }
 
+// LostColumns implements abilities.OwnColumnChecker. It takes each added column to have values, since only a scan could tell.
+func (t *Target) LostColumns(ctx context.Context, s *replica.Step) ([]string, error) {
+	loaded, err := t.load(ctx, s.From)
+	if err != nil {
+		return nil, err
+	}
+	return namesOf(addedColumns(loaded, s)), nil
+}
+
 // addedColumns returns the columns of the main branch that another engine has added, and that stay through a step. One that the
 // source now has too gives way. So does one of the replica that somebody has renamed, and all of a table that is adopted.
 func addedColumns(t *tables.Table, s *replica.Step) (added []iceberg.NestedField) {
@@ -316,8 +325,10 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		if fill == nil && !s.Erases {
 			return nil
 		}
-		c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), namesOf(added)
-		c.ErasesColumns = s.Erases
+		if len(added) > 0 {
+			return s.LosesColumns(namesOf(added))
+		}
+		c.table, c.ErasesColumns = c.table.WithSchema(c.Schema), s.Erases
 		return c.rewriteAll(ctx, s.Table, fill)
 	})
 }

@@ -33,8 +33,11 @@ type Target struct {
 	ComparisonChecker  ComparisonChecker
 	DatabaseIdentifier contract.DatabaseIdentifier
 	DirectLoader       DirectLoader
+	EmptyFinder        EmptyFinder
 	Identifier         contract.Identifier
+	OwnColumnChecker   OwnColumnChecker
 	Replacer           contract.Replacer
+	RowCounter         RowCounter
 
 	// Writes and loads:
 	Grouper        contract.Grouper
@@ -86,8 +89,11 @@ func Of(target contract.Target) *Target {
 	t.ComparisonChecker, _ = target.(ComparisonChecker)
 	t.DatabaseIdentifier, _ = target.(contract.DatabaseIdentifier)
 	t.DirectLoader, _ = target.(DirectLoader)
+	t.EmptyFinder, _ = target.(EmptyFinder)
 	t.Identifier, _ = target.(contract.Identifier)
+	t.OwnColumnChecker, _ = target.(OwnColumnChecker)
 	t.Replacer, _ = target.(contract.Replacer)
+	t.RowCounter, _ = target.(RowCounter)
 
 	t.Grouper, _ = target.(contract.Grouper)
 	t.HashIndexer, _ = target.(HashIndexer)
@@ -125,6 +131,24 @@ type ColumnEmptier interface {
 
 	// EmptyColumn sets such a column to null in all rows.
 	EmptyColumn(ctx context.Context, name contract.Name, column string) error
+}
+
+// OwnColumnChecker is a [contract.Target] in which users can add columns of their own to a table.
+type OwnColumnChecker interface {
+	// LostColumns returns those columns that have values, if a load from s.From to s.Table would lose them. The step has no State.
+	LostColumns(ctx context.Context, s *contract.Step) ([]string, error)
+}
+
+// RowCounter is a [contract.Target] that can tell whether somebody has removed the rows of a table.
+type RowCounter interface {
+	// HasRows reports whether a table has at least so many rows. That must be cheap for one row. It sees all that was written.
+	HasRows(ctx context.Context, t *contract.Table, count int64) (bool, error)
+}
+
+// EmptyFinder is a [RowCounter] that can check many tables in one round trip.
+type EmptyFinder interface {
+	// FindEmpty reports for each of at most [contract.MaxGroupTables] tables whether it has no rows.
+	FindEmpty(ctx context.Context, tables []*contract.Table) ([]bool, error)
 }
 
 // ObjectKeeper is a [contract.Finisher] that also knows the objects beside its tables.

@@ -33,6 +33,11 @@ type declined interface {
 	abilities.ComparisonChecker
 	abilities.DirectLoader
 	abilities.InPlaceStager
+	abilities.OwnColumnChecker
+
+	// These would count the rows of other servers too.
+	abilities.EmptyFinder
+	abilities.RowCounter
 
 	// These hand over or take back whole tables. A copy finishes its tables through [Target.Unwrap].
 	contract.Attacher

@@ -44,6 +44,11 @@ type State struct {
 	LastID   int64                `json:"last_id,omitempty"`  // in the column with RoleID
 	FirstID  int64                `json:"first_id,omitempty"` // in that column, if the table continues another
 
+	MinRows int64 `json:"min_rows,omitempty"` // that a mirror has at least, see rowcounts.go
+
+	// CheckedKeys is the position up to which no insert has met another row with its key, see repeatedkeys.go.
+	CheckedKeys tablestream.Position `json:"checked_keys,omitzero"`
+
 	Trace // see restores.go
 
 	Live   *shapes.Shape `json:"live,omitempty"`   // nil while an adopted table still has its former columns

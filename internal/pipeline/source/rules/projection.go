@@ -207,6 +207,9 @@ func (p *Projection) MayHaveMatched(old *Row) (bool, error) {
 	return matches, err
 }
 
+// MayRepeatKeys reports whether only a rule names the key, so that the database allows several rows with one.
+func (p *Projection) MayRepeatKeys() bool { return p.HasKey() && !p.isKeyEnforced }
+
 // HaveEqualKeys reports whether two rows have the same key.
 func (p *Projection) HaveEqualKeys(a, b *Row) bool {
 	for _, i := range p.key {

@@ -10,7 +10,7 @@ import (
 
 // The database does not enforce a key that only a rule names. Each target would treat a duplicate key in its own way:
 // one keeps both rows, another only the last, and a third fails. So a load checks such a key, and pauses the table if
-// it finds a duplicate.
+// it finds a duplicate. A sink asks for a load if a later insert meets another row.
 
 // RepeatedKeyError ends the load of a table whose rule names a key that is not unique.
 type RepeatedKeyError struct {

@@ -179,6 +179,11 @@ func TestADirectLoadGetsPastARefusedChangeThatTheSourceHasUndone(t *testing.T) {
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestADirectLoadBeginsAgainIfItsTableWasEmptied(t *testing.T) {
 	tier.In(t, tier.Full)
+	t.Run("empty", func(t *testing.T) { testEmptiedDirectLoad(t, "TRUNCATE @t") })
+	t.Run("with another row", func(t *testing.T) { testEmptiedDirectLoad(t, "TRUNCATE @t; INSERT INTO @t (id) VALUES (-1)") })
+}
+
+func testEmptiedDirectLoad(t *testing.T, statements string) {
 	db := newDatabase(t, mariaDB)
 	db.fill("t", 20_000)
 	p, targets := newSQLPipeline(db, postgres, mariaDB)
@@ -188,12 +193,12 @@ func TestADirectLoadBeginsAgainIfItsTableWasEmptied(t *testing.T) {
 	p.useAdoption(db, 200)
 	p.start()
 	for _, g := range targets {
-		g.await("SELECT count(*) FROM @t")
+		g.await(`SELECT count(*) FROM @_penstock_tables WHERE state LIKE '%"done":%'`)
 	}
 	p.kill()
 
 	for _, g := range targets {
-		g.run("TRUNCATE @t")
+		g.run(statements)
 	}
 	p.useAdoption(db, 0)
 	p.once()

@@ -124,9 +124,9 @@ func TestAMassUpdateDoesNotMixTwoRowsWithTheKeyOfARule(t *testing.T) {
 	p.useFile(db, p.fileWith("tables: [{match: t, key: [id]}]"))
 	p.once()
 	db.exec("INSERT INTO t VALUES (2, 100, REPEAT('b', 2000))")
-	p.once()
+	p.expectFailure("is not unique")
 
-	db.exec("UPDATE t SET n = 1 WHERE n = 0")
+	db.exec("UPDATE t SET n = 1 WHERE n = 0", "DELETE FROM t WHERE n = 100")
 	p.once()
 
 	targets[0].expectRows("SELECT n, LEFT(doc, 1) FROM t WHERE id = 2", "1,a")

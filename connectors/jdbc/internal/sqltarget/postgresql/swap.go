@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/dialect"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
@@ -86,7 +87,10 @@ func (s swap) replaceRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if found.inUse == nil {
+
+	// The rows stay for now if copyRows has to save the values in a user's own columns.
+	hasOwnColumns := s.KeepsOwnColumns(s.Step) && len(s.OwnColumns(fullschema.ColumnNames(s.Present.Description))) > 0
+	if found.inUse == nil && !hasOwnColumns {
 		if err := s.Tx.ExecAll(ctx, "DELETE FROM "+s.Live); err != nil {
 			return err
 		}
@@ -110,7 +114,7 @@ func (s swap) replaceRows(ctx context.Context) error {
 }
 
 // alterLikeStaged gives the table the columns and the key of its staging table. The table has no rows by then,
-// unless another table refers to them.
+// unless another table refers to them, or they have values of a user's own.
 func (s swap) alterLikeStaged(ctx context.Context, found references) error {
 	kept := slices.DeleteFunc(slices.Clone(s.Altered), func(a replica.Alteration) bool { return a.To == nil })
 	losesAllColumns := len(s.Altered)-len(kept) == len(s.Present.Columns)

@@ -65,6 +65,9 @@ func (s *Store) NewRowCopy(ctx context.Context, w *dialect.Swap) (c RowCopy, err
 			continue
 		case column.IsKey:
 			c.Key, c.KeyMatches = append(c.Key, name), append(c.KeyMatches, "n."+stagedName+" = t."+name)
+			if w.Table.IsPrepared && c.Present.Columns[to.Name].HoldsText() { // the row may have a similar key
+				c.Assignments = append(c.Assignments, name+" = excluded."+name)
+			}
 		case to.IsAlwaysIdentity:
 			c.Guards = append(c.Guards, statements.SameIdentity(to.Name, w.Live+"."+name, "excluded."+name))
 		default:
@@ -82,11 +85,25 @@ func (s *Store) insertStaged(w *dialect.Swap, into, from []string) string {
 	return s.Dialect.InsertAll(w.Live, strings.Join(into, ", ")) + " SELECT " + strings.Join(from, ", ") + " FROM " + w.Staged + " n"
 }
 
-// ownColumns returns the columns of a prepared table whose values only the user has, such as notes or a surrogate key.
+// KeepsOwnColumns reports whether a swap keeps the values in a user's own columns of a table that the sink has created. That takes
+// the same key, and atomic DDL: an interrupted step could otherwise leave a column of the source that looks like a user's.
+// A swap of SQLite always creates the table again.
+func (s *Store) KeepsOwnColumns(step *replica.Step) bool {
+	from, to := step.From, step.Table
+	if s.DB.Dialect != sqldb.PostgreSQL || s.IsCopy || from == nil || from.IsFull || to.IsFull || to.ColumnWith(replica.RoleID) != nil {
+		return false
+	}
+	return slices.EqualFunc(from.Key, to.Key, func(i, j int) bool {
+		return from.Columns[i].Name == to.Columns[j].Name && from.Columns[i].Native == to.Columns[j].Native
+	})
+}
+
+// ownColumns returns the columns of a table whose values only the user has, such as notes or a surrogate key.
 // A column that this load removes from the replica is not among them, since a rule may have excluded it to hide its
 // values. Nor is a column that tells when its row was last written.
 func (s *Store) ownColumns(ctx context.Context, w *dialect.Swap, present *catalog.Table) (own []*cells.Column, _ error) {
-	if !w.Table.IsPrepared || w.Table.ColumnWith(replica.RoleID) != nil { // row numbers change with each load
+	isKept := w.Table.IsPrepared || s.KeepsOwnColumns(w.Step)
+	if !isKept || w.Table.ColumnWith(replica.RoleID) != nil { // row numbers change with each load
 		return nil, nil
 	}
 

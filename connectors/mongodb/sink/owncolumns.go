@@ -1,0 +1,35 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+
+	"github.com/penstockio/penstock/connect-api/replica"
+)
+
+// LostColumns implements abilities.OwnColumnChecker. It returns the unknown fields of the first document that has any.
+func (t *target) LostColumns(ctx context.Context, s *replica.Step) (lost []string, _ error) {
+	known := []string{"_id"}
+	for _, c := range slices.Concat(s.From.Columns, s.Table.Columns) {
+		known = append(known, c.Name, nanosPrefix+c.Name)
+	}
+
+	fields := bson.M{"$map": bson.M{"input": bson.M{"$objectToArray": "$$ROOT"}, "in": "$$this.k"}}
+	filter := bson.M{"$expr": bson.M{"$not": bson.M{"$setIsSubset": bson.A{fields, known}}}}
+	var document bson.D
+	err := t.collectionOf(s.From).FindOne(ctx, filter).Decode(&document)
+	if errors.Is(err, mongo.ErrNoDocuments) {
+		return nil, nil
+	}
+
+	for _, field := range document {
+		if !slices.Contains(known, field.Key) {
+			lost = append(lost, field.Key)
+		}
+	}
+	return lost, t.classify(err)
+}

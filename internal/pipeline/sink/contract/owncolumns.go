@@ -1,0 +1,34 @@
+package contract
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// OwnColumns returns those of a table's present columns that a user has added, since it has them neither before nor after a step.
+// It returns none if the table lacks a column that it should have, which somebody may only have renamed.
+func (s *Step) OwnColumns(present []string) (own []string) {
+	for _, c := range s.From.Columns {
+		if !slices.ContainsFunc(present, c.hasName) {
+			return nil
+		}
+	}
+
+	for _, name := range present {
+		hasName := func(c Column) bool { return c.hasName(name) }
+		if !slices.ContainsFunc(s.From.Columns, hasName) && !slices.ContainsFunc(s.Table.Columns, hasName) {
+			own = append(own, name)
+		}
+	}
+	return own
+}
+
+func (c Column) hasName(name string) bool { return strings.EqualFold(c.Name, name) }
+
+// LosesColumns returns the error for a step that would lose the values in a user's own columns.
+func (s *Step) LosesColumns(names []string) error {
+	return &BlockedError{Err: fmt.Errorf("all its rows have to be written again, which would lose the values in the columns that "+
+		"somebody has added in the target: %.500s. Copy those values to another table if you need them, and drop the columns. "+
+		"The table then goes on by itself", strings.Join(names, ", "))}
+}

@@ -1,0 +1,40 @@
+package sink
+
+import (
+	"context"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+)
+
+// checkOwnColumns returns the error that pauses a table before a load, if that would lose the values in columns which a user has
+// added in the target. No source can send those values again.
+func (t *storedTable) checkOwnColumns(ctx context.Context, d *tablestream.Definition) error {
+	checker, s := t.target.OwnColumnChecker, &t.state
+
+	// A history keeps all its rows, and a copy is told to replace its table. After an interrupted step, an unknown column may
+	// well be one of the source.
+	if checker == nil || !t.exists || s.Live == nil || s.Mode == contract.History || t.catalog.isCopy() || s.IsHalfChanged {
+		return nil
+	}
+
+	from, err := t.newEncoder(t.name, s.Live, false)
+	if err != nil {
+		return err
+	}
+	to, err := t.newEncoder(t.name, t.designer.Evolve(s.Live, d).Next, false)
+	if err != nil {
+		return err
+	}
+
+	var lost []string
+	step := &contract.Step{From: from.Table, Table: to.Table}
+	err = t.asLongStep(func(ctx context.Context, step *contract.Step) (err error) {
+		lost, err = checker.LostColumns(ctx, step)
+		return err
+	})(ctx, step)
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	return step.LosesColumns(lost)
+}
