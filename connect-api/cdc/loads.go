@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
@@ -184,8 +185,8 @@ var wholeDocuments = &Table{columns: make([]Column, 1)}
 func (s documentScan) Read(ctx context.Context, c Chunk, emit func(*Table, *Row) error) error {
 	row := Row{Ends: make([]int, 1)}
 	readRoots := func(ctx context.Context, emit tableread.Emit) error { return s.Scan.Read(ctx, c, emitTo(emit)) }
-	return tableread.Documents(ctx, s.plan, s.builders[c.Reader], readRoots, func(document []byte) error {
-		row.Data, row.Ends[0] = document, len(document)
+	return tableread.Documents(ctx, s.plan, s.builders[c.Reader], readRoots, func(document []byte, originals tablestream.Originals) error {
+		row.Data, row.Ends[0], row.Originals = document, len(document), originals
 		return emit(wholeDocuments, &row)
 	})
 }
@@ -258,7 +259,7 @@ func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row 
 		origin = connectapi.NewValue(t.source, w.source)
 	}
 	if t == wholeDocuments {
-		w.rows.AddDocument(row.Data)
+		w.rows.AddDocument(row.Data, row.Originals)
 	} else if err := w.rows.AddRow(&t.layout, row.forRules(), origin); err != nil {
 		return errorOf(*c.job, err)
 	}

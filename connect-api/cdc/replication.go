@@ -228,9 +228,9 @@ func (s *Settings) readModels() error {
 }
 
 // LeavesLossesToSinks reports whether the source need not report a value for which it has put an original into its row. Each
-// sink then reports the values that it does not store. Joined documents and events have no originals.
+// sink then keeps that value. The events in Debezium's form have no originals.
 func (s *Settings) LeavesLossesToSinks() bool {
-	return s.IsReplica && s.SendsOriginals && len(s.documents) == 0 && !s.SendsEvents
+	return s.IsReplica && s.SendsOriginals && !s.SendsEvents
 }
 
 // IsNamedByRule reports whether one of replica.rules or replica.documents has the very name of a table.

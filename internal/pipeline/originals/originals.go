@@ -29,12 +29,13 @@ func (t Texts) AppendJSON(dst []byte) []byte {
 			dst = append(dst, ',')
 		}
 		dst, _ = jsontext.AppendQuote(dst, name) // an invalid byte in a name becomes U+FFFD
-		dst = appendText(append(dst, ':'), t[name])
+		dst = AppendText(append(dst, ':'), t[name])
 	}
 	return append(dst, '}')
 }
 
-func appendText(dst, text []byte) []byte {
+// AppendText appends the JSON for one text.
+func AppendText(dst, text []byte) []byte {
 	if utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 {
 		dst, _ = jsontext.AppendQuote(dst, text) // it only fails for invalid UTF-8
 		return dst

@@ -263,9 +263,9 @@ func (s *scanSession) read(
 		return each(encoded, texts)
 	}
 	if s.plan != nil {
-		return s.readDocuments(ctx, read, func(document []byte) error {
+		return s.readDocuments(ctx, read, func(document []byte, originals tablestream.Originals) error {
 			pace.Wait(ctx)
-			return offer(tablestream.Change{Row: document})
+			return offer(tablestream.Change{Row: document, Originals: originals})
 		})
 	}
 
@@ -312,7 +312,7 @@ func (s *scanSession) readMember(ctx context.Context, read tableread.Request, m 
 }
 
 // readDocuments is the part of read that is for documents.
-func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request, each func([]byte) error) error {
+func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request, each tableread.EmitDocument) error {
 	s.aimAtRoot(&read)
 
 	var plan *documents.Plan // it may be newer than the session's, with the same definition

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
@@ -52,6 +53,12 @@ type Builder struct {
 	texts         texts
 	document      []byte
 	hasLargeField bool // the document has a list or an array that was too large to be encoded
+
+	// These are for originals.go, and belong to the present document.
+	originals         tablestream.Originals
+	place             place             // of the row that is being appended
+	embeddedOriginals map[string][]byte // by their places
+	lossyColumns      []int             // that have one of those
 }
 
 // row is what a document needs of a row.
@@ -60,6 +67,8 @@ type row struct {
 	value  tablescan.Tuple   // of its own join columns
 	links  []tablescan.Tuple // for each child of its node; empty if it has a null
 	order  []orderValue
+
+	originals tablestream.Originals // of the values that its fields do not hold
 }
 
 type root struct {
@@ -234,6 +243,7 @@ func (b *Builder) newRow(n *node, source *rules.Row) (_ *row, err error) {
 	}
 
 	r := &row{fields: bytes.Clone(b.document), links: make([]tablescan.Tuple, len(n.children))}
+	r.originals = lostOriginals(b.projections[n.index], source, n.outputs)
 	for i, child := range n.children {
 		r.links[i] = b.texts.tupleOf(n, child.parentColumns, source)
 	}
@@ -301,7 +311,7 @@ func (b *Builder) readRows(ctx context.Context, n *node, f foundRows) (all []*ro
 			}
 
 			folded := n.fold(value)
-			r.value, b.embeddedBytes = value, b.embeddedBytes+len(r.fields)+rowOverhead
+			r.value, b.embeddedBytes = value, b.embeddedBytes+len(r.fields)+len(r.originals)+rowOverhead
 			f.byValue[folded], all = append(f.byValue[folded], r), append(all, r)
 			return nil
 		})

@@ -30,11 +30,16 @@ func (f foundRows) rowsFor(n *node, value tablescan.Tuple) []*row {
 
 // encode returns the document of a root, or nil.
 func (b *Builder) encode(r root) []byte {
+	b.originals, b.embeddedOriginals, b.lossyColumns = b.originals[:0], nil, nil
 	if r.row != nil && !r.isTooLarge {
 		b.hasLargeField = false
 		b.document = b.appendObject(b.document[:0], b.plan.nodes[0], r.row)
 		b.document = b.plan.vectors.Append(b.document, 0, nil)
 		r.isTooLarge = b.hasLargeField || len(b.document) > b.plan.Spec.Limit
+	}
+	if r.row != nil && !r.isTooLarge {
+		b.addEmbeddedOriginals()
+		r.isTooLarge = len(b.document)+len(b.originals) > b.plan.Spec.Limit
 	}
 	if b.LeftOut != nil {
 		b.LeftOut.note(r.isTooLarge, func() string { return b.describeKey(r.key) })
@@ -57,7 +62,12 @@ func (b *Builder) describeKey(key []byte) string {
 // appendObject appends a row with all that it embeds. It gives up once the document is too large.
 func (b *Builder) appendObject(dst []byte, n *node, r *row) []byte {
 	dst = append(dst, r.fields...)
-	for _, field := range n.embedded {
+	if len(r.originals) > 0 {
+		b.noteOriginals(r)
+	}
+
+	for i, field := range n.embedded {
+		b.place = append(b.place, len(n.outputs)+i)
 		child, value := n.children[field.child], r.links[field.child]
 		switch f := b.found[child.index]; {
 		case child.isGrouped && f.summaries[value].isTooLarge:
@@ -69,6 +79,7 @@ func (b *Builder) appendObject(dst []byte, n *node, r *row) []byte {
 		default:
 			dst = b.appendOptional(dst, child, f.rowsFor(child, value))
 		}
+		b.place = b.place[:len(b.place)-1]
 	}
 	return dst
 }
@@ -91,10 +102,10 @@ func (b *Builder) appendArray(dst []byte, n *node, rows []*row) []byte {
 	if len(rows) > 0 {
 		dst = connectapi.AppendBlock(dst, len(rows))
 	}
-	for _, r := range rows {
-		if dst = b.appendObject(dst, n, r); len(dst) > b.plan.Spec.Limit {
-			break
-		}
+	for i := 0; i < len(rows) && len(dst) <= b.plan.Spec.Limit; i++ {
+		b.place = append(b.place, i)
+		dst = b.appendObject(dst, n, rows[i])
+		b.place = b.place[:len(b.place)-1]
 	}
 	return connectapi.AppendEnd(dst)
 }

@@ -63,7 +63,7 @@ func compareOrder(order []orderColumn, x, y *row) int {
 
 // compareContent orders the rows of a table without a key, so that a document is the same whenever it is read.
 func compareContent(x, y *row) int {
-	return cmp.Or(bytes.Compare(x.fields, y.fields), slices.Compare(x.links, y.links))
+	return cmp.Or(bytes.Compare(x.fields, y.fields), slices.Compare(x.links, y.links), bytes.Compare(x.originals, y.originals))
 }
 
 // pair is a row, with the row of a through table that has led to it, if there is one.

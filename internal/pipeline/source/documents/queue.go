@@ -186,7 +186,7 @@ func (q *Queue) Note(c Change) error {
 }
 
 func (n *node) ignores(c Change) bool {
-	if c.Before == nil || c.After == nil || c.LacksBefore || n.watched == nil {
+	if c.Before == nil || c.After == nil || c.LacksBefore || n.watched == nil || !bytes.Equal(c.Before.Originals, c.After.Originals) {
 		return false
 	}
 	return !slices.ContainsFunc(n.watched, func(column int) bool {

@@ -80,6 +80,10 @@ func (t *tally) add(n *node, p pair, inputs []input, maxBytes int) error {
 
 	isListed := false
 	for i, a := range n.aggregates {
+		if err := a.checkInput(p.row); err != nil {
+			return err
+		}
+
 		switch {
 		case a.function == countOf:
 		case a.function == listOf:

@@ -143,7 +143,7 @@ func (s *Set) do(ctx context.Context, log Log, d *Document, work work) error {
 	err := log.AwaitStreamed(ctx)
 	if err == nil {
 		err = work(ctx, func(key, document []byte) error {
-			change := tablestream.Change{Op: tablestream.Update, Row: document}
+			change := tablestream.Change{Op: tablestream.Update, Row: document, Originals: d.builder.Originals()}
 			if document == nil {
 				change = tablestream.Change{Op: tablestream.Delete, Row: key}
 			}

@@ -37,8 +37,13 @@ func (s *Set) hold(d *Document, c documents.Change) {
 		if r == nil {
 			return nil
 		}
-		h.bytes += len(r.Data) + 8*len(r.Ends)
-		return &rules.Row{Data: slices.Clone(r.Data), Ends: slices.Clone(r.Ends), Unavailable: slices.Clone(r.Unavailable)}
+		h.bytes += len(r.Data) + 8*len(r.Ends) + len(r.Originals)
+		return &rules.Row{
+			Data:        slices.Clone(r.Data),
+			Ends:        slices.Clone(r.Ends),
+			Unavailable: slices.Clone(r.Unavailable),
+			Originals:   slices.Clone(r.Originals),
+		}
 	}
 	c.Before, c.After = clone(c.Before), clone(c.After)
 	h.changes, h.bytes = append(h.changes, c), h.bytes+changeOverhead

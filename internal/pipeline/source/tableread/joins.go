@@ -154,14 +154,17 @@ func (j *JoinReader) Count(ctx context.Context, q documents.Query, limit int) (c
 	return count, err
 }
 
+// EmitDocument receives a document and its originals, which are only valid during the call.
+type EmitDocument func(document []byte, originals tablestream.Originals) error
+
 // Documents calls each with the documents of the root rows that readRoots passes on. That needs another connection than the
 // builder's.
-func Documents(ctx context.Context, p *documents.Plan, b *documents.Builder, readRoots Func, each func([]byte) error) error {
+func Documents(ctx context.Context, p *documents.Plan, b *documents.Builder, readRoots Func, each EmitDocument) error {
 	emit := func(_, document []byte) error {
 		if document == nil {
 			return nil
 		}
-		return each(document)
+		return each(document, b.Originals())
 	}
 
 	root := Member{Table: p.Root().Table}

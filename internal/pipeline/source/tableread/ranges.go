@@ -467,12 +467,8 @@ func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) err
 // appendToRange appends a replicated row with its originals to the present piece of a range, and returns its size.
 func (r *rangeRead) appendToRange(out *load.Output, p *rules.Projection, row *rules.Row) (size int, err error) {
 	r.originals = r.settings.OriginalsOf(r.originals, p, row)
-
-	// A copier joins the pieces of a table with vectors, so they must all have the same form.
-	if !out.HasOriginals() && (len(r.originals) > 0 || r.settings.SendsOriginals && p.HasVectors()) {
-		if err := out.BeginOriginals(); err != nil {
-			return 0, err
-		}
+	if err := r.prepareForOriginals(out, r.originals, p.HasVectors()); err != nil {
+		return 0, err
 	}
 
 	start := len(out.Rows)
@@ -483,6 +479,15 @@ func (r *rangeRead) appendToRange(out *load.Output, p *rules.Projection, row *ru
 		out.Rows = connectapi.AppendBytes(out.Rows, r.originals)
 	}
 	return len(out.Rows) - start, err
+}
+
+// prepareForOriginals is called before each row of a range. A copier joins the pieces of a table with vectors, so those must all
+// have the same form.
+func (r *rangeRead) prepareForOriginals(out *load.Output, originals tablestream.Originals, hasVectors bool) error {
+	if out.HasOriginals() || !r.settings.SendsOriginals || len(originals) == 0 && !hasVectors {
+		return nil
+	}
+	return out.BeginOriginals()
 }
 
 // readDocuments passes on the documents of some roots. Their other rows are read over another connection, and may be newer.
@@ -496,9 +501,15 @@ func (r *rangeRead) readDocuments(ctx context.Context, readRoots Func) error {
 
 	builder := r.document.NewBuilder(&r.joins)
 	builder.LeftOut = documents.NewLeftOut(documents.LeftOutKeys{}, nil)
-	err := Documents(ctx, r.document, builder, readRoots, func(document []byte) error {
+	err := Documents(ctx, r.document, builder, readRoots, func(document []byte, originals tablestream.Originals) error {
 		r.pace.Wait(ctx)
-		r.out.Rows = append(r.out.Rows, document...)
+		if err := r.prepareForOriginals(r.out, originals, len(r.document.Definition.Vectors) > 0); err != nil {
+			return err
+		}
+
+		if r.out.Rows = append(r.out.Rows, document...); r.out.HasOriginals() {
+			r.out.Rows = connectapi.AppendBytes(r.out.Rows, originals)
+		}
 		return r.out.Add()
 	})
 	r.leftOut = builder.LeftOut.Keys()

@@ -112,9 +112,9 @@ func (w *Writer) AddRow(layout *tableread.Layout, row *rules.Row, origin connect
 }
 
 // AddDocument sends a joined document, to which the rules were applied when it was read.
-func (w *Writer) AddDocument(document []byte) {
+func (w *Writer) AddDocument(document []byte, originals tablestream.Originals) {
 	w.out.Count()
-	w.out.Add(document, nil)
+	w.out.Add(document, originals)
 }
 
 // Finish is called after the last row. Unless a key was repeated, it calls dequeue to remove the job, and ends the load

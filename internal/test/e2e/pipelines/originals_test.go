@@ -357,3 +357,29 @@ func TestAnUpgradeBringsBackTheZeroDatesThatBecameNull(t *testing.T) {
 		t.Error("a table without null dates is resynced")
 	}
 }
+
+func TestADocumentKeepsTheOddValuesOfItsRows(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, loads := range []string{"ranges", "blocks"} {
+		db := newDatabase(t, mariaDB)
+		db.exec(`SET sql_mode = ''; CREATE TABLE posts (id INT PRIMARY KEY, sent DATE);
+			CREATE TABLE notes (id INT PRIMARY KEY, post INT, seen DATE, FOREIGN KEY (post) REFERENCES posts (id));
+			INSERT INTO posts VALUES (1, '0000-00-00'), (2, NULL); INSERT INTO notes VALUES (7, 1, '2020-01-02'), (8, 1, '1970-05-00')`)
+		p := newPipeline(db, postgres)
+		p.useFile(db, `{name: shop, source: {url: 'SOURCE', config: {replica.loads: `+loads+`}}, targets: {t: {url: 'TARGET0'}},
+			tables: [{match: notes}], documents: {pages: {root: posts, embed: {notes: {table: notes, columns: [id, seen]}}}}}`)
+
+		p.once()
+		expectOriginals(db, p.targets[0], "pages",
+			`1 notes=[{"id":"7","seen":"2020-01-02"},{"id":"8","seen":"1970-05-00"}]`, "1 sent=0000-00-00")
+
+		// No field changes here.
+		db.exec("SET sql_mode = ''; UPDATE notes SET seen = '1970-06-00' WHERE id = 8; UPDATE posts SET sent = IF(id = 1, NULL, '2001-00-00')")
+		p.once()
+
+		expectOriginals(db, p.targets[0], "pages",
+			`1 notes=[{"id":"7","seen":"2020-01-02"},{"id":"8","seen":"1970-06-00"}]`, "2 sent=2001-00-00")
+		expectOriginals(db, p.targets[0], "notes", "8 seen=1970-06-00")
+		p.expectExact()
+	}
+}
