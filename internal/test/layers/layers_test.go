@@ -136,7 +136,7 @@ var importers = map[string][]string{
 		"connect-api", "connectors", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
 	},
 	"internal/pipeline/load/loadmagic": {"connect-api"},
-	"internal/pipeline/originals":      {"internal/pipeline/sink", "internal/pipeline/source", "runtime/internal/pipeline/eventwriter"},
+	"internal/pipeline/originals":      {"internal/pipeline/sink", "internal/pipeline/source", "runtime"},
 	"internal/pipeline/namestyle": {
 		"internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "worker",
 	},

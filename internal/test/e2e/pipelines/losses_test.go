@@ -105,14 +105,12 @@ func TestRecordsThatAFollowerSkipsFailTheSameRun(t *testing.T) {
 	p.once()
 }
 
-func TestAResyncEndsTheConditionAboutAReplacedValueOfADocument(t *testing.T) {
+func TestAResyncEndsTheConditionAboutAReplacedValueOfAnEvent(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, postgres)
-	db.exec("CREATE TABLE t (id INT PRIMARY KEY, amount NUMERIC(8,2)); INSERT INTO t VALUES (1, 'NaN')",
-		"CREATE TABLE notes (id INT PRIMARY KEY, t INT REFERENCES t); CREATE INDEX ON notes (t)")
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, amount NUMERIC(8,2)); INSERT INTO t VALUES (1, 'NaN')")
 	p := newPipeline(db, sqlite)
-	p.useFile(db, `{name: shop, source: {url: 'SOURCE', replica_identity: auto}, targets: {copy: {url: 'TARGET0'}},
-  documents: {totals: {root: t, embed: {notes: {table: notes}}}}}`)
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, topics: debezium, targets: {copy: {url: 'TARGET0'}}}`)
 	p.expectFailure("the source has the condition value-replaced (public.t)")
 
 	p.expectOf("resync shop", 0, "resyncing") // the load meets the value again

@@ -16,10 +16,8 @@ import (
 func (p *pipeline) expectPrinted(args []string, wantCode int, texts ...string) {
 	p.t.Helper()
 	code, printed := p.run(args...)
-	for _, text := range texts {
-		if code != wantCode || !strings.Contains(printed, text) {
-			p.t.Errorf("%s has exited with %d, want %d and %q in:\n%s", args[0], code, wantCode, text, printed)
-		}
+	if code != wantCode || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(printed, text) }) {
+		p.t.Errorf("%s has exited with %d, want %d and %q in:\n%s", args[0], code, wantCode, texts, printed)
 	}
 }
 

@@ -1,0 +1,394 @@
+package pipelines
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/big"
+	"math/rand/v2"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/pipeline/originals"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
+)
+
+// These tests rebuild each value of a source from a target alone. A client reads the cell, or its member of _originals. A target
+// spells a value in its own way, such as bytes in base64 or a time in microseconds, so that text is respelled in some fixed ways
+// that add nothing to it. The source's server must read one of those spellings as exactly the value that it has.
+
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestTheSourcesValuesCanBeRebuiltFromEachTarget(t *testing.T) {
+	tier.In(t, tier.Full, tier.Seeds)
+	for _, source := range []string{postgres, mariaDB} {
+		t.Run(source, func(t *testing.T) { expectRebuiltValues(t, source, postgres, mariaDB, sqlite, iceberg) })
+	}
+}
+
+func TestTheSourcesValuesCanBeRebuiltFromTheOtherTargets(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	t.Run("sql from mysql", func(t *testing.T) { expectRebuiltValues(t, mySQL, postgres, mySQL, sqlite) })
+
+	for _, kinds := range [][]string{{mySQL}, {elasticsearch}, {clickHouse}, {mongoDB}, {redis, valkey}, {"meilisearch"}, {delta, hudi, parquet}} {
+		for _, source := range []string{postgres, mariaDB} {
+			t.Run(strings.Join(kinds, "+")+" from "+source, func(t *testing.T) { expectRebuiltValues(t, source, kinds...) })
+		}
+	}
+}
+
+// expectRebuiltValues passes the extreme values of all types through a load and through changes.
+func expectRebuiltValues(t *testing.T, source string, kinds ...string) {
+	const width = 30
+	g := &exactGenerator{Rand: rand.New(rand.NewPCG(testenv.Seed(t), 0)), db: newDatabase(t, source), types: typesOfMySQL}
+	if source == postgres {
+		g.db.exec(userTypesInPostgres, readsAsFunction)
+		g.types = typesOfPostgres()
+	}
+
+	types := slices.DeleteFunc(slices.Clone(g.types), func(t exactType) bool {
+		return source != postgres && !g.try("CREATE TEMPORARY TABLE probe (c "+t.declared+"); DROP TEMPORARY TABLE probe")
+	})
+	g.Shuffle(len(types), func(i, j int) { types[i], types[j] = types[j], types[i] })
+	for columns := range slices.Chunk(types, width) {
+		g.create(columns, []string{", PRIMARY KEY (n)", ""}[len(g.tables)%2])
+	}
+
+	var targets []*target
+	for _, kind := range kinds {
+		targets = append(targets, newEdgeTarget(t, kind))
+	}
+	p := newPipelineOf(t, g.db.url, g.db.either(mySQL, postgres), targets...)
+
+	g.insert(0)
+	p.once()
+	g.insert(rowsOfRound)
+	g.change()
+	p.once()
+
+	r := &rebuilder{exactGenerator: g, read: map[string]string{}}
+	for _, table := range g.tables {
+		for _, target := range targets {
+			r.compare(table, target)
+		}
+	}
+	p.expectVerified()
+}
+
+const readsAsFunction = `CREATE FUNCTION read_as(type text, spelling text, OUT form text) LANGUAGE plpgsql AS $$
+	BEGIN EXECUTE format('SELECT format(''%%s'', %L::%s)', spelling, type) INTO form; EXCEPTION WHEN OTHERS THEN NULL; END $$`
+
+// rebuilder asks the source what it makes of texts.
+type rebuilder struct {
+	*exactGenerator
+	read map[string]string // the results of readAs
+}
+
+// compare fails the test for each type of which the target does not have all values.
+func (r *rebuilder) compare(table exactTable, g *target) {
+	t, rows := r.db.t, map[string]row{}
+	for _, stored := range readAsJSON(t, g, sourceTable{r.db.namespace, table.name, nil}) {
+		kept, _ := originals.Parse([]byte(stored["_originals"])) // most rows have none
+		for name, text := range kept {
+			stored[name] = string(text)
+		}
+		rows[stored["n"]] = stored
+	}
+
+	for i, c := range table.columns {
+		name := fmt.Sprint("c", i)
+		_, wanted := query(t, r.db.DB, "SELECT n, "+r.exactForm(name, c)+" AS form FROM "+table.name)
+		if len(wanted) != len(rows) {
+			t.Fatalf("%s has %d of the %d rows of %s", g.kind, len(rows), len(wanted), table.name)
+		}
+
+		var lost []string
+		for _, want := range wanted {
+			form, hasValue := want["form"]
+			text, isSet := rows[want["n"]][name]
+			isRebuilt := func(spelling string) bool { return r.readAs(c, spelling) == "="+form }
+			if hasValue != isSet || hasValue && !slices.ContainsFunc(spellingsOf(text), isRebuilt) {
+				lost = append(lost, fmt.Sprintf("%.150q as %.150q", form, text))
+			}
+		}
+		if lost = slices.Compact(slices.Sorted(slices.Values(lost))); len(lost) > 0 {
+			t.Errorf("%s has %s: %s", g.kind, c.declared, strings.Join(lost, ", "))
+		}
+	}
+}
+
+// charsetsWithTwoCodes have characters that are the same in Unicode, and are compared as such.
+var charsetsWithTwoCodes = regexp.MustCompile("cp932|sjis")
+
+// exactForm returns an expression for all that the source has of a value.
+func (r *rebuilder) exactForm(name string, t exactType) string {
+	switch {
+	case r.db.kind == postgres:
+		return "CASE WHEN num_nulls(" + name + ") = 0 THEN format('%s', " + name + ") END"
+	case charsetsWithTwoCodes.MatchString(t.declared):
+		return "HEX(CONVERT(" + name + " USING utf8mb4))"
+	}
+	return r.formOf(name, t)
+}
+
+// readAs returns = and the exact form of the value that the source reads from a text, or "" if it refuses the text.
+func (r *rebuilder) readAs(t exactType, spelling string) string {
+	key := t.declared + "\n" + spelling
+	if form, isKnown := r.read[key]; isKnown {
+		return form
+	}
+
+	var form *string
+	if r.db.kind == postgres {
+		_ = r.db.QueryRow("SELECT read_as($1, $2)", t.declared, spelling).Scan(&form) // it refuses invalid bytes
+	} else {
+		value := fmt.Sprintf("CONVERT(x'%x' USING utf8mb4)", spelling)
+		if digits, isBinary := strings.CutPrefix(spelling, `\x`); isBinary {
+			value = "x'" + hex.EncodeToString(fromHex(digits)) + "'"
+		} else if _, err := strconv.ParseFloat(spelling, 64); err == nil && numberTypes.MatchString(t.declared) {
+			value = spelling
+		}
+
+		// The table is in another database, so the pipeline does not see it.
+		probe := "mysql.probe_" + r.db.name
+		if r.try("SET sql_log_bin = 0; DROP TABLE IF EXISTS " + probe + "; CREATE TABLE " + probe + " (c " + t.declared + ") ENGINE MyISAM; " +
+			"INSERT INTO " + probe + " VALUES (" + value + ")") {
+			must(r.db.t, r.db.QueryRow("SELECT "+r.exactForm("c", t)+" FROM "+probe).Scan(&form))
+		}
+	}
+
+	if r.read[key] = ""; form != nil {
+		r.read[key] = "=" + *form
+	}
+	return r.read[key]
+}
+
+var numberTypes = regexp.MustCompile(`^(BIT|YEAR|FLOAT|DOUBLE)`)
+
+func fromHex(digits string) []byte {
+	decoded, _ := hex.DecodeString(digits) // what is no hexadecimal text gives a spelling that does not fit
+	return decoded
+}
+
+// readAsJSON is like g.read, but gives arrays, maps and structs as JSON.
+func readAsJSON(t *testing.T, g *target, table sourceTable) (rows []row) {
+	_, folder, _ := strings.Cut(g.url, "://")
+	var objects []string
+	switch g.kind {
+	case iceberg:
+		objects = inDuckDB(t, fmt.Sprintf("SELECT to_json(t) FROM iceberg_scan('%s/%s/%s') t", folder, table.namespace, table.name))
+	case elasticsearch:
+		status, answer, err := g.server.Do(http.MethodPost, "/"+table.name+"/_search?size=100", "{}")
+		var page struct {
+			Hits struct {
+				Hits []struct {
+					Source json.RawMessage `json:"_source"`
+				}
+			}
+		}
+		if err != nil || status != http.StatusOK || json.Unmarshal(answer, &page) != nil {
+			t.Fatalf("the search has given %d %.300s: %v", status, answer, err)
+		}
+		for _, hit := range page.Hits.Hits {
+			objects = append(objects, string(hit.Source))
+		}
+	default:
+		_, rows = g.read(table)
+		return rows
+	}
+
+	for _, text := range objects {
+		var object map[string]json.RawMessage
+		must(t, json.Unmarshal([]byte(quoteNonFinite(text)), &object))
+		for name, value := range object {
+			if string(value) == "null" {
+				delete(object, name)
+			}
+		}
+		rows = append(rows, rowOfJSON(object))
+	}
+	return rows
+}
+
+var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|-?Infinity|NaN`)
+
+// quoteNonFinite makes valid JSON of that of DuckDB.
+func quoteNonFinite(text string) string {
+	return stringOrNonFinite.ReplaceAllStringFunc(text, func(found string) string {
+		if found[0] == '"' {
+			return found
+		}
+		return `"` + found + `"`
+	})
+}
+
+// spellingsOf returns the texts for a source that a target's text may stand for. Bytes are \x and hexadecimal digits.
+func spellingsOf(text string) (spellings []string) {
+	var elements []json.RawMessage
+	isArray := json.Unmarshal([]byte(text), &elements) == nil && elements != nil
+
+	for _, respell := range respellings {
+		if spellings = append(spellings, respell(text)); isArray {
+			spellings = append(spellings, arrayLiteral(elements, respell, true), arrayLiteral(elements, respell, false))
+		}
+	}
+	return spellings
+}
+
+// arrayLiteral returns an array of PostgreSQL. With isNested, the arrays within it are further dimensions.
+func arrayLiteral(elements []json.RawMessage, respell func(string) string, isNested bool) string {
+	var parts []string
+	for _, element := range elements {
+		var inner []json.RawMessage
+		switch text := rowOfJSON(map[string]json.RawMessage{"": element})[""]; {
+		case string(element) == "null":
+			parts = append(parts, "NULL")
+		case isNested && element[0] == '[' && json.Unmarshal(element, &inner) == nil:
+			parts = append(parts, arrayLiteral(inner, respell, true))
+		default:
+			parts = append(parts, `"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(respell(text))+`"`)
+		}
+	}
+	return "{" + strings.Join(parts, ",") + "}"
+}
+
+// respellings has the ways in which a text is read.
+var respellings = func() []func(string) string {
+	all := []func(string) string{func(text string) string { return text }, asSQLTime, asClock, asHstore, asPoint, asInteger}
+	for _, bytesOf := range []func(string) []byte{func(text string) []byte { return []byte(text) }, fromBase64, fromEscapes} {
+		for _, spell := range []func([]byte) string{asBytes, asBits, asNumber, asMySQLShape, asPointOfWKB} {
+			all = append(all, func(text string) string { return spell(bytesOf(text)) })
+		}
+	}
+	return all
+}()
+
+func fromBase64(text string) []byte {
+	decoded, _ := base64.StdEncoding.DecodeString(text)
+	return decoded
+}
+
+var escapedByte = regexp.MustCompile(`\\x[0-9A-F]{2}`)
+
+// fromEscapes reads bytes as DuckDB or Python prints them, or hexadecimal digits.
+func fromEscapes(text string) []byte {
+	if digits := strings.TrimPrefix(text, "0x"); len(fromHex(digits))*2 == len(digits) {
+		return fromHex(digits)
+	}
+	return escapedByte.ReplaceAllFunc([]byte(text), func(found []byte) []byte { return fromHex(string(found[2:])) })
+}
+
+func asBytes(value []byte) string { return `\x` + hex.EncodeToString(value) }
+
+func littleEndian(value []byte) *big.Int {
+	reversed := bytes.Clone(value)
+	slices.Reverse(reversed)
+	return new(big.Int).SetBytes(reversed)
+}
+
+func asNumber(value []byte) string { return littleEndian(value).String() }
+
+// asBits pads to the one length of bit strings that the types have, beside 1.
+func asBits(value []byte) string {
+	if len(value) > 1 {
+		return fmt.Sprintf("%070b", littleEndian(value))
+	}
+	return littleEndian(value).Text(2)
+}
+
+// asMySQLShape puts the SRID of EWKB in front of its plain form.
+func asMySQLShape(value []byte) string {
+	const hasSRID = 0x20
+	if len(value) < 9 || value[4]&hasSRID == 0 {
+		return asBytes(slices.Concat(make([]byte, 4), value))
+	}
+	return asBytes(slices.Concat(value[5:9], value[:4], []byte{0}, value[9:]))
+}
+
+func asPointOfWKB(value []byte) string {
+	if len(value) != 21 {
+		return ""
+	}
+	coordinate := func(at int) float64 { return math.Float64frombits(binary.LittleEndian.Uint64(value[at:])) }
+	return fmt.Sprintf("(%v,%v)", coordinate(5), coordinate(13))
+}
+
+// asPoint reads a shape that is an object with wkb and srid.
+func asPoint(text string) string {
+	var shape struct {
+		WKB  string
+		SRID uint32
+		X    any
+	}
+	if json.Unmarshal([]byte(text), &shape) != nil {
+		return ""
+	}
+
+	wkb := fromBase64(shape.WKB)
+	if strings.HasPrefix(shape.WKB, `\x`) {
+		wkb = fromEscapes(shape.WKB)
+	}
+	return asBytes(append(binary.LittleEndian.AppendUint32(nil, shape.SRID), wkb...))
+}
+
+func asInteger(text string) string {
+	return strings.NewReplacer("true", "1", "false", "0").Replace(text)
+}
+
+var isoYear = regexp.MustCompile(`^([+-]?\d{4,})(-\d\d-\d\d.*)`)
+
+// asSQLTime reads ISO 8601, whose year 0 is 1 BC, and the era of DuckDB.
+func asSQLTime(text string) string {
+	if before, after, isBC := strings.Cut(text, " (BC)"); isBC {
+		return before + after + " BC"
+	}
+
+	found := isoYear.FindStringSubmatch(text)
+	if found == nil {
+		return ""
+	}
+	rest := strings.TrimSuffix(strings.TrimSuffix(strings.Replace(found[2], "T", " ", 1), "Z"), "+00")
+	year, _ := strconv.Atoi(found[1])
+	if year > 0 {
+		return fmt.Sprintf("%04d%s", year, rest)
+	}
+	return fmt.Sprintf("%04d%s BC", 1-year, rest)
+}
+
+// asClock reads microseconds.
+func asClock(text string) string {
+	micros, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return ""
+	}
+
+	sign := text[:strings.IndexAny(text, "0123456789")]
+	micros = max(micros, -micros)
+	return fmt.Sprintf("%s%02d:%02d:%02d.%06d", sign, micros/3600e6, micros/60e6%60, micros/1e6%60, micros%1e6)
+}
+
+func asHstore(text string) string {
+	var members map[string]*string
+	if json.Unmarshal([]byte(text), &members) != nil {
+		return ""
+	}
+
+	var pairs []string
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
+	for key, value := range members {
+		if value == nil {
+			pairs = append(pairs, `"`+quote(key)+`"=>NULL`)
+		} else {
+			pairs = append(pairs, `"`+quote(key)+`"=>"`+quote(*value)+`"`)
+		}
+	}
+	return strings.Join(pairs, ",")
+}
