@@ -39,8 +39,11 @@ func (t *Type) AppendText(dst []byte, v connectapi.Value) ([]byte, error) {
 	case k == Bytes:
 		return hex.AppendEncode(dst, v.Encoded()), nil
 	case k == Bits:
-		const maxZeros = 1 << 16 // that the length in a schema can ask for
-		return fmt.Appendf(dst, "%0*b", min(max(t.Length, 0), maxZeros), BitsOf(v)), nil
+		const maxLength = 1 << 16 // a type without a length has 2^31 - 1, and its values need no zeros in front
+		if t.Length > maxLength {
+			return BitsOf(v).Append(dst, 2), nil
+		}
+		return fmt.Appendf(dst, "%0*b", max(t.Length, 0), BitsOf(v)), nil
 	case k == Geometry:
 		wkb, srid, err := t.Geometry(v)
 		if srid != 0 {

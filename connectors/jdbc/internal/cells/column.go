@@ -154,7 +154,7 @@ func Argument(d sqldb.Dialect, c *Column, cell []byte, isNull bool) any {
 		}
 		fallthrough
 	case c.Kind == table.Float64:
-		if f, err := strconv.ParseFloat(string(cell), 64); err == nil {
+		if f, err := strconv.ParseFloat(string(cell), 64); err == nil && !math.IsNaN(f) { // SQLite would make null of NaN
 			return f
 		}
 	case c.Kind == table.Int64 || c.Kind == table.Bits:

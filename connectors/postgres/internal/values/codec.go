@@ -71,6 +71,10 @@ type Codec struct {
 
 	losesDetail func(text []byte) bool // see Options.detailCheckOf; nil for most columns
 
+	// hasJSONInJSON is set for an array of JSON that is sent as JSON. That can't tell the array's dimensions and nulls from those of
+	// its elements.
+	hasJSONInJSON bool
+
 	// These are encoded fields.
 	replacement []byte // for a value that can't be sent
 	absent      []byte
@@ -116,6 +120,7 @@ func (o *Options) NewCodec(c Column) *Codec {
 	codec.isVerbatim, codec.description.NeedsOriginals = isVerbatim(c), o.needsOriginals(c, schema)
 	if codec.description.NeedsOriginals {
 		codec.encode, codec.losesDetail = withOriginals(m.encode), o.detailCheckOf(c)
+		codec.hasJSONInJSON = c.IsJSONArray && hasJSONElements(c)
 	} else if encode := o.binaryEncoder(c, m.encode); encode != nil {
 		codec.Binary = new(*codec)
 		codec.Binary.encode, codec.Binary.textOf = encode, binaryPrinter(c)

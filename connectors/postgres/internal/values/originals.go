@@ -130,6 +130,14 @@ func (o *Options) detailCheckOf(c Column) func(text []byte) bool {
 	}
 }
 
+func hasJSONElements(c Column) bool {
+	t, modifier := c.Type.withoutDomains(c.Modifier)
+	if t.Element != nil {
+		t, _ = t.Element.withoutDomains(modifier)
+	}
+	return t.knownName() == "json" || t.knownName() == "jsonb"
+}
+
 func (o *Options) nullsInfinityOf(typeName string) bool {
 	return o.infinity == infinityAsNull && slices.Contains([]string{"date", "timestamp", "timestamptz"}, typeName)
 }
@@ -159,7 +167,9 @@ func (c *Codec) Original(value []byte, err error) (o tablestream.Original, isNee
 	case errors.Is(err, errLowerBounds):
 		o.Loss = tablestream.LossOfBounds
 	case errors.Is(err, errNeedsOriginal):
-		if c.losesDetail != nil && c.losesDetail(value) {
+		if c.hasJSONInJSON {
+			o.Loss = tablestream.LossOfValue
+		} else if c.losesDetail != nil && c.losesDetail(value) {
 			o.Loss = tablestream.LossOfDetail
 		}
 	case errors.Is(err, ErrUnknownLabel), errors.Is(err, ErrDimensions), errors.Is(err, ErrInfiniteDate), value == nil:

@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"bytes"
+	"database/sql"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
@@ -11,6 +12,7 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -24,7 +26,8 @@ import (
 
 // These tests rebuild each value of a source from a target alone. A client reads the cell, or its member of _originals. A target
 // spells a value in its own way, such as bytes in base64 or a time in microseconds, so that text is respelled in some fixed ways
-// that add nothing to it. The source's server must read one of those spellings as exactly the value that it has.
+// that add nothing to it. The source's server must read one of those spellings as exactly the value that it has. The one exception is
+// the float -0, which equals 0, and which MariaDB and SQLite store as that.
 
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestTheSourcesValuesCanBeRebuiltFromEachTarget(t *testing.T) {
@@ -114,7 +117,9 @@ func (r *rebuilder) compare(table exactTable, g *target) {
 		for _, want := range wanted {
 			form, hasValue := want["form"]
 			text, isSet := rows[want["n"]][name]
-			isRebuilt := func(spelling string) bool { return r.readAs(c, spelling) == "="+form }
+			isRebuilt := func(spelling string) bool {
+				return r.readAs(c, spelling) == "="+form || form == "-0" && spelling == "0"
+			}
 			if hasValue != isSet || hasValue && !slices.ContainsFunc(spellingsOf(text), isRebuilt) {
 				lost = append(lost, fmt.Sprintf("%.150q as %.150q", form, text))
 			}
@@ -185,6 +190,8 @@ func readAsJSON(t *testing.T, g *target, table sourceTable) (rows []row) {
 	switch g.kind {
 	case iceberg:
 		objects = inDuckDB(t, fmt.Sprintf("SELECT to_json(t) FROM iceberg_scan('%s/%s/%s') t", folder, table.namespace, table.name))
+	case mariaDB, mySQL:
+		return readWithWholeFloats(t, g, table)
 	case elasticsearch:
 		status, answer, err := g.server.Do(http.MethodPost, "/"+table.name+"/_search?size=100", "{}")
 		var page struct {
@@ -218,9 +225,28 @@ func readAsJSON(t *testing.T, g *target, table sourceTable) (rows []row) {
 	return rows
 }
 
-var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|-?Infinity|NaN`)
+// readWithWholeFloats reads a table of MySQL, which would print only six digits of a FLOAT.
+func readWithWholeFloats(t *testing.T, g *target, table sourceTable) (rows []row) {
+	selected := []string{"t.*"}
+	from := client{t: t, kind: g.kind, url: g.url}
+	for _, r := range from.read("SELECT column_name FROM information_schema.columns WHERE table_schema = DATABASE() " +
+		"AND data_type = 'float' AND table_name = '" + table.name + "'") {
+		selected = append(selected, r[0]+" * 1e0 AS "+r[0])
+	}
 
-// quoteNonFinite makes valid JSON of that of DuckDB.
+	address, err := url.Parse(g.url)
+	must(t, err)
+	db, err := sql.Open("mysql", "root@tcp("+address.Host+")"+address.Path)
+	must(t, err)
+	defer db.Close()
+
+	_, rows = query(t, db, "SELECT "+strings.Join(selected, ", ")+" FROM "+table.name+" t")
+	return rows
+}
+
+var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|-?Infinity|NaN|-?\d*\.\d+(e[+-]?\d+)?`)
+
+// quoteNonFinite makes valid JSON of that of DuckDB, which also writes fractions such as .5.
 func quoteNonFinite(text string) string {
 	return stringOrNonFinite.ReplaceAllStringFunc(text, func(found string) string {
 		if found[0] == '"' {
@@ -232,12 +258,23 @@ func quoteNonFinite(text string) string {
 
 // spellingsOf returns the texts for a source that a target's text may stand for. Bytes are \x and hexadecimal digits.
 func spellingsOf(text string) (spellings []string) {
-	var elements []json.RawMessage
-	isArray := json.Unmarshal([]byte(text), &elements) == nil && elements != nil
+	// An array of PostgreSQL whose elements are all in quotes is nearly JSON.
+	asJSON := text
+	if strings.HasPrefix(text, `{"`) && strings.HasSuffix(text, "}") {
+		asJSON = "[" + strings.ReplaceAll(text[1:len(text)-1], ",NULL", ",null") + "]"
+	}
 
-	for _, respell := range respellings {
+	var elements []json.RawMessage
+	isArray := json.Unmarshal([]byte(asJSON), &elements) == nil && elements != nil
+
+	for _, respell := range textReadings {
 		if spellings = append(spellings, respell(text)); isArray {
 			spellings = append(spellings, arrayLiteral(elements, respell, true), arrayLiteral(elements, respell, false))
+		}
+	}
+	for _, spelling := range spellings {
+		if strings.HasPrefix(spelling, "{") && strings.Contains(spelling, "),(") { // an array of boxes has semicolons
+			spellings = append(spellings, strings.NewReplacer(`",`, `";`, "},", "};").Replace(spelling))
 		}
 	}
 	return spellings
@@ -260,9 +297,10 @@ func arrayLiteral(elements []json.RawMessage, respell func(string) string, isNes
 	return "{" + strings.Join(parts, ",") + "}"
 }
 
-// respellings has the ways in which a text is read.
-var respellings = func() []func(string) string {
-	all := []func(string) string{func(text string) string { return text }, asSQLTime, asClock, asHstore, asPoint, asInteger}
+// textReadings has the ways in which a text is read.
+var textReadings = func() []func(string) string {
+	all := []func(string) string{func(text string) string { return text }, asSQLTime, asClock, asHstore, asShape, asInteger}
+	all = append(all, func(text string) string { return asPointOfWKB(fromEscapes(asShape(text))) })
 	for _, bytesOf := range []func(string) []byte{func(text string) []byte { return []byte(text) }, fromBase64, fromEscapes} {
 		for _, spell := range []func([]byte) string{asBytes, asBits, asNumber, asMySQLShape, asPointOfWKB} {
 			all = append(all, func(text string) string { return spell(bytesOf(text)) })
@@ -278,9 +316,9 @@ func fromBase64(text string) []byte {
 
 var escapedByte = regexp.MustCompile(`\\x[0-9A-F]{2}`)
 
-// fromEscapes reads bytes as DuckDB or Python prints them, or hexadecimal digits.
+// fromEscapes reads bytes as DuckDB, PostgreSQL or Python prints them, or hexadecimal digits.
 func fromEscapes(text string) []byte {
-	if digits := strings.TrimPrefix(text, "0x"); len(fromHex(digits))*2 == len(digits) {
+	if digits := strings.TrimPrefix(strings.TrimPrefix(text, "0x"), `\x`); len(fromHex(digits))*2 == len(digits) {
 		return fromHex(digits)
 	}
 	return escapedByte.ReplaceAllFunc([]byte(text), func(found []byte) []byte { return fromHex(string(found[2:])) })
@@ -314,19 +352,21 @@ func asMySQLShape(value []byte) string {
 }
 
 func asPointOfWKB(value []byte) string {
-	if len(value) != 21 {
+	const pointBytes = 21 // after MySQL's SRID
+	if len(value) != pointBytes && len(value) != 4+pointBytes {
 		return ""
 	}
+
+	value = value[len(value)-pointBytes:]
 	coordinate := func(at int) float64 { return math.Float64frombits(binary.LittleEndian.Uint64(value[at:])) }
 	return fmt.Sprintf("(%v,%v)", coordinate(5), coordinate(13))
 }
 
-// asPoint reads a shape that is an object with wkb and srid.
-func asPoint(text string) string {
+// asShape reads an object with wkb and srid as a shape of MySQL.
+func asShape(text string) string {
 	var shape struct {
 		WKB  string
 		SRID uint32
-		X    any
 	}
 	if json.Unmarshal([]byte(text), &shape) != nil {
 		return ""
