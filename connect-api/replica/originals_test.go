@@ -283,6 +283,54 @@ func TestAResyncAfterAnAuditGivesAColumnItsOriginals(t *testing.T) {
 	})
 }
 
+// rigid is a target that can't alter a table.
+type rigid struct{ *memory }
+
+func (rigid) Alter(context.Context, *replica.Step) error { return replica.ErrNeedsLoad }
+
+func TestAHistoryThatCannotGetOriginalsPassesItsChangeToItsSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMemory(true)
+		s := newTextSource(t, rigid{m})
+		s.config.Mode = replica.History
+		s.restart()
+		s.loadNothing()
+
+		s.change(tablestream.Insert, "x\x00")
+		s.run()
+
+		if rows := m.read(t, "a"); len(rows) != 1 || rows[0]["_originals"] == "" {
+			t.Errorf("the history has the rows %v. The status is %+v", rows, s.report())
+		}
+	})
+}
+
+func TestTheOnlyCopyOfATopicRenamesAColumnWithOriginalsInPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMemory(true)
+		s := newTextSource(t, m)
+		s.definition.IsOnlyCopy = true
+		s.definition.Columns = append(s.definition.Columns, tablestream.Column{ID: "2", Name: "k", Schema: s.definition.Columns[0].Schema})
+		s.definition.Key = []int{1}
+		s.loadNothing()
+		put := func(value, key string) {
+			s.position++
+			row := connectapi.AppendString(connectapi.AppendString(nil, value), key)
+			c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, s.position}, Row: row}
+			s.send(tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, &c))
+			s.run()
+		}
+		put("x\x00", "1")
+
+		s.definition.Columns[0].Name = "w"
+		put("y", "2")
+
+		if rows := m.read(t, "a"); len(rows) != 2 || s.statusOf("a").State != connectapi.TableStreaming {
+			t.Errorf("the table has the rows %v. The status is %+v", rows, s.report())
+		}
+	})
+}
+
 // withNULs returns a system whose source has NULs, which the memory can't hold. Its rows are read with the NULs from _originals.
 func withNULs(system replicatest.System) replicatest.System {
 	read := system.Read

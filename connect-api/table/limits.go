@@ -42,6 +42,7 @@ type Limits struct {
 	RoundsJSONNumbers   bool // the column has JSON, in which numbers become doubles unless they are integers of 64 bits
 	MisreadsJSONNumbers bool // those doubles are not always the nearest ones, as in MySQL 8
 	OnlyWGS84           bool // a Geometry in degrees is stored as GeoJSON, which has no other reference system
+	OnlyCoordinates     bool `json:",omitempty"` // a point is stored as x and y, without any reference system
 
 	// Forms lists the forms of the originals that the column holds, and in which a scan compares its values. It is empty
 	// for a column that is compared by canonical texts. See tablestream.Forms.
@@ -103,6 +104,7 @@ var (
 	moreAxes      = &excess{CodeShapeChanged, "shapes with Z or M coordinates", "shapes with only x and y"}
 	unusualShape  = &excess{CodeShapeChanged, "curves, surfaces or empty shapes", "null"}
 	lostReference = &excess{CodeShapeChanged, "geographic reference systems but WGS 84", "shapes without one"}
+	anyReference  = &excess{CodeShapeChanged, "reference systems", "points without one"}
 
 	// otherEncoding is for a value that is encoded again, and stays the same. It has no condition.
 	otherEncoding = &excess{}
@@ -118,7 +120,7 @@ func (l Limits) concerns(t *Type) bool {
 	case t.Kind == Float64:
 		return l.MisreadsJSONNumbers
 	case t.Kind == Geometry:
-		return l.NoReferenceSystems || l.OnlyWGS84
+		return l.NoReferenceSystems || l.OnlyWGS84 || l.OnlyCoordinates
 	}
 	return t.Kind.HasDate() && (l.OnlyFiniteDates || l.MaxYear != 0)
 }

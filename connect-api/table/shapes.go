@@ -31,6 +31,8 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 	switch {
 	case err != nil:
 		return nil, nil
+	case l.OnlyCoordinates && srid != 0:
+		return anyReference, t.withWKB(v, wkb)
 	case l.NoReferenceSystems:
 		if extended := extendedWKB(wkb, srid); len(extended) > len(wkb) {
 			return otherEncoding, t.withWKB(v, extended)

@@ -64,11 +64,6 @@ type ColumnReport struct {
 
 	// MoreWaiting counts the waiting columns that [ColumnReport.Encode] has left out.
 	MoreWaiting int `json:"more_waiting,omitempty"`
-
-	// Renamed has the former names of columns by their present names, and FormerName that of the table. The changes that wait for
-	// a target may still have those names.
-	Renamed    map[string][]string `json:"renamed,omitempty"`
-	FormerName Name                `json:"former_name,omitzero"`
 }
 
 // WaitingColumn is a column that is not sent until a user has approved it, or a rule names it.
@@ -92,24 +87,19 @@ func (r *ColumnReport) AddWaiting(columns []WaitingColumn) {
 // Encode returns the report for a status, or "" if it is empty. A report that is too long only counts its last waiting columns,
 // which appear when the first ones are approved.
 func (r ColumnReport) Encode() string {
-	if len(r.Waiting)+len(r.Renamed) == 0 && r.FormerName == (Name{}) {
+	if len(r.Waiting) == 0 {
 		return ""
 	}
 
 	for {
 		text, _ := json.Marshal(r) // texts always can be
-		switch {
-		case len(text) <= maxReportBytes:
-			return string(text)
-		case len(r.Waiting) > 1:
-			kept := len(r.Waiting) / 2
-			r.MoreWaiting += len(r.Waiting) - kept
-			r.Waiting = r.Waiting[:kept]
-		case r.Renamed != nil:
-			r.Renamed = nil
-		default:
+		if len(text) <= maxReportBytes || len(r.Waiting) == 1 {
 			return string(text)
 		}
+
+		kept := len(r.Waiting) / 2
+		r.MoreWaiting += len(r.Waiting) - kept
+		r.Waiting = r.Waiting[:kept]
 	}
 }
 

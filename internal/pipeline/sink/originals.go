@@ -20,9 +20,9 @@ import (
 // A cell that can't hold its value gets the nearest one or null, and the row keeps the source's text in the column _originals.
 // Few tables ever have such a value, so a table only gets the column when a row needs it.
 //
-// That shows in the middle of a record, and perhaps of a transaction, where no table can be altered. So the task discards what the
-// table has not stored, opens it again, adds the column, and reads the records again. A writer of ranges can't alter the table that
-// it shares with others. It returns a receipt without rows instead, and the load begins again with the column.
+// The task meets that row while it encodes a record, perhaps within a transaction of the target, where it can't alter a table. So it
+// discards what the table has not stored, opens the table again, adds the column, and reads the records again. A writer of ranges can't
+// alter the table that it shares with others. It returns a receipt without rows instead, and the load begins again with the column.
 
 // canKeepOriginals reports whether a table may get the column _originals. A copy, a prepared table and the full schema have
 // only the columns that their users expect.
@@ -115,7 +115,7 @@ func (t *storedTable) showLostValues() {
 		Severity: connectapi.SeverityInfo,
 		Message:  fmt.Sprintf("table %s can't hold some values of these columns, and keeps them in _originals: %.800s", t.name, names),
 	}
-	if loaded, _ := t.stored.Loaded(); !loaded.HasOriginals() && !t.stored.Originals.IsNeeded {
+	if loaded, _ := t.stored.Loaded(); loaded != nil && !t.canKeepOriginals(&contract.Table{IsPrepared: t.stored.IsPrepared, IsFull: loaded.IsFull}) {
 		c.Code, c.Severity = tablestream.CodeReplacedAsAllowed, connectapi.SeverityWarning
 		c.Message = fmt.Sprintf("table %s can't hold some values of these columns, and has null or the nearest value in their "+
 			"place, as you have allowed: %.800s", t.name, names)
@@ -141,11 +141,11 @@ func addOriginalsTo(row *tablescan.Row, object []byte, columns []contract.Column
 
 var errHasNull = errors.New("the scan has found a null")
 
-// auditZeroDates has a table of an earlier release resynced if it may have got null for a zero date of MySQL. No other
-// replacement went without a stored condition, by which the worker finds the tables to resync.
+// auditZeroDates has a table of an earlier release resynced if it may have got null for a zero date of MySQL. That release stored a
+// condition for every other replacement, and the worker resyncs the tables that those conditions name.
 func (t *replica) auditZeroDates(ctx context.Context, r *tablestream.Record) error {
 	s, enc := &t.table.state, t.table.encoder
-	if s.Originals.AreKept || !r.SendsOriginals || !s.IsCurrent() || s.HasLoad() {
+	if s.Originals.AreKept || !r.SendsOriginals || !s.IsCurrent() || s.HasLoad() || r.Kind == tablestream.LoadBegin {
 		return nil
 	}
 
@@ -159,6 +159,8 @@ func (t *replica) auditZeroDates(ctx context.Context, r *tablestream.Record) err
 			const why = "its null dates may stand for zero dates, which the target now keeps"
 			s.NeedResync("after an upgrade, " + why)
 			t.table.announce(contract.CodeCorrected, "table %s is resynced after an upgrade, since %s", t.table.name, why)
+		case errors.Is(err, tablescan.ErrAltered), errors.Is(err, tablescan.ErrMissing):
+			s.NeedLoad(err.Error())
 		case err != nil:
 			return err
 		}

@@ -82,10 +82,10 @@ func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) erro
 		}
 	}
 
-	if err := sc.createSuccessor(ctx, r); err != nil {
+	if err := sc.addOriginals(ctx); err != nil { // it may archive the table, so the successor comes after it
 		return err
 	}
-	if err := sc.addOriginals(ctx); err != nil {
+	if err := sc.createSuccessor(ctx, r); err != nil {
 		return err
 	}
 	if sc.table.state.IsFollowing() {
@@ -171,7 +171,7 @@ func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error
 	e, next := sc.designer.Evolve(old, old.WithoutNewMarks(d)), sc.table.state
 	fill := sc.designer.FillFor(&e, d, sc.allowsFills(d))
 	planned := sc.designer.PlanAlter(old, &e)
-	if name := next.Originals.OutdatedBy(old, e.Next); name != "" && next.Mode != contract.History {
+	if name := next.OutdatedOriginal(old, e.Next, d.IsOnlyCopy); name != "" {
 		e.NeedLoad("its column %s is renamed or dropped, and has values in _originals", name)
 	}
 	next.NoteFills(d)

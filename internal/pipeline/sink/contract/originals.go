@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// CodeValueReplaced is that of the condition with which earlier releases named a column that lacks the originals of some values.
+// CodeValueReplaced is that of the condition which names a column that lacks the originals of some values.
 const CodeValueReplaced = "value-replaced"
 
 // OriginalKeeper is a [Target] that can store some values in the form that their source's server has. In its batches, a row is

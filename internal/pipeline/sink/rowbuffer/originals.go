@@ -50,7 +50,8 @@ func (rb *Builder) takeOriginals(sent tablestream.Originals) error {
 		case o.Loss == "":
 		case c.IsKey:
 			return keyError(c, o.Data)
-		case o.Loss == tablestream.LossOfHash && rb.Losses != AskForColumn: // the user has given up the value itself
+		case o.Loss == tablestream.LossOfHash && rb.Losses != AskForColumn && enc.indexOf(contract.RoleOriginals) == none:
+			// The user has given up the value itself, so its hash stops no table.
 		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero:
 			return enc.castError(o.Column, fmt.Errorf("its value %.40q would be replaced", o.Data))
 		default:
@@ -100,9 +101,9 @@ func (rb *Builder) settleLosses() error {
 
 // addPatch adds the present row without the values that its change lacks, which stay as the target has them.
 //
-// The row's _originals is written whole. If one of those columns may have a value there, it is left as it is too. That is right
-// unless another column may have one as well. The change can't tell the result then, so the table is compared with its source. If that
-// happens during a resync, the table fails, or it could begin again without end.
+// A target can only write _originals whole or leave it alone. It is written if no lacking column has ever had an original in this
+// table, and left alone if only lacking columns have. With both kinds the new value is unknown, so the table is resynced. If that
+// happens during a resync, the table fails instead of beginning again without end.
 func (rb *Builder) addPatch(unavailable []int) error {
 	enc, from := rb.Encoder, len(rb.Buffer.data)
 	if err := rb.encode(false); err != nil {

@@ -3,6 +3,7 @@ package tablestate
 import (
 	"slices"
 
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
@@ -14,7 +15,8 @@ type Originals struct {
 	// IsNeeded says that the table and each later staging table get the column _originals.
 	IsNeeded bool `json:"needed,omitempty"`
 
-	// Members has the columns in which rows may have such values, also if those were replaced. The slice is never changed.
+	// Members has the columns in which rows have had such values, whether _originals keeps them or the user has allowed their
+	// replacement. The slice is never changed.
 	Members []OriginalMember `json:"members,omitempty"`
 }
 
@@ -36,6 +38,8 @@ func (s *State) NoteLostValue(c shapes.Column) {
 
 // ForgetEarlierLostValues is called when the rows of the present load have replaced all others.
 func (s *State) ForgetEarlierLostValues() {
+	s.Originals.AreKept = true
+
 	isEarlier := func(m OriginalMember) bool { return m.Generation < s.Generation }
 	if s.Originals.Members = slices.DeleteFunc(slices.Clone(s.Originals.Members), isEarlier); len(s.Originals.Members) == 0 {
 		s.Originals.Members = nil
@@ -70,17 +74,19 @@ func (o *Originals) PassOn(from, to int) {
 	}
 }
 
-// OutdatedBy returns a name in _originals whose column is dropped or renamed between two shapes, or "".
-func (o *Originals) OutdatedBy(old, next *shapes.Shape) string {
-	for _, m := range o.Members {
-		if old.HasOriginals() && m.isIn(old) && !m.isIn(next) {
+// OutdatedOriginal returns a name in _originals that only a load can bring up to date, since its column is dropped or renamed between
+// two shapes. It returns "" if there is none. A load would not correct the past rows of a history, and may be impossible for the only
+// copy of a topic. So their rows keep the names of their time.
+func (s *State) OutdatedOriginal(old, next *shapes.Shape, isOnlyCopy bool) string {
+	if s.Mode == contract.History || !old.HasOriginals() {
+		return ""
+	}
+
+	for _, m := range s.Originals.Members {
+		before, after := old.IndexOf(m.Column), next.IndexOf(m.Column)
+		if before >= 0 && (after < 0 || !isOnlyCopy && next.Columns[after].Name != old.Columns[before].Name) {
 			return m.Name
 		}
 	}
 	return ""
-}
-
-func (m OriginalMember) isIn(s *shapes.Shape) bool {
-	at := s.IndexOf(m.Column)
-	return at >= 0 && s.Columns[at].Name == m.Name
 }

@@ -197,9 +197,6 @@ func (s *Set) extend(p *Result, t *Table) extendedTable {
 	for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
 		given := r.Extract[name]
 		e := &extractor{Field: r.fields[name], name: name, hidden: hidingOf(name)}
-		if s.TakesLastMembers {
-			e.Field = e.OfLastMembers()
-		}
 		if e.source = t.Find(given.From); r.OnError != tablestream.SetNullOnError {
 			e.misfit = failure(fmt.Sprintf("column %s is no JSON, or has a value at %s that the type %s of column %s does not hold",
 				given.From, given.Path, given.Type, name))
@@ -208,6 +205,9 @@ func (s *Set) extend(p *Result, t *Table) extendedTable {
 		if e.source >= 0 {
 			e.from = table.TypeOf(t.Columns[e.source].Schema.Schema)
 			p.identity = append(p.identity, t.Columns[e.source].ID, textForm(e.from))
+		}
+		if s.TakesLastMembers && e.source >= 0 && e.from.SourceType() != "JSONB" { // jsonb has each member once
+			e.Field = e.OfLastMembers()
 		}
 
 		// In a topic, one odd message may have given the column its type. Its values then have no fields.

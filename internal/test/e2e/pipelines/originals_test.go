@@ -149,6 +149,19 @@ func TestAGeometryKeepsItsReferenceSystem(t *testing.T) {
 	p.expectExact()
 }
 
+func TestAPointOfPostgresKeepsItsReferenceSystemInTheOriginals(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE t (id int PRIMARY KEY, spot point); INSERT INTO t VALUES (1, ST_PointFromText('POINT(1 2)', 4326)), (2, POINT(3, 4))`)
+	p, targets := newSQLPipeline(db, postgres)
+
+	p.once()
+
+	targets[0].expectRows("SELECT spot FROM @t ORDER BY id", "(1,2) (3,4)")
+	expectOriginals(db, p.targets[0], "t", "1 spot=0101000020e6100000000000000000f03f0000000000000040")
+	p.expectExact()
+}
+
 func TestVerifyComparesTheOriginals(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
@@ -261,6 +274,17 @@ func TestATableWithoutRoomForOriginalsStopsUntilReplacementsAreAllowed(t *testin
 			t.Errorf("%s: the target has %v", name, rows)
 		}
 	}
+}
+
+func TestATableThatGetsTheFullSchemaLaterSaysThatItsValuesAreReplaced(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(usersWithOddValues)
+	p, _ := newSQLPipeline(db, postgres)
+	p.once()
+
+	command := slices.Concat([]string{"sync", "--once", "--schema", "full", "--allow-replaced"}, p.args)
+	p.expectPrinted(command, 0, "as you have allowed: born, paid, session")
 }
 
 func TestACopyKeepsTheOddValuesThatItsTargetCanHold(t *testing.T) {

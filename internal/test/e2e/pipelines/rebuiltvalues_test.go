@@ -299,8 +299,8 @@ func arrayLiteral(elements []json.RawMessage, respell func(string) string, isNes
 
 // textReadings has the ways in which a text is read.
 var textReadings = func() []func(string) string {
-	all := []func(string) string{func(text string) string { return text }, asSQLTime, asClock, asHstore, asShape, asInteger}
-	all = append(all, func(text string) string { return asPointOfWKB(fromEscapes(asShape(text))) })
+	all := []func(string) string{func(text string) string { return text }, asSQLTime, asYearZero, asBitsNumber, asClock, asHstore, asShape, asInteger}
+	all = append(all, func(text string) string { return asPointOfWKB(fromEscapes(asShape(text))) }, asMySQLPoint)
 	for _, bytesOf := range []func(string) []byte{func(text string) []byte { return []byte(text) }, fromBase64, fromEscapes} {
 		for _, spell := range []func([]byte) string{asBytes, asBits, asNumber, asMySQLShape, asPointOfWKB} {
 			all = append(all, func(text string) string { return spell(bytesOf(text)) })
@@ -362,6 +362,17 @@ func asPointOfWKB(value []byte) string {
 	return fmt.Sprintf("(%v,%v)", coordinate(5), coordinate(13))
 }
 
+// asMySQLPoint reads a point of PostgreSQL.
+func asMySQLPoint(text string) string {
+	var x, y float64
+	if _, err := fmt.Sscanf(text, "(%g,%g)", &x, &y); err != nil {
+		return ""
+	}
+
+	shape, _ := binary.Append([]byte{0, 0, 0, 0, 1, 1, 0, 0, 0}, binary.LittleEndian, [2]float64{x, y}) // floats have a fixed size
+	return asBytes(shape)
+}
+
 // asShape reads an object with wkb and srid as a shape of MySQL.
 func asShape(text string) string {
 	var shape struct {
@@ -401,6 +412,22 @@ func asSQLTime(text string) string {
 		return fmt.Sprintf("%04d%s", year, rest)
 	}
 	return fmt.Sprintf("%04d%s BC", 1-year, rest)
+}
+
+// asYearZero reads a date of the year 1 BC, which is 0 in MySQL.
+func asYearZero(text string) string {
+	if rest, isOfYear := strings.CutPrefix(strings.NewReplacer(" (BC)", "", " BC", "").Replace(text), "0001"); isOfYear && strings.Contains(text, "BC") {
+		return "0000" + rest
+	}
+	return ""
+}
+
+// asBitsNumber reads a string of bits.
+func asBitsNumber(text string) string {
+	if n, isBits := new(big.Int).SetString(text, 2); isBits {
+		return n.String()
+	}
+	return ""
 }
 
 // asClock reads microseconds.

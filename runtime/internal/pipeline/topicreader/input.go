@@ -59,6 +59,7 @@ type partition struct {
 	live   cursor // during a replay: where that ends
 
 	start, listedEnd int64 // at the last refresh
+	invalidatedEnd   int64 // the end when the targets were last told that tombstones may be missing
 	end              int64 // as far as it is known
 	goal             int64 // that the next barrier follows
 	sentMillis       int64 // of the last message
@@ -259,7 +260,7 @@ func (in *input) decodeHead(ctx context.Context, p *partition) error {
 			return nil
 		}
 		if mayBeCompacted := in.WasCompacted || !in.hasPolicy; mayBeCompacted && r.Offset > p.cursor.Next {
-			in.checkHole(r)
+			in.checkHole(p, r)
 			p.cursor.IsAfterHole = true
 		}
 		if !r.Attrs.IsControl() {

@@ -30,7 +30,6 @@ type stream struct {
 	barrier, nextBarrier int64 // the last that was sent, and the one whose goals the partitions have
 	sequence             uint64
 	lossAt               time.Time
-	invalidatedAt        time.Time // when the targets were last told that tombstones may be missing
 
 	header  tablestream.Header // of the next record, if data is not empty
 	data    []byte

@@ -17,22 +17,28 @@ import (
 // defaultTombstoneRetention is Kafka's, for a topic whose settings can't be read.
 const defaultTombstoneRetention = 24 * time.Hour
 
+// firstReadGrace is the least time in which the holes of a table's first read are harmless. Compaction needs two passes to remove
+// a key and then its tombstone, even if the topic's retention is zero.
+const firstReadGrace = time.Minute
+
 // checkHole is called for a message that follows offsets without a message, in a topic that may be compacted.
-func (in *input) checkHole(next *kgo.Record) {
-	s, horizon := in.stream, time.Now().Add(-in.tombstoneRetention)
-	if s.replay != nil || len(in.table.Key) == 0 || next.Timestamp.After(horizon) {
+func (in *input) checkHole(p *partition, next *kgo.Record) {
+	s := in.stream
+	if s.replay != nil || len(in.table.Key) == 0 || time.Since(next.Timestamp) < in.tombstoneRetention {
 		return
 	}
 
-	// Compaction removes the older messages of a key long before its tombstone. So targets that have begun to read the topic
-	// since the horizon have no such row. That is why the holes of a table's first read are harmless.
-	isFreshlyLoaded := len(s.Load.Targets) == 0 && time.UnixMicro(s.Generation).After(horizon)
-	if isFreshlyLoaded || s.invalidatedAt.After(horizon) {
+	// Compaction removes the older messages of a key at least one retention before its tombstone. So targets that began to read
+	// the topic less than a retention ago have no such row. One resync answers for all holes that the topic has had by then.
+	isFreshlyLoaded := len(s.Load.Targets) == 0 && time.Since(time.UnixMicro(s.Generation)) < max(in.tombstoneRetention, firstReadGrace)
+	if isFreshlyLoaded || next.Offset < p.invalidatedEnd {
 		return
 	}
 
+	for _, p := range in.partitions {
+		p.invalidatedEnd = max(p.end, p.listedEnd)
+	}
 	s.cut()
-	s.invalidatedAt = time.Now()
 	s.send(tablestream.Header{
 		Kind: tablestream.Invalid,
 		Reason: fmt.Sprintf("compaction may have removed tombstones of topic %s before they were read, since the pipeline was "+

@@ -93,3 +93,14 @@ func TestTheHolesOfAFirstReadAreNoGap(t *testing.T) {
 	w.expectInvalidations(0)
 	w.expect("n:0", "n:2", "n:3", "n:4")
 }
+
+func TestOneResyncAnswersForAllHolesOfATopicThatKeepsNoTombstones(t *testing.T) {
+	w := newCompactedWorld(t)
+	_, err := w.adm.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "delete.retention.ms", Value: new("0")}}, orders)
+	must(t, err)
+	w.readLongAgo()
+
+	w.stopWhile(w.compactUnread)
+
+	w.expectInvalidations(1)
+}

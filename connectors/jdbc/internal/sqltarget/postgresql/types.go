@@ -23,11 +23,13 @@ func (d *Dialect) ColumnType(c replica.Column) (string, table.Limits) {
 		return fmt.Sprintf("%s(%d)", d.vectorType, tablestream.DimensionsOf(c.Type.Schema)), table.Limits{}
 	}
 
-	return d.CloserType(c, store.Compacted(c, usualType(c.Type, c.IsKey)), table.Limits{
+	native, limits := d.CloserType(c, store.Compacted(c, usualType(c.Type, c.IsKey)), table.Limits{
 		NoNULCharacters:    true,
 		OnlyMicroseconds:   cells.IsTemporal(c.Type.Kind),
 		NoReferenceSystems: c.Type.Kind == table.Geometry,
 	})
+	limits.OnlyCoordinates = strings.EqualFold(native, "point")
+	return native, limits
 }
 
 // usualType returns the type that the JDBC sink would create, unless that would lose digits or values.
