@@ -158,7 +158,7 @@ func TestAPointOfPostgresKeepsItsReferenceSystemInTheOriginals(t *testing.T) {
 	p.once()
 
 	targets[0].expectRows("SELECT spot FROM @t ORDER BY id", "(1,2) (3,4)")
-	expectOriginals(db, p.targets[0], "t", "1 spot=0101000020e6100000000000000000f03f0000000000000040")
+	expectOriginals(db, p.targets[0], "t", "1 spot=0101000020E6100000000000000000F03F0000000000000040")
 	p.expectExact()
 }
 
