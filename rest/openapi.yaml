@@ -2779,7 +2779,9 @@ components:
         reverse: {type: boolean, description: Start a pipeline from the new database into the old one}
         source_url: {type: string, description: The old database with a login for the way back}
         target_url: {type: string, description: The new database with a login for the way back}
-        allow_missing: {type: boolean, description: "Go on although a target has refused some indexes, constraints or defaults"}
+        allow_missing: {type: boolean, description: Go on although a target lacks objects of the source's schema}
+        allow_replaced: {type: boolean, description: Go on although a target has replaced values that it can't hold}
+        allow_unseen_transactions: {type: boolean, description: Go on although the source does not show its open transactions}
         staged_tables: {type: integer, description: Commit the rows that a copy has staged for so many existing tables}
     Cutover:
       type: object

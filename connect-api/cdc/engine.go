@@ -128,12 +128,17 @@ func (e engineDatabase) EstimateSize(name tablestream.Name) (size tablescan.Size
 	return tablescan.Size{Rows: max(size.Rows, 0), Bytes: max(size.Bytes, 0)}, err
 }
 
-func (e engineDatabase) FindOpenWrites() ([]tablestream.Name, error) {
+func (e engineDatabase) WhyWritesAreUnseen() (string, error) {
 	if finder, ok := e.db.(WriteFinder); ok {
-		written, err := finder.FindOpenWrites()
-		return convertAll(written, TableID.name), err
+		return finder.WhyWritesAreUnseen()
 	}
-	return nil, nil
+	return "the plugin for this kind of database can't list them", nil
+}
+
+// FindOpenWrites is only called if WhyWritesAreUnseen has returned "".
+func (e engineDatabase) FindOpenWrites(ctx context.Context) ([]tablestream.Name, string, error) {
+	written, other, err := e.db.(WriteFinder).FindOpenWrites(ctx)
+	return convertAll(written, TableID.name), other, err
 }
 
 func (e engineDatabase) Dialect() string {

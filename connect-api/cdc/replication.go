@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -110,9 +111,12 @@ type SizeEstimator interface {
 
 // WriteFinder is a [Database] that can see the transactions which have not committed yet. A cutover would lose their changes.
 type WriteFinder interface {
-	// FindOpenWrites returns the tables that such transactions have written, captured or not. It returns none if the database does
-	// not show them to the user.
-	FindOpenWrites() ([]TableID, error)
+	// WhyWritesAreUnseen returns "" if the database shows such transactions to the user, and otherwise the cause with its remedy.
+	WhyWritesAreUnseen() (string, error)
+
+	// FindOpenWrites returns the tables that such transactions have written, captured or not. If the database does not name the
+	// tables, other describes a transaction that may have written a captured one.
+	FindOpenWrites(ctx context.Context) (tables []TableID, other string, _ error)
 }
 
 // Omission is something that the rules match, but that a source does not send, such as a view or one column of a table. A

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -19,15 +20,18 @@ WITH RECURSIVE written (oid) AS (
 SELECT nspname, relname FROM written JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p')`
 
+// WhyWritesAreUnseen implements [cdc.WriteFinder]. Each user may read pg_locks.
+func (*task) WhyWritesAreUnseen() (string, error) { return "", nil }
+
 // FindOpenWrites implements [cdc.WriteFinder].
-func (t *task) FindOpenWrites() (tables []cdc.TableID, _ error) {
+func (t *task) FindOpenWrites(context.Context) (tables []cdc.TableID, _ string, _ error) {
 	rows, err := t.conn.Query(openWritesQuery)
 	if err != nil {
-		return nil, fmt.Errorf("looking for open transactions: %w", err)
+		return nil, "", fmt.Errorf("looking for open transactions: %w", err)
 	}
 
 	for _, row := range rows {
 		tables = append(tables, cdc.TableID{Namespace: row[0], Name: row[1]})
 	}
-	return tables, nil
+	return tables, "", nil
 }

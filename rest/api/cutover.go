@@ -17,8 +17,10 @@ const (
 
 // CutoverRequest is the body of POST /pipelines/{name}/cutover.
 type CutoverRequest struct {
-	// AllowsMissing lets the cutover go on although a target's server has refused some indexes, constraints or defaults.
-	AllowsMissing bool `json:"allow_missing,omitempty"`
+	// Each of these accepts one reason for which a cutover otherwise stops before it ends the pipeline.
+	AllowsMissing  bool `json:"allow_missing,omitempty"`             // a target lacks objects of the source's schema
+	AllowsReplaced bool `json:"allow_replaced,omitempty"`            // a target has replaced values that it can't hold
+	AllowsUnseen   bool `json:"allow_unseen_transactions,omitempty"` // the source does not show its open transactions
 
 	// Reverses starts a pipeline from the new database into the old one. The URLs of both are needed if their passwords are no
 	// references, and may name other users than the pipeline has.
@@ -54,7 +56,8 @@ type Cutover struct {
 
 	WayBack string `json:"way_back,omitempty"` // the pipeline that leads back into the old database
 
-	// Missing has a sentence for each part of the source's schema that a table lacks.
+	// Missing has a sentence for each part of the source's schema that a table lacks. A cutover without AllowsMissing is only
+	// done with such parts if a target has refused them after the pipeline had ended.
 	Missing []string `json:"missing,omitempty"`
 
 	Added []AddedRows `json:"added,omitempty"` // see CutoverRequest.StagedTables

@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/fnv"
 
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 )
@@ -13,18 +14,18 @@ func (s *scanSession) readActivity(ctx context.Context, _ calls.None) (cutovers.
 	e := s.engine
 
 	// Open transactions come first, so that one which commits meanwhile is seen by the second step.
-	open, err := onTask(ctx, e, atOnce, func(context.Context, Log) (*sourceTable, error) { return e.findOpenWrite() })
+	open, err := onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (cutovers.Activity, error) {
+		return e.findOpenWrites(ctx)
+	})
 	if err != nil {
 		return cutovers.Activity{}, err
 	}
 
 	return onTask(ctx, e, atEndOfLog, func(context.Context, Log) (cutovers.Activity, error) {
-		activity := e.changes.activity
-		activity.Schema = e.streams.hashSchema()
-		if open != nil {
-			activity.OpenTable = open.Name
-		}
-		return cutovers.Activity{Activity: activity}, nil
+		found := open
+		found.Activity = e.changes.activity
+		found.Activity.Schema, found.Activity.OpenTable = e.streams.hashSchema(), open.Activity.OpenTable
+		return found, nil
 	})
 }
 
@@ -45,13 +46,19 @@ func (set *Streams) hashSchema() uint64 {
 	return hash.Sum64()
 }
 
-// findOpenWrite returns a captured table that an open transaction has written, or nil.
-func (e *Engine) findOpenWrite() (*sourceTable, error) {
-	written, err := e.db.FindOpenWrites()
+// findOpenWrites returns an activity that has only what is known about open transactions.
+func (e *Engine) findOpenWrites(ctx context.Context) (found cutovers.Activity, err error) {
+	if found.WhyUnseen, err = e.db.WhyWritesAreUnseen(); found.WhyUnseen != "" || err != nil {
+		return found, err
+	}
+
+	var written []tablestream.Name
+	written, found.OpenTransaction, err = e.db.FindOpenWrites(ctx)
 	for _, name := range written {
 		if t := e.Tables.find(name, 0); t != nil && t.stream != nil {
-			return t, err
+			found.Activity.OpenTable = t.Name
+			break
 		}
 	}
-	return nil, err
+	return found, err
 }

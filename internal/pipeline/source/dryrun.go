@@ -71,7 +71,12 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (no
 	if run.inventory.WantsSamples {
 		run.sampleValues(ctx, plan)
 	}
-	return plans.Source{Plan: *plan, Renames: sent.renames()}, nil
+
+	result := plans.Source{Plan: *plan, Renames: sent.renames()}
+	if e.Structures != nil {
+		result.WhyUnseen, err = e.db.WhyWritesAreUnseen()
+	}
+	return result, err
 }
 
 // dryRun turns what an engine has decided into a plan.

@@ -56,8 +56,9 @@ type Database interface {
 	// EstimateSize returns about how large a table is. A number that is not known is 0.
 	EstimateSize(table tablestream.Name) (tablescan.Size, error)
 
-	// FindOpenWrites returns the tables that uncommitted transactions have written, as far as that is known.
-	FindOpenWrites() ([]tablestream.Name, error)
+	// These are those of cdc.WriteFinder.
+	WhyWritesAreUnseen() (string, error)
+	FindOpenWrites(ctx context.Context) (tables []tablestream.Name, other string, _ error)
 
 	// IsTransient reports whether a new connection may fix an error.
 	IsTransient(err error) bool

@@ -7,6 +7,8 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -21,7 +23,7 @@ func TestASourceIsQuietOnlyWithoutChangesAndOpenWrites(t *testing.T) {
 		"was created, dropped or altered":   {Task: 1, Changes: 5, Schema: 7},
 		"task was restarted":                {Task: 2, Changes: 5},
 	} {
-		if got := fmt.Sprint(CheckQuiet(first, later)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(CheckQuiet(cutovers.Activity{Activity: first}, cutovers.Activity{Activity: later})); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
@@ -69,19 +71,56 @@ func TestACutoverCountsTheLastVerdicts(t *testing.T) {
 	}
 }
 
-func TestRefusedObjectsAreNamedFirstAndStopACutover(t *testing.T) {
+func TestRefusedObjectsAreNamedFirst(t *testing.T) {
 	gaps := make([]tablescan.SchemaGap, 2*maxNamedGaps)
 	for i := range gaps {
 		gaps[i].Object = fmt.Sprint("view ", i)
 	}
-	if err := CheckGaps("copy", gaps); err != nil {
-		t.Errorf("what a target can't have has caused %v", err)
+	gaps = append(gaps, tablescan.SchemaGap{Omission: tablestream.Omission{Object: "index by_name"}, IsRefused: true})
+
+	sentences := DescribeGaps("copy", gaps)
+
+	if len(sentences) != maxNamedGaps+1 || !strings.Contains(sentences[0], "by_name") {
+		t.Errorf("there are %d sentences, and the first is %q", len(sentences), sentences[0])
+	}
+}
+
+func TestEachFlagOfACutoverAcceptsOnlyItsOwnShortfall(t *testing.T) {
+	status := statusWith(api.TableState{State: api.TableStreaming, Verified: &api.LastVerified{IsWrong: true}})
+	status.Source.Conditions = []api.ConditionGroup{{Code: "cascade-missed", Severity: "data-loss", Message: "a cascade"}}
+	status.Targets = []api.PipelineConnector{
+		{Name: "new", Conditions: []api.ConditionGroup{{Code: "invalid-date", Severity: "data-loss", Message: "a date"}}},
+		{Name: "lake", Conditions: []api.ConditionGroup{{Code: "invalid-date", Severity: "data-loss", Message: "in the lake"}}},
+	}
+	s := ShortfallOf(status, []string{"new"})
+	s.Missing, s.WhyUnseen = []string{"a trigger"}, "a privilege"
+
+	for accepted, request := range map[string]api.CutoverRequest{
+		"":            {},
+		"a trigger":   {AllowsMissing: true},
+		"a date":      {AllowsReplaced: true},
+		"a privilege": {AllowsUnseen: true},
+	} {
+		text := strings.Join(s.Obstacles(request), "\n")
+		for _, part := range []string{"a trigger", "a date", "a privilege", "a cascade", "verify --repair"} {
+			if strings.Contains(text, part) == (part == accepted) || strings.Contains(text, "in the lake") {
+				t.Errorf("with %+v, the obstacles are wrong about %s:\n%s", request, part, text)
+			}
+		}
+	}
+}
+
+func TestAnObjectThatChangesDuringACutoverIsFound(t *testing.T) {
+	with := func(objects ...dbobjects.Object) *dbobjects.Database { return &dbobjects.Database{Objects: objects} }
+	view := dbobjects.Object{Kind: dbobjects.View, Identity: "v", SQL: "SELECT 1"}
+	altered := dbobjects.Object{Kind: dbobjects.View, Identity: "v", SQL: "SELECT 2"}
+
+	got := []string{
+		FindChangedObject(with(view), with(view)), FindChangedObject(with(), with(view)),
+		FindChangedObject(with(view), with()), FindChangedObject(with(view), with(altered)),
 	}
 
-	gaps = append(gaps, tablescan.SchemaGap{Omission: tablestream.Omission{Object: "index by_name"}, IsRefused: true})
-	sentences, err := DescribeGaps("copy", gaps), CheckGaps("copy", gaps)
-
-	if len(sentences) != maxNamedGaps+1 || !strings.Contains(sentences[0], "by_name") || !strings.Contains(fmt.Sprint(err), "by_name") {
-		t.Errorf("there are %d sentences, the first is %q, and the error is %v", len(sentences), sentences[0], err)
+	if want := ",view v,view v,view v"; strings.Join(got, ",") != want {
+		t.Errorf("got %q, want %s", got, want)
 	}
 }

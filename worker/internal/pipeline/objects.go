@@ -84,6 +84,24 @@ func addSharedObjects(objects map[[2]string]bool, t tablescan.PlannedTable) {
 	}
 }
 
+// FindChangedObject returns the key of an object that differs between two readings of a database, or "".
+func FindChangedObject(before, after *dbobjects.Database) string {
+	counts := map[[2]string]int{}
+	for _, o := range before.Objects {
+		counts[[2]string{o.Key(), o.SQL}]++
+	}
+	for _, o := range after.Objects {
+		counts[[2]string{o.Key(), o.SQL}]--
+	}
+
+	for object, count := range counts {
+		if count != 0 {
+			return object[0]
+		}
+	}
+	return ""
+}
+
 // MayHide reports whether a pipeline may keep a table, a column or a row from a target.
 func MayHide(file api.Pipeline, target string) bool {
 	for key := range file.Source.Config {
@@ -142,7 +160,7 @@ func RemovePlanned(d *dbobjects.Database, plan *tablescan.SourcePlan) {
 	})
 }
 
-// AddGaps adds the objects that a target would lack to a plan. Those that would stop a cutover are warnings.
+// AddGaps adds the objects that a target would lack to a plan. Those that its server would refuse are also warnings.
 func AddGaps(plan *api.PipelinePlan, target string, gaps []tablescan.SchemaGap) {
 	for _, gap := range gaps {
 		if !strings.HasPrefix(gap.Object, dbobjects.Table+" ") { // the source's plan lists those
@@ -154,10 +172,10 @@ func AddGaps(plan *api.PipelinePlan, target string, gaps []tablescan.SchemaGap) 
 	}
 }
 
-// WarnOfGaps returns a warning for each gap that the user should close before the cutover.
+// WarnOfGaps returns a warning for each object that the server of a target refuses, which the user can change.
 func WarnOfGaps(target string, gaps []tablescan.SchemaGap) (warnings []string) {
 	for _, sentence := range DescribeGaps(target, selectGaps(gaps, true)) {
-		warnings = append(warnings, "a cutover may stop: "+sentence)
+		warnings = append(warnings, "a cutover would stop: "+sentence)
 	}
 	return warnings
 }

@@ -20,6 +20,8 @@ type Forecast struct {
 	Targets map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
 	Hints   map[string]Hints                               // by the name of the target or pipelinefile.SourceName
 
+	WhyUnseen string // see plans.Source
+
 	OnlyLoads map[string]string // the result of [WhyOnlyLoads], by target
 
 	Resolved   *features.Pipeline           // the file with its plugins; without it, the plan proposes nothing
@@ -88,6 +90,20 @@ func (f Forecast) addSource(plan *api.PipelinePlan) {
 			plan.Warnings = append(plan.Warnings, api.PlanMessage{Subject: pipelinefile.SourceName, Message: hints.AddTo(warning)})
 		}
 	}
+}
+
+// NameLeftOut returns the first objects that a complete plan leaves out.
+func NameLeftOut(plan api.PipelinePlan) (names []string) {
+	const maxNamed = 10
+	for _, left := range plan.LeftOut {
+		if !slices.Contains(names, left.Name) && len(names) <= maxNamed {
+			names = append(names, left.Name)
+		}
+	}
+	if len(names) > maxNamed {
+		names[maxNamed] = "and more of what is left out"
+	}
+	return names
 }
 
 // addSchemaOmissions lists the parts of the tables' schemas that no target, or one of the targets, would get.

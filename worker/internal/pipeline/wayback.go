@@ -65,19 +65,6 @@ func WithLogins(file api.Pipeline, request api.CutoverRequest) (api.Pipeline, er
 	return file, nil
 }
 
-// CheckNoLosses returns an error if one of some targets has replaced values. The way back would write the replacements over them.
-func CheckNoLosses(status api.PipelineStatus, targets []string) error {
-	for _, target := range status.Targets {
-		for _, c := range target.Conditions {
-			if slices.Contains(targets, target.Name) && c.Severity == connectapi.SeverityDataLoss.String() {
-				return fmt.Errorf("target %s lacks values that the way back could overwrite in the old database: %s. "+
-					"Correct them and resync the table, or acknowledge the condition", target.Name, c.Message)
-			}
-		}
-	}
-	return nil
-}
-
 // CheckWayBack returns an error unless the plan of a way back attaches all tables that the forward pipeline has in a target.
 func CheckWayBack(forward, back api.PipelinePlan, target string) error {
 	prefixes := map[string]string{pipelinefile.SourceName: "the new database: ", pipelinefile.OldName: "the old database: "}

@@ -16,10 +16,10 @@ import (
 
 const cutoverHelp = `Hands the SQL targets of a pipeline over to an application. Stop the application's writes to the source first.
 
-It waits until the targets have caught up, and refuses to go on if the source is still being written. It then validates the
-constraints, sets the sequences, and ends the pipeline for good: it drops the replication slot, and Penstock's own tables and
-columns in the targets. Only the table _penstock_cutover stays there, which keeps pipelines away from the application's rows.
-The cutover never changes the source's tables. After an interruption, run it again.`
+It waits until the targets have caught up. It stops, and the pipeline goes on, if the source is still being written, or if the
+copy lacks anything that no flag accepts. Otherwise it sets the sequences, and ends the pipeline for good: it drops the
+replication slot, and Penstock's own tables and columns in the targets. Only the table _penstock_cutover stays there, which keeps
+pipelines away from the application's rows. The cutover never changes the source's tables. After an interruption, run it again.`
 
 // cutoverFlags are those that both commands for a cutover have.
 type cutoverFlags struct {
@@ -33,7 +33,11 @@ func (f *cutoverFlags) addTo(command *cobra.Command) {
 	command.Flags().BoolVar(&f.request.Reverses, "reverse", false, "start a pipeline that keeps the old database current, as a way back")
 	command.Flags().BoolVar(&f.verifies, "verify", false, "compare all rows first, and do not cut over if they differ")
 	command.Flags().BoolVar(&f.request.AllowsMissing, "allow-missing", false,
-		"cut over although a target has refused some objects, or its schema differs")
+		"cut over although a target lacks objects of the source, such as triggers, or its schema differs")
+	command.Flags().BoolVar(&f.request.AllowsReplaced, "allow-replaced", false,
+		"cut over although a target has replaced values that it can't hold")
+	command.Flags().BoolVar(&f.request.AllowsUnseen, "allow-unseen-transactions", false,
+		"cut over although the source does not show its open transactions")
 }
 
 func (s *session) cutoverCommand() *cobra.Command {
@@ -125,10 +129,16 @@ func (s *session) cutOver(ctx context.Context, name string, flags cutoverFlags) 
 		dataDir, _ := s.ChooseSocket(flags.command.Flag("data-dir").Value.String()) // the command has done that before
 		printed.Footer = describeWayBack(report.WayBack, dataDir) + printed.Footer
 	}
-	if err := s.Print(report, printed); err != nil || report.State == api.CutoverDone {
+	if err := s.Print(report, printed); err != nil {
 		return err
 	}
-	if report.StoppedAt != 0 {
+
+	switch {
+	case report.State == api.CutoverDone && len(report.Missing) > 0 && !flags.request.AllowsMissing:
+		return exit.Errorf(exit.Finding, "pipeline %s is cut over, but the copy lacks objects that --allow-missing has not accepted", name)
+	case report.State == api.CutoverDone:
+		return nil
+	case report.StoppedAt != 0:
 		return exit.Errorf(exit.Finding, "pipeline %s has stopped for good, but the cutover is not finished: %s. Run it again",
 			name, report.Problem)
 	}
@@ -170,11 +180,7 @@ func cutoverTable(c api.Cutover) *client.Table {
 
 // describeOutcome returns the last line of a cutover that is done.
 func describeOutcome(c api.Cutover) string {
-	switch {
-	case c.Verified.Different > 0:
-		return fmt.Sprintf("Pipeline %s is cut over, but some tables may differ from the source. Check them before you start "+
-			"the application.", c.Pipeline)
-	case len(c.Missing) > 0:
+	if len(c.Missing) > 0 {
 		return fmt.Sprintf("Pipeline %s is cut over, but the copy lacks what is listed above. Add what the application needs "+
 			"before you start it.", c.Pipeline)
 	}

@@ -33,6 +33,12 @@ var (
 // Activity shows whether somebody writes to the source.
 type Activity struct {
 	Activity tablescan.Activity `json:"activity"`
+
+	// OpenTransaction describes an open transaction that has written rows, if the database does not say of which tables.
+	OpenTransaction string `json:"open_transaction,omitempty"`
+
+	// WhyUnseen says why the source can't see open transactions, with the remedy. It is empty if the source sees them.
+	WhyUnseen string `json:"why_unseen,omitempty"`
 }
 
 // Sequences has the sequences and counters of all tables.

@@ -29,6 +29,8 @@ type Source struct {
 	Plan      tablescan.SourcePlan `json:"plan"`
 	RoundTrip time.Duration        `json:"round_trip,omitempty"`
 	Renames   Renames              `json:"renames,omitzero"`
+
+	WhyUnseen string `json:"why_unseen,omitempty"` // with the full schema, as in cutovers.Activity
 }
 
 // Renames has the names that a source has sent, and that the database may have changed since.

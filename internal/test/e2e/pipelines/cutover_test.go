@@ -62,7 +62,7 @@ func TestPgbenchRunsOnItsCopyAfterACutover(t *testing.T) {
 	p.cutOver(1, "a transaction that has written table public.notes is open")
 	must(t, open.Commit())
 
-	printed := p.cutOver(0, "postgres lacks the storage parameters of table public.pgbench_accounts", "--verify")
+	printed := p.cutOver(0, "postgres lacks the storage parameters of table public.pgbench_accounts", "--verify", "--allow-missing")
 	if !strings.Contains(printed, "The last verify found all tables equal") {
 		t.Error("the cutover has not said that the tables are equal")
 	}
@@ -81,7 +81,7 @@ func TestPgbenchRunsOnItsCopyAfterACutover(t *testing.T) {
 	runPgbench(copied, "--no-vacuum", "--transactions=50")
 
 	// The pipeline stays ended.
-	p.cutOver(0, "is cut over")
+	p.cutOver(0, "is cut over", "--allow-missing")
 	p.args = append(p.args, "--adopt")
 	if code, printed := p.tryOnce(); code != 1 || !strings.Contains(printed, "was cut over, so it never writes again") {
 		t.Errorf("sync --adopt has exited with %d after the cutover", code)
@@ -103,7 +103,7 @@ func TestCutoverFromMariaDBSetsCountersAndRemovesOurColumns(t *testing.T) {
 	p.once()
 
 	db.exec("DELETE FROM users WHERE id = 3") // the binlog lacks its cascade
-	p.cutOver(0, "The tables were never verified")
+	p.cutOver(0, "The tables were never verified", "--allow-missing")
 
 	expectEqual(db, inSQLite, inMariaDB)
 	expectRows(t, sqliteDB, "INSERT INTO users (name) VALUES ('d') RETURNING id", "4")
@@ -112,6 +112,52 @@ func TestCutoverFromMariaDBSetsCountersAndRemovesOurColumns(t *testing.T) {
 	expectRows(t, mariaDBCopy, "SELECT * FROM visits", "1,x 1,x")
 	expectRows(t, sqliteDB, "SELECT DISTINCT tbl_name FROM sqlite_schema WHERE name LIKE '%penstock%'", "_penstock_cutover")
 	expectRows(t, mariaDBCopy, "SHOW TABLES", "_penstock_cutover users visits")
+}
+
+func TestACutoverFromMariaDBStopsWhileAnythingIsMissing(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, other, copied := newDatabase(t, mariaDB), newDatabase(t, mariaDB), newDatabase(t, postgres)
+	user := db.name + "@'127.0.0.1'"
+	db.exec("CREATE TABLE users (email VARCHAR(60) PRIMARY KEY)",
+		"CREATE TABLE orders (id INT PRIMARY KEY, email VARCHAR(60) REFERENCES users (email), at DATETIME ON UPDATE now())",
+		"CREATE TRIGGER stamps BEFORE INSERT ON orders FOR EACH ROW SET NEW.at = now()",
+		"CREATE USER "+user, "GRANT SELECT, LOCK TABLES, TRIGGER, EVENT, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+user)
+	other.exec("CREATE TABLE t (id INT PRIMARY KEY)")
+	p := newPipelineOf(t, strings.Replace(db.url, "root@", db.name+"@", 1), mySQL, targetIn(copied))
+	p.args = append(p.args, "--schema", "full")
+
+	p.expectPrinted(append([]string{"plan"}, p.args...), 0, "a cutover would stop", "--allow-missing", "GRANT PROCESS")
+	p.once()
+	printed := p.cutOver(1, "is not cut over, and can go on")
+	expectAll(t, printed, "stamps", "ON UPDATE", "--allow-missing", "GRANT PROCESS", "--allow-unseen-transactions")
+
+	db.exec("GRANT PROCESS ON *.* TO " + user)
+	open := db.beginWith("INSERT INTO orders (id) VALUES (2)")
+	p.cutOver(1, "a transaction that has written rows is open", "--allow-missing", "--allow-unseen-transactions")
+	must(t, open.Commit())
+
+	other.beginWith("INSERT INTO t VALUES (1)")
+	p.cutOver(0, isIncomplete, "--allow-missing")
+	expectRows(t, copied.DB, "SELECT id FROM "+db.name+".orders", "2")
+}
+
+func TestACutoverFromMySQLSeesAnOpenTransaction(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabaseAt(t, mySQL, startMySQLOfKind(t, mySQL, "--performance-schema=ON"), "shop"), newDatabase(t, postgres)
+	user := db.name + "@'127.0.0.1'"
+	db.exec("CREATE TABLE orders (id INT PRIMARY KEY)", "CREATE USER "+user,
+		"GRANT PROCESS, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+user, "GRANT ALL ON "+db.name+".* TO "+user)
+	p := newPipelineOf(t, strings.Replace(db.url, "root@", db.name+"@", 1), mySQL, targetIn(copied))
+	p.args = append(p.args, "--schema", "full")
+	p.once()
+	open := db.beginWith("INSERT INTO orders VALUES (1)")
+
+	p.cutOver(1, "a transaction that has written rows is open")
+	db.exec("GRANT SELECT ON performance_schema.metadata_locks TO " + user)
+	p.cutOver(1, "a transaction that has written table shop.orders is open")
+
+	must(t, open.Commit())
+	p.cutOver(0, isComplete)
 }
 
 func (s *server) awaitCutover(what string, isThere func(api.Cutover) bool) (report api.Cutover) {

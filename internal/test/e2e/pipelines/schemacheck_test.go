@@ -84,7 +84,7 @@ func TestNoRebuildMovesAColumnThatWasInheritedLater(t *testing.T) {
 	p, db, copied := loadedMove(t, postgres, "database", `CREATE TABLE animal (id int PRIMARY KEY);
 		CREATE TABLE cat (lives int, PRIMARY KEY (id)) INHERITS (animal); ALTER TABLE animal ADD legs int; INSERT INTO cat VALUES (1, 9, 4)`)
 
-	p.cutOver(0, "its columns would get another order")
+	p.cutOver(0, "its columns would get another order", "--allow-missing")
 
 	expectSameRows(db, copied, "cat")
 }
@@ -171,7 +171,7 @@ func TestACutoverComparesTablesWithShowCreate(t *testing.T) {
 
 	p.cutOver(1, "only the source has [`n` int DEFAULT '1']")
 	copied.exec("ALTER TABLE packed ALTER n SET DEFAULT 1")
-	printed := p.cutOver(0, isIncomplete)
+	printed := p.cutOver(0, isIncomplete, "--allow-missing")
 
 	expectAll(t, printed, "only the source has [ROW_FORMAT=COMPACT]", "only the target has [PRIMARY KEY (`code`)]")
 	if count := strings.Count(printed, "Missing: "); count != 2 {

@@ -63,7 +63,7 @@ func TestANumberThatBecomesTextIsNamed(t *testing.T) {
 	p.once()
 
 	expectAll(t, p.output.String(), "the type of column amount")
-	p.cutOver(0, "the type of column amount")
+	p.cutOver(0, "the type of column amount", "--allow-missing")
 }
 
 func TestAnEnumKeepsTheCharacterSetBinary(t *testing.T) {

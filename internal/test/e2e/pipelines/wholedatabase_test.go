@@ -123,7 +123,7 @@ func TestRulesAndMissingRolesLeaveObjectsOutByName(t *testing.T) {
 	expectRows(t, copied.DB, "SELECT count(*) FROM pg_views WHERE schemaname = 'public'", "0")
 	expectRows(t, copied.DB, "SELECT record LIKE '%hunter2%' FROM _penstock_database._penstock_objects", "false")
 	copied.exec(createRole)
-	printed := p.cutOver(0, isIncomplete)
+	printed := p.cutOver(0, isIncomplete, "--allow-missing")
 
 	expectAll(t, printed, "view public.pins, because a rule hides the column pin", "view public.more, because it needs view public.pins",
 		"function public.tell(), because it needs table public.secrets", "lacks table public.secrets", "lacks user mapping",

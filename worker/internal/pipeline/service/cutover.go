@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,10 +24,10 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// A cutover has two halves. The first lets the targets catch up, checks that nobody writes to the source, and completes the
-// targets' constraints and sequences. It stores nothing, and if it fails the pipeline goes on as before. Then one write to the
-// pipeline's record ends the pipeline for good. The second half removes what the pipeline has in its source and its targets. It is a
-// deletion that leaves the record, so any leader finishes it after an interruption (reconcile.go).
+// A cutover has two halves. The first lets the targets catch up, checks that nobody writes to the source and that nothing is
+// missing, and completes the targets' constraints and sequences. It stores nothing, and if it fails the pipeline goes on as before.
+// Then one write to the pipeline's record ends the pipeline for good. The second half removes what the pipeline has in its source
+// and its targets. It is a deletion that leaves the record, so any leader finishes it after an interruption (reconcile.go).
 
 // cutovers runs the cutovers of pipelines, on the leader.
 type cutovers struct {
@@ -49,6 +50,7 @@ type cutover struct {
 
 	callerCtx context.Context  // has the user who has asked for it, and never ends
 	wayBack   *topics.Pipeline // nil unless one is planned
+	checked   *objectCopier    // has the source's objects as they were checked; nil unless a target needs them
 
 	report api.Cutover // protected by cutovers.mu
 }
@@ -110,9 +112,9 @@ func (s *cutovers) firstReport(p topics.Pipeline) (api.Cutover, error) {
 		}
 
 		report.Targets = append(report.Targets, target)
-		if config[tablestream.SchemaKey] != tablestream.FullSchema {
-			report.Warnings = append(report.Warnings, fmt.Sprintf("target %s does not have schema: full, so the cutover gives "+
-				"its tables no sequences, defaults, indexes or foreign keys", target))
+		if config[tablestream.SchemaKey] != tablestream.FullSchema && !pipelinefile.KindOf(p.File).IsCopy() {
+			report.Missing = append(report.Missing, target+" lacks the source's sequences, defaults, indexes, constraints and "+
+				"other objects, because it does not have schema: full")
 		}
 	}
 	if len(p.File.Models) > 0 {
@@ -231,33 +233,32 @@ func (c *cutover) prepare(ctx context.Context) error {
 	objects := c.pipelines.objectsOf(c.pipeline)
 	withObjects := slices.Concat(objects.fullTargets(), wholeTargets(c.pipeline))
 	source := tablescan.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}
-	var first tablescan.Activity
+	var first, last cutovercalls.Activity
 
 	// A barrier also makes the source look for new tables and read their structures, so each look at it follows one.
-	catchUpAndLook := func() (tablescan.Activity, error) {
+	catchUpAndLook := func() (err error) {
 		if _, err := c.pipelines.catchUp(ctx, c.pipeline); err != nil {
-			return tablescan.Activity{}, err
-		}
-		now, err := cutovercalls.ReadActivity.Call(ctx, source, calls.None{})
-		if err != nil {
-			return now.Activity, fmt.Errorf("watching the source: %w", err)
-		}
-		return now.Activity, nil
-	}
-	checkQuiet := func() error {
-		now, err := catchUpAndLook()
-		if err != nil {
 			return err
 		}
-		return pipeline.CheckQuiet(first, now)
+		if last, err = cutovercalls.ReadActivity.Call(ctx, source, calls.None{}); err != nil {
+			return fmt.Errorf("watching the source: %w", err)
+		}
+		return nil
+	}
+	checkQuiet := func() error {
+		if err := catchUpAndLook(); err != nil {
+			return err
+		}
+		return pipeline.CheckQuiet(first, last)
 	}
 
 	for _, step := range []struct {
 		name string
 		run  func() error
 	}{
-		{"catch up", func() (err error) {
-			first, err = catchUpAndLook()
+		{"catch up", func() error {
+			err := catchUpAndLook()
+			first = last
 			return err
 		}},
 		{"check that the source is not written", func() error {
@@ -274,14 +275,30 @@ func (c *cutover) prepare(ctx context.Context) error {
 		{"validate constraints", func() error { return c.validate(ctx) }},
 		{"check the other objects", onlyIf(len(withObjects) > 0, func() error { return c.checkObjects(ctx, withObjects) })},
 		{"set sequences", func() error { return c.setSequences(ctx, source) }},
-		{"check the source again", checkQuiet},
+		{"check the source again", func() error {
+			if err := c.checked.checkUnchanged(ctx); err != nil {
+				return err
+			}
+			return checkQuiet()
+		}},
 	} {
 		if err := c.step(step.name, step.run); err != nil {
 			return err
 		}
 	}
+	return c.checkComplete(cmp.Or(last.WhyUnseen, first.WhyUnseen))
+}
 
+// checkComplete returns an error with all that would be missing after the cutover, and that its request does not accept. The
+// command for a copy has judged its tables itself.
+func (c *cutover) checkComplete(whyUnseen string) error {
 	status := c.pipelines.describePipeline(c.pipeline)
+	shortfall := pipeline.ShortfallOf(status, c.report.Targets)
+	shortfall.Missing, shortfall.WhyUnseen = c.report.Missing, whyUnseen
+	if obstacles := shortfall.Obstacles(c.request); len(obstacles) > 0 && !pipelinefile.KindOf(c.pipeline.File).IsCopy() {
+		return errors.New(strings.Join(obstacles, "\n"))
+	}
+
 	c.edit(func(r *api.Cutover) {
 		r.Verified = pipeline.CountVerified(status, r.Targets)
 		if warning := pipeline.DescribeDropped(status, r.Targets); warning != "" {
@@ -327,9 +344,7 @@ func (c *cutover) validate(ctx context.Context) error {
 		}
 
 		gaps = slices.DeleteFunc(gaps, func(gap tablescan.SchemaGap) bool { return gap.IsOfDatabase }) // see checkObjects
-		if err := c.noteGaps(target, gaps); err != nil {
-			return err
-		}
+		c.edit(func(r *api.Cutover) { addMissing(r, target, gaps) })
 	}
 	return nil
 }
@@ -348,24 +363,14 @@ func (c *cutover) checkObjects(ctx context.Context, targets []string) error {
 				r.Warnings = append(r.Warnings, fmt.Sprintf("target %s: %.2000s", target, warning))
 			})
 		}
-		if err := c.noteGaps(target, found.Gaps); err != nil {
-			return err
-		}
+		c.edit(func(r *api.Cutover) { addMissing(r, target, found.Gaps) })
 	}
+	c.checked = objects
 
 	if d := cmp.Or(objects.databases[dbobjects.OpDump], objects.databases[dbobjects.OpList]); c.request.Reverses && d.HasLargeObjects() {
 		const warning = "the way back does not copy large objects, so the old database misses all changes to them from now on"
 		c.edit(func(r *api.Cutover) { r.Warnings = append(r.Warnings, warning) })
 	}
-	return nil
-}
-
-// noteGaps adds what a target lacks to the report. It returns an error if that has to stop the cutover.
-func (c *cutover) noteGaps(target string, gaps []tablescan.SchemaGap) error {
-	if err := pipeline.CheckGaps(target, gaps); err != nil && !c.request.AllowsMissing {
-		return err
-	}
-	c.edit(func(r *api.Cutover) { addMissing(r, target, gaps) })
 	return nil
 }
 

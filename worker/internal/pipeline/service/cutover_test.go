@@ -15,7 +15,10 @@ import (
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
-func (w *world) startCutover() { must(w.leader.StartCutover(w.ctx, "shop", api.CutoverRequest{})) }
+// startCutover accepts that the targets do not have the full schema.
+func (w *world) startCutover() {
+	must(w.leader.StartCutover(w.ctx, "shop", api.CutoverRequest{AllowsMissing: true}))
+}
 
 func (w *world) awaitCutover() (report api.Cutover) {
 	w.await("the cutover has ended", func() bool {
@@ -89,17 +92,19 @@ func TestACutoverWaitsForEveryTable(t *testing.T) {
 	})
 }
 
-func TestARefusedIndexStopsACutoverUnlessItMayBeMissing(t *testing.T) {
+func TestAMissingIndexStopsACutoverUnlessItMayBeMissing(t *testing.T) {
 	withShop(t, func(w *world) {
-		gap := tablescan.SchemaGap{Omission: tablestream.Omission{Object: "the index by_day"}, IsRefused: true}
+		gap := tablescan.SchemaGap{Omission: tablestream.Omission{Object: "the index by_day"}}
 		w.change(func() { w.gaps = map[string][]tablescan.SchemaGap{"shop.b": {gap}} })
 
-		w.startCutover()
+		must(w.leader.StartCutover(w.ctx, "shop", api.CutoverRequest{}))
 		w.contains(w.awaitCutover().Problem, "b lacks the index by_day")
+		w.contains(w.awaitCutover().Problem, "does not have schema: full")
+		w.equal("stored cutover", w.record().Cutover, nil)
 
 		must(w.leader.StartCutover(w.ctx, "shop", api.CutoverRequest{AllowsMissing: true}))
 		w.equal("state", w.awaitCutover().State, api.CutoverDone)
-		w.equal("missing objects", len(w.awaitCutover().Missing), 1)
+		w.equal("missing objects", len(w.awaitCutover().Missing), 3)
 	})
 }
 

@@ -103,20 +103,43 @@ func (c *objectCopier) readFor(ctx context.Context, name string) (*dbobjects.Dat
 	}
 
 	if c.databases[op] == nil {
-		request := dbobjects.Request{
-			Op:               op,
-			Namespaces:       pipeline.NamespacesOf(c.plan),
-			SearchPath:       os.Getenv("PATH"),
-			IsWayBack:        c.pipeline.File.IsWayBack,
-			WantsDefinitions: c.wantsDefinitions,
-		}
-		response, err := c.ask(ctx, pipelinefile.SourceName, request)
+		d, err := c.read(ctx, op, c.wantsDefinitions)
 		if err != nil {
 			return nil, err
 		}
-		c.databases[op] = response.Database
+		c.databases[op] = d
 	}
 	return pipeline.ObjectsFor(target, c.plan, c.databases[op]), nil
+}
+
+func (c *objectCopier) read(ctx context.Context, op dbobjects.Op, wantsDefinitions bool) (*dbobjects.Database, error) {
+	response, err := c.ask(ctx, pipelinefile.SourceName, dbobjects.Request{
+		Op:               op,
+		Namespaces:       pipeline.NamespacesOf(c.plan),
+		SearchPath:       os.Getenv("PATH"),
+		IsWayBack:        c.pipeline.File.IsWayBack,
+		WantsDefinitions: wantsDefinitions,
+	})
+	return response.Database, err
+}
+
+// checkUnchanged returns an error if the source has created, altered or dropped an object since they were read. Its change stream
+// does not show that. c may be nil.
+func (c *objectCopier) checkUnchanged(ctx context.Context) error {
+	if c == nil {
+		return nil
+	}
+
+	for op, before := range c.databases {
+		after, err := c.read(ctx, op, false)
+		if err != nil {
+			return err
+		}
+		if changed := pipeline.FindChangedObject(before, after); changed != "" {
+			return fmt.Errorf("the source is still being written: %s has changed during the cutover. Run the cutover again", changed)
+		}
+	}
+	return nil
 }
 
 // pass sends the source's objects to a target.

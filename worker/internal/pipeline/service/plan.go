@@ -73,10 +73,28 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	forecast.Resolved, forecast.Connectors = resolved, after.Connectors
 	e.planObjects(ctx, after, forecast, &plan)
 	forecast.Complete(&plan)
+	e.planCutover(before, after, forecast, &plan)
 	if !exists {
 		e.hideProvisionalNames(&plan, after)
 	}
 	return plan, ctx.Err()
+}
+
+// planCutover warns of all that would stop the cutover of a pipeline whose targets have the source's schema.
+func (e *editor) planCutover(before, after topics.Pipeline, f pipeline.Forecast, plan *api.PipelinePlan) {
+	targets := slices.Concat(e.objectsOf(after).fullTargets(), wholeTargets(after))
+	if len(targets) == 0 || len(plan.Problems) > 0 || pipelinefile.KindOf(after.File).Reading != pipelinefile.FromLog {
+		return
+	}
+
+	var shortfall pipeline.Shortfall
+	if before.ID != "" {
+		shortfall = pipeline.ShortfallOf(e.describePipeline(before), targets)
+	}
+	shortfall.Missing, shortfall.WhyUnseen = pipeline.NameLeftOut(*plan), f.WhyUnseen
+	for _, obstacle := range shortfall.Obstacles(api.CutoverRequest{}) {
+		plan.Warnings = append(plan.Warnings, api.PlanMessage{Message: "a cutover would stop, since " + obstacle})
+	}
 }
 
 // readAllStored returns the result of readStored for each server of a pipeline.
@@ -151,6 +169,7 @@ func (e *editor) forecast(
 		noteRoundTrip(plan, pipelinefile.SourcePart(server), sources.roundTrips[server])
 	}
 	note("", pipeline.CheckDatabases(sources.plans))
+	f.WhyUnseen = sources.whyUnseen
 	if f.Source = pipeline.JoinPlans(p.File, sources.plans); f.Source == nil {
 		return f
 	}

@@ -122,6 +122,7 @@ type sourcePlans struct {
 	plans      map[string]*tablescan.SourcePlan // without those that have failed
 	roundTrips map[string]time.Duration
 	failures   map[string]error
+	whyUnseen  string
 	renames    []plans.Renames
 }
 
@@ -152,6 +153,7 @@ func (e *editor) planSources(ctx context.Context, p topics.Pipeline, stored map[
 			if all.failures[server] = err; err == nil {
 				all.plans[server], all.roundTrips[server] = &source.Plan, source.RoundTrip
 			}
+			all.whyUnseen = cmp.Or(all.whyUnseen, source.WhyUnseen)
 			if len(source.Renames.Streams)+len(source.Renames.Columns) > 0 {
 				all.renames = append(all.renames, source.Renames)
 			}

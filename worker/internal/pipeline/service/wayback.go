@@ -53,9 +53,6 @@ func (c *cutover) planWayBack(ctx context.Context) (*topics.Pipeline, error) {
 		return nil, err
 	}
 	target, _ := pipelinefile.NewDatabaseOf(file) // WithLogins has checked it
-	if err := pipeline.CheckNoLosses(e.describePipeline(c.pipeline), []string{target}); err != nil {
-		return nil, err
-	}
 
 	var forward api.PipelinePlan
 	stored, err := e.readStored(ctx, c.pipeline, "")

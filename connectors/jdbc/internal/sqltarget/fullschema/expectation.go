@@ -2,7 +2,6 @@ package fullschema
 
 import (
 	"context"
-	"slices"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -23,9 +22,6 @@ type Expectation struct {
 	// RefusedIndexes names the indexes that the server has refused, which the cutover lists already.
 	RefusedIndexes []string
 
-	// HasOmissions is set if the cutover lists a part of the table that no replica can have.
-	HasOmissions bool
-
 	// Deferred has the other objects that the last steps of the cutover will add.
 	Deferred []ddl.Object
 }
@@ -44,9 +40,6 @@ func (m *Manager) ExpectationsFor(ctx context.Context, tables []*replica.Table) 
 
 func (m *Manager) expectationFor(t *replica.Table, record *ddl.Record) *Expectation {
 	e := &Expectation{Table: t, Source: record.Structure}
-	e.HasOmissions = len(ddl.NewDesign(m.Dialect.SchemaServer(), t, e.Source, nil).Omitted) > 0 ||
-		slices.ContainsFunc(e.Source.Omissions, func(o tablestream.Omission) bool { return !o.IsOfDatabase })
-
 	for _, c := range t.Columns {
 		if e.Source.Column(c.Source) == nil || c.Conversion.To != "" {
 			e.OwnColumns = append(e.OwnColumns, c.Name)

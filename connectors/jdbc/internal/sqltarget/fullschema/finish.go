@@ -49,7 +49,7 @@ func (m *Manager) FinishConstraints(ctx context.Context, tables []*replica.Table
 			violations = append(violations, fmt.Errorf("rows of table %s violate the %s", r.table.Name, object))
 		}
 		for _, refused := range r.refusals {
-			gap := tablescan.SchemaGap{Table: r.table.Name, Omission: m.Omission(refused), IsRefused: m.isAvoidable(refused)}
+			gap := tablescan.SchemaGap{Table: r.table.Name, Omission: m.Omission(refused), IsRefused: true}
 			gaps = append(gaps, gap)
 		}
 	}
@@ -111,15 +111,6 @@ func (m *Manager) findAllViolated(ctx context.Context, all []*reconciler) ([][]s
 		}
 		return nil
 	})
-}
-
-// isAvoidable reports whether the user can remove the cause of the refusal. The user can't if the target's rows differ
-// from the source's, or if an enum has an extra label.
-func (m *Manager) isAvoidable(r dialect.Refusal) bool {
-	if errors.Is(r.Cause, ErrOtherLabels) {
-		return false
-	}
-	return !m.isOfRows(r) || r.Kind == ddl.Default || r.Kind == ddl.Index
 }
 
 var errOnlyTried = errors.New("the statement was only tried")

@@ -88,9 +88,7 @@ func (m objectSteps) CheckTables(ctx context.Context, r dbobjects.Request) (resp
 		if !ofElements.IsLoss() && !slices.ContainsFunc(ofElements.Added, changesBehavior) && len(ofElements.Added) > 0 {
 			response.Warnings = append(response.Warnings, "the source does not have "+wholedb.Excerpt(ofElements.Added)+" in "+d.Subject)
 		} else if !ofElements.IsEmpty() {
-			gap := ofElements.Gap(d.Subject)
-			gap.IsRefused = r.Op == dbobjects.OpRehearse && ofElements.IsLoss() && !table.HasOmissions
-			response.Gaps = append(response.Gaps, gap)
+			response.Gaps = append(response.Gaps, ofElements.Gap(d.Subject))
 		}
 		if !ofOptions.IsEmpty() {
 			response.Gaps = append(response.Gaps, ofOptions.Gap(d.Subject))
@@ -100,7 +98,7 @@ func (m objectSteps) CheckTables(ctx context.Context, r dbobjects.Request) (resp
 	const maxWarnings = 20
 	response.Warnings = response.Warnings[:min(len(response.Warnings), maxWarnings)]
 	if firstCause != nil {
-		response.Warnings = append(response.Warnings, wholedb.NotCompared("the tables "+wholedb.Excerpt(uncompared), firstCause))
+		response.Gaps = append(response.Gaps, wholedb.NotCompared("the tables "+wholedb.Excerpt(uncompared), firstCause))
 	}
 	return response, nil
 }

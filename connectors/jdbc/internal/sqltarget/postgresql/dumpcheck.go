@@ -11,7 +11,6 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/internal/pgdump"
-	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/wholedb"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
@@ -100,11 +99,7 @@ func (c *dumpCheck) report(response *dbobjects.Response) {
 			continue
 		}
 
-		gap := m.Gap(m.Subject)
-		_, isConfirmed := c.reference[m.Key()]
-		isExpected := table != nil && (table.HasOmissions || c.inherits(table))
-		gap.IsRefused = c.isWhole && isConfirmed && m.IsLoss() && !isExpected
-		response.Gaps = append(response.Gaps, gap)
+		response.Gaps = append(response.Gaps, m.Gap(m.Subject))
 	}
 
 	if len(added) > 0 {
@@ -120,13 +115,6 @@ func (c *dumpCheck) isRefusedIndex(d dbobjects.Definition) bool {
 	}
 	return slices.ContainsFunc(table.RefusedIndexes, func(name string) bool {
 		return d.Kind == kindIndex && d.Name == name || d.Kind == kindConstraint && strings.HasSuffix(d.Name, " "+name)
-	})
-}
-
-// inherits reports whether a table has a parent. Unless it is rebuilt, its copy declares the inherited columns itself.
-func (c *dumpCheck) inherits(table *fullschema.Expectation) bool {
-	return slices.ContainsFunc(c.source, func(d dbobjects.Definition) bool {
-		return d.Kind == dbobjects.Table && d.Table == table.Source.Table && strings.Contains(d.SQL, "\nINHERITS (")
 	})
 }
 

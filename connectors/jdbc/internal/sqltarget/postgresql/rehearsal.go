@@ -268,7 +268,7 @@ func (h *rehearsal) compareDumps(ctx context.Context, r *restorer) (corrections 
 		})
 	}
 	if cause != nil {
-		h.response.Warnings = append(h.response.Warnings, wholedb.NotCompared("the schema", cause))
+		h.response.Gaps = append(h.response.Gaps, wholedb.NotCompared("the schema", cause))
 	}
 	return corrections, err
 }

@@ -77,7 +77,8 @@ func Excerpt(lines []string) string {
 	return "[" + string(text) + "]"
 }
 
-// NotCompared returns the warning for a comparison that could not be made.
-func NotCompared(what string, cause any) string {
-	return fmt.Sprintf("%s could not be compared with the source: %v", what, cause)
+// NotCompared returns the gap for a comparison that could not be made.
+func NotCompared(what string, cause any) tablescan.SchemaGap {
+	check := dbobjects.Object{Kind: "a check of", Identity: what}
+	return check.Gap(fmt.Sprintf("that could not be compared with the source: %v", cause))
 }

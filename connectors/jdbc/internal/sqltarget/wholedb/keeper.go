@@ -53,10 +53,6 @@ func (k *Keeper) HandleObjects(
 		return response, err
 	}
 
-	if d.DefinitionsError != "" {
-		response.Warnings = []string{NotCompared("the schema", d.DefinitionsError)}
-	}
-
 	switch r.Op {
 	case dbobjects.OpPlan:
 		response.Gaps, err = steps.Plan(ctx, d)
@@ -65,11 +61,11 @@ func (k *Keeper) HandleObjects(
 			response.Resyncs, err = steps.Prepare(ctx, d)
 		}
 	case dbobjects.OpRehearse:
-		return steps.Rehearse(ctx, r)
+		response, err = steps.Rehearse(ctx, r)
 	case dbobjects.OpSecure:
 		found, cause := steps.CheckTables(ctx, r)
 		if cause != nil {
-			found.Warnings = []string{NotCompared("the schema", cause)}
+			found.Gaps = append(found.Gaps, NotCompared("the schema", cause))
 		}
 		response.Gaps, response.Warnings = append(response.Gaps, found.Gaps...), append(response.Warnings, found.Warnings...)
 	case dbobjects.OpRestore:
@@ -80,6 +76,10 @@ func (k *Keeper) HandleObjects(
 		return steps.CopyLarge(ctx, r)
 	default:
 		err = fmt.Errorf("a sink has no operation %.40q", r.Op)
+	}
+
+	if comparesSchemas := r.Op == dbobjects.OpRehearse || r.Op == dbobjects.OpSecure; comparesSchemas && d.DefinitionsError != "" {
+		response.Gaps = append(response.Gaps, NotCompared("the schema", d.DefinitionsError))
 	}
 	return response, err
 }
