@@ -2538,6 +2538,7 @@ components:
           properties:
             step: {enum: [load, finish]}
             consistent: {type: boolean}
+            no_snapshot: {type: boolean}
             replace: {type: boolean}
         way_back: {type: boolean, description: A cutover has started it into the old database}
         exclude: {type: array, items: {type: string}, description: Columns that are left out of all tables}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/go-mysql-org/go-mysql/mysql"
+
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -31,6 +33,9 @@ func polledSystem(raw map[string]string) (*polling.System, error) {
 		Connect: func(ctx context.Context, status *cdc.Status) (polling.Session, error) {
 			return openPolled(ctx, s, status)
 		},
+		OpenPool: func(ctx context.Context, wanted int) (polling.Pool, error) {
+			return openSnapshotPool(ctx, s, wanted)
+		},
 		Classify:  classify,
 		Name:      "mysql",
 		Address:   s.Connection.Address(),
@@ -44,6 +49,19 @@ func polledSystem(raw map[string]string) (*polling.System, error) {
 type polledSession struct {
 	*rangeSession
 	isFrozen bool
+
+	// These are set if the connection is borrowed.
+	pool    *snapshotPool
+	release func()
+}
+
+// polledSettings returns the statements that prepare a connection, besides those of rangeSettings.
+func polledSettings(s *config.Settings) []string {
+	statements := []string{"SET SESSION TRANSACTION READ ONLY"}
+	if s.Database != "" { // for the names in queries
+		statements = append(statements, "USE "+server.QuoteName(s.Database))
+	}
+	return statements
 }
 
 func openPolled(ctx context.Context, s *config.Settings, status *cdc.Status) (polling.Session, error) {
@@ -52,15 +70,20 @@ func openPolled(ctx context.Context, s *config.Settings, status *cdc.Status) (po
 		return nil, err
 	}
 
-	session, statements := &polledSession{rangeSession: opened.(*rangeSession)}, []string{"SET SESSION TRANSACTION READ ONLY"}
-	if s.Database != "" { // for the names in queries
-		statements = append(statements, "USE "+server.QuoteName(s.Database))
-	}
-	if err := session.conn.Exec(statements...); err != nil {
+	session := &polledSession{rangeSession: opened.(*rangeSession)}
+	if err := session.conn.Exec(polledSettings(s)...); err != nil {
 		session.Close()
 		return nil, err
 	}
 	return session, nil
+}
+
+func (s *polledSession) Close() {
+	if s.release != nil {
+		s.release()
+	} else {
+		s.conn.Close()
+	}
 }
 
 func (s *polledSession) Structures() cdc.StructureReader {
@@ -83,7 +106,7 @@ func (s *polledSession) IdentifyDatabase(_ context.Context, namespace string) (s
 
 func (s *polledSession) Freeze(context.Context, string) (string, error) {
 	s.isFrozen = true
-	return "", s.conn.Exec("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY", "SAVEPOINT no_tables")
+	return "", freeze(s.conn)
 }
 
 func (s *polledSession) List(context.Context) (objects []polling.Object, _ error) {
@@ -115,7 +138,7 @@ var autoIncrement = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
 
 func (s *polledSession) Describe(_ context.Context, o polling.Object) (*polling.Table, error) {
 	scan := &polledScan{object: o}
-	scan.conn = s.conn
+	scan.conn, scan.isPooled = s.conn, s.pool != nil
 	t, err := s.describe(scan)
 	return t, scan.explain(err)
 }
@@ -156,14 +179,16 @@ func (s *polledSession) Begin(_ context.Context, scans ...cdc.Scan) (err error) 
 	}
 	for i := 0; i < len(scans) && err == nil; i++ {
 		scan := scans[i].(*polledScan)
-		err = scan.explain(scan.hold())
+		if err = scan.explain(scan.hold()); err == nil && s.pool != nil {
+			s.pool.held.note(scan.touchSQL())
+		}
 	}
 	return err
 }
 
 func (s *polledSession) End() error {
-	if s.isFrozen { // an ALTER TABLE that waits for the copy would make all writers wait
-		return s.conn.Exec("ROLLBACK TO SAVEPOINT no_tables")
+	if s.isFrozen {
+		return releaseTables(s.conn)
 	}
 	return s.rangeSession.End()
 }
@@ -183,6 +208,10 @@ type polledScan struct {
 
 // explain keeps the server's words about a query, since they name the table that is missing or forbidden.
 func (s *polledScan) explain(err error) error {
+	if s.isPooled && server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
+		return errAfterSnapshot
+	}
+
 	explained := explainRange(s.conn, schema.FromCDC(s.object.ID), err)
 	if _, isWait := errors.AsType[*cdc.WaitError](explained); s.object.SQL != "" && !isWait {
 		return err

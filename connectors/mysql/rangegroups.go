@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -58,7 +59,7 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, i
 		}
 	}
 
-	scans := s.fetchGroup(ctx, wanted)
+	scans := s.fetchGroup(wanted, s.withOwnConnections(ctx))
 	end, err := s.logEnd()
 	return scans, end, err
 }
@@ -67,15 +68,59 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, i
 func (s *polledSession) FetchTables(ctx context.Context, scans []cdc.Scan) ([]cdc.Scan, error) {
 	wanted := make([]*captures.Capture, len(scans))
 	for i, scan := range scans {
-		if polled, isOpen := scan.(*polledScan); isOpen && !s.isFrozen {
+		if polled, isOpen := scan.(*polledScan); isOpen && (!s.isFrozen || s.pool != nil) {
 			wanted[i] = polled.capture
 		}
 	}
-	return s.fetchGroup(ctx, wanted), nil
+
+	if s.pool == nil {
+		return s.fetchGroup(wanted, s.withOwnConnections(ctx)), nil
+	}
+	for _, capture := range wanted {
+		if capture != nil {
+			s.pool.held.note(touchTableSQL(capture.Definition.ID))
+		}
+	}
+	return s.fetchGroup(wanted, s.withPooledConnections()), nil
+}
+
+// connectionLender calls work with a connection that is within a transaction. It may be called concurrently.
+type connectionLender func(work func(*server.Conn) error) error
+
+// withOwnConnections begins a transaction for each share. Its snapshot begins with the first rows, and so is newer than all locks.
+func (s *rangeSession) withOwnConnections(ctx context.Context) connectionLender {
+	return func(work func(*server.Conn) error) error {
+		conn, err := s.conn.Another(ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+
+		if err := conn.Exec(append(rangeSettings(), "START TRANSACTION READ ONLY")...); err != nil {
+			return err
+		}
+		defer time.AfterFunc(maxShareTime, conn.Abort).Stop()
+		return work(conn)
+	}
+}
+
+// withPooledConnections gives a share an idle connection of the pool, or else lets it wait for that of the session.
+func (s *polledSession) withPooledConnections() connectionLender {
+	var own sync.Mutex
+	return func(work func(*server.Conn) error) error {
+		if conn := s.pool.borrowIdle(); conn != nil {
+			defer s.pool.takeBack(conn)
+			return work(conn)
+		}
+
+		own.Lock()
+		defer own.Unlock()
+		return errors.Join(work(s.conn), s.End())
+	}
 }
 
 // fetchGroup returns a scan or nil for each capture, which may be nil too.
-func (s *rangeSession) fetchGroup(ctx context.Context, wanted []*captures.Capture) []cdc.Scan {
+func (s *rangeSession) fetchGroup(wanted []*captures.Capture, withConnection connectionLender) []cdc.Scan {
 	var group []*groupedScan
 	for i, capture := range wanted {
 		if capture != nil && !capture.Values.HasComputedColumns() && s.settings.SnapshotChunkRows == 0 {
@@ -88,7 +133,9 @@ func (s *rangeSession) fetchGroup(ctx context.Context, wanted []*captures.Captur
 
 	var running sync.WaitGroup
 	for share := range slices.Chunk(group, max(minTablesPerReader, (len(group)+maxGroupReaders-1)/maxGroupReaders)) {
-		running.Go(func() { _ = s.fetchShare(ctx, share, reserve) }) // a table meets its error again when it is read alone
+		running.Go(func() { // a table meets its error again when it is read alone
+			_ = withConnection(func(conn *server.Conn) error { return fetchShare(conn, share, reserve) })
+		})
 	}
 	running.Wait()
 
@@ -101,20 +148,9 @@ func (s *rangeSession) fetchGroup(ctx context.Context, wanted []*captures.Captur
 	return scans
 }
 
-// fetchShare reads some tables in one transaction. Its snapshot begins with the first rows, and so is newer than all locks.
-func (s *rangeSession) fetchShare(ctx context.Context, share []*groupedScan, reserve func(int) bool) error {
-	conn, err := s.conn.Another(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-
-	if err := conn.Exec(append(rangeSettings(), "START TRANSACTION READ ONLY")...); err != nil {
-		return err
-	}
-
-	defer time.AfterFunc(maxShareTime, conn.Abort).Stop()
-
+// fetchShare reads some tables, and starts on no further one after maxShareTime.
+func fetchShare(conn *server.Conn, share []*groupedScan, reserve func(int) bool) error {
+	began := time.Now()
 	ids := make([]schema.TableID, len(share))
 	for i, g := range share {
 		ids[i] = g.capture.Definition.ID
@@ -126,6 +162,10 @@ func (s *rangeSession) fetchShare(ctx context.Context, share []*groupedScan, res
 	}
 
 	for i, g := range share {
+		if time.Since(began) > maxShareTime {
+			break
+		}
+
 		query := fmt.Sprintf("SELECT %s FROM %s LIMIT %d", g.capture.Values.SelectList(), server.QuoteTable(ids[i]), maxGroupedRows+1)
 		rows, err := values.Fetch(conn.Client, query, reserve)
 		if err != nil {

@@ -86,10 +86,13 @@ func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Statu
 		conn.Close()
 		return nil, err
 	}
+	return newRangeSession(s, conn, status), nil
+}
 
+func newRangeSession(s *config.Settings, conn *server.Conn, status *cdc.Status) *rangeSession {
 	shown := &relational.Status{Status: status, Connector: s.ConnectorName(), IsReplica: true}
 	tables := captures.NewTables(s, conn.Dialect, connectapi.StringSchema, nil, shown)
-	return &rangeSession{settings: s, conn: conn, tables: tables}, nil
+	return &rangeSession{settings: s, conn: conn, tables: tables}
 }
 
 func (s *rangeSession) Close() { s.conn.Close() }
@@ -225,7 +228,8 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 // rangeScan is the [cdc.Scan] of a rangeSession.
 type rangeScan struct {
 	tableScan
-	key []string
+	key      []string
+	isPooled bool // its connection belongs to a snapshotPool
 }
 
 func (s *rangeScan) id() schema.TableID { return s.capture.Definition.ID }
@@ -240,7 +244,16 @@ func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 
 func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
 	defer context.AfterFunc(ctx, s.conn.Abort)()
-	return explainRange(s.conn, s.id(), s.tableScan.Read(ctx, c, emit))
+	err := s.tableScan.Read(ctx, c, emit)
+
+	switch code := server.Code(err); {
+	case !s.isPooled || err == nil:
+	case code == 0: // it may be within a result, so the pool can't use it again
+		s.conn.Abort()
+	case code == mysql.ER_TABLE_DEF_CHANGED:
+		return errAfterSnapshot
+	}
+	return explainRange(s.conn, s.id(), err)
 }
 
 // Table implements [cdc.ColumnScan].

@@ -41,6 +41,8 @@ type PipelineCopy struct {
 	Step         string `json:"step"`                 // load, or finish to put the loaded tables in place
 	IsConsistent bool   `json:"consistent,omitempty"` // the flag --consistent
 	Replaces     bool   `json:"replace,omitempty"`    // the flag --replace
+
+	SkipsSnapshot bool `json:"no_snapshot,omitempty"` // the flag --no-snapshot
 }
 
 // LoadLimits limit how hard the loads of a pipeline work its source.

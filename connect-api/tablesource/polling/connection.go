@@ -35,6 +35,7 @@ func (c *connection) freeze(ctx context.Context) (err error) {
 
 // releaseSnapshot is called when the task ends.
 func (c *connection) releaseSnapshot() {
+	closePool(c.snapshot)
 	if c.holder != nil {
 		c.holder.Close()
 	}
@@ -47,7 +48,11 @@ func (c *connection) reconnect() error {
 		return nil
 	}
 
-	session, err := c.system.connectIn(c.ctx, c.status, c.snapshot)
+	snapshot := c.snapshot
+	if c.system.usesPool() { // the task reads no rows
+		snapshot = ""
+	}
+	session, err := c.system.connectIn(c.ctx, c.status, snapshot)
 	if err == nil {
 		c.session = session
 	}

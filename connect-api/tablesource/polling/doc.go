@@ -26,5 +26,6 @@
 // # Copies
 //
 // A copy has no store and reads no changes. Its tables are loaded within one snapshot if the database can share
-// that between sessions. It never takes a second snapshot, so it fails when the first is lost.
+// that between sessions, or has a pool of sessions that have begun it together (pools.go).
+// It never takes a second snapshot, so it fails when the first is lost.
 package polling

@@ -77,7 +77,7 @@ func (s *rangeSession) connectFor(t cdc.RangeTable) (none Object, _ error) {
 		return none, fmt.Errorf("reading the description of table %s: %w", t.ID, err)
 	}
 	if s.place = t.Place; s.session == nil {
-		session, err := s.system.connectIn(s.ctx, s.status, d.Snapshot)
+		session, err := s.system.connectReader(s.ctx, s.status, d.Snapshot)
 		if err != nil {
 			return none, err
 		}

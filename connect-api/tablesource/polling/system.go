@@ -31,6 +31,10 @@ type System struct {
 	// SharesSnapshots says that several sessions can read one snapshot. Otherwise a copy only has a snapshot if it has one reader.
 	SharesSnapshots bool
 
+	// OpenPool is for a database whose sessions can only share a snapshot if they begin it together. It opens at least one such
+	// session, and at most as many as are wanted. They stop their work when ctx ends. It is nil for other databases.
+	OpenPool func(ctx context.Context, wanted int) (Pool, error)
+
 	spec pollspec.Spec
 }
 

@@ -98,10 +98,16 @@ func (r runningTask) Close(ctx context.Context) error {
 }
 
 func (t *task) Connect(ctx context.Context) error {
-	if needsSnapshot := t.isCopy() && !t.isDryRun && (t.SharesSnapshots || !t.replicator.LoadsRanges()); needsSnapshot {
-		if err := t.conn.freeze(ctx); err != nil {
-			return err
-		}
+	var err error
+	switch {
+	case !t.isCopy() || t.isDryRun:
+	case t.SharesSnapshots || !t.replicator.LoadsRanges():
+		err = t.conn.freeze(ctx)
+	case t.usesPool():
+		err = t.openPool(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	return t.conn.connect(ctx)
 }

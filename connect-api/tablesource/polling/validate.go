@@ -29,7 +29,7 @@ func (s *System) validate(ctx context.Context) error {
 	if warning := blockingOf(ctx, session); warning != "" {
 		findings = append(findings, warningf("%s", warning))
 	}
-	if s.spec.Copy == copies.InParallel && s.Settings.Loads == tablestream.InRanges && !s.SharesSnapshots {
+	if s.spec.Copy == copies.InParallel && s.Settings.Loads == tablestream.InRanges && !s.SharesSnapshots && !s.usesPool() {
 		findings = append(findings, warningf("the parts of the tables are read at different moments, so the copy is only "+
 			"consistent if nobody writes meanwhile. With --consistent, a single reader reads all tables in one transaction"))
 	}

@@ -7,6 +7,9 @@ const Key = "replica.copy"
 const (
 	InParallel = "parallel"
 	Alone      = "alone" // one reader reads all tables in one transaction
+
+	// WithoutSnapshot is like InParallel, but the readers need no common snapshot if that could limit their number.
+	WithoutSnapshot = "no-snapshot"
 )
 
 // These are the values of Key in a sink.

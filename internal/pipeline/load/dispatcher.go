@@ -71,6 +71,14 @@ func (d *Dispatcher) Serve(ctx context.Context, request []byte) ([]byte, error) 
 	return nil, fmt.Errorf("the scheduler of loads has no operation %.40q", m.op)
 }
 
+// LimitReaders gives ranges only to the first copiers of a worker, since the source has no more sessions. A copier that waited for
+// a session could keep a target locked, for which the copier with that session waits. It is called before the first load.
+func (d *Dispatcher) LimitReaders(limit int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.workers.readerLimit = limit
+}
+
 // acquire returns a range for a copier. It returns none at once if the copier should commit the ranges that it has.
 func (d *Dispatcher) acquire(ctx context.Context, request leaseRequest) (a assignment) {
 	d.workers.takeSettings(request.Settings)
@@ -85,7 +93,7 @@ func (d *Dispatcher) acquire(ctx context.Context, request leaseRequest) (a assig
 		}
 
 		var l *load
-		if request.TakesOnlyTiny {
+		if request.TakesOnlyTiny && d.workers.readerLimit == 0 {
 			l = d.chooseTiny(request.Continues != 0, now)
 		} else if request.Copier < d.workers.copiersOf(request.Worker, now) {
 			l = d.choose(request, now)

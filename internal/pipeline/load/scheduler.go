@@ -252,7 +252,9 @@ func (s *Scheduler) beginSome(queue []*load, count int, now time.Time, stream St
 			count--
 		}
 	}
-	formGroup(begun)
+	if s.workers.readerLimit == 0 { // a group has a copier of its own
+		formGroup(begun)
+	}
 	s.Loads.begun = append(s.Loads.begun, slices.DeleteFunc(begun, func(l *load) bool { return l.isEnded })...)
 	if len(begun) > 0 {
 		s.mu.wake()

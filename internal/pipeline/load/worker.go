@@ -24,6 +24,9 @@ func defaultCopiers() int { return min(max(runtime.NumCPU(), 2), 4) }
 // and the further ones take part while at least minTinyTables wait.
 const copiersOfTinyTables, minTinyTables = 8, 16
 
+// MostReaders returns how many sessions of the source a worker may use at once, given [Settings.Readers].
+func MostReaders(readers int) int { return cmp.Or(readers, copiersOfTinyTables+1) }
+
 // Worker loads ranges of one pipeline on one worker of the group.
 type Worker struct {
 	ID       string

@@ -13,6 +13,8 @@ type workerSet struct {
 	calledAt map[string]time.Time // when each has last called
 	failedAt map[string]time.Time // when a range of each has last failed
 	grantAt  time.Time            // the earliest for the next lease, under RowsPerSecond
+
+	readerLimit int // see [Dispatcher.LimitReaders]; 0: none
 }
 
 // takeSettings keeps the newest settings that a worker has sent.
@@ -48,6 +50,9 @@ func (w *workerSet) hasAny(now time.Time) bool {
 // copiersOf returns how many copiers of a worker get ranges. The pipeline's readers are shared out evenly. If some
 // workers get fewer than others, it is those whose ranges have failed last, since such a worker may lack a plugin or a route.
 func (w *workerSet) copiersOf(worker string, now time.Time) int {
+	if w.readerLimit > 0 {
+		return w.readerLimit
+	}
 	if !w.hasAny(now) || w.settings.Readers == 0 {
 		return MaxReaders
 	}

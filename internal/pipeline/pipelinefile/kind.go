@@ -26,7 +26,8 @@ type Kind struct {
 	HasServers   bool    // the file has the key sources
 	IsConsistent bool    // a copy has one reader, which reads all tables in one transaction
 
-	isCopy bool
+	isCopy        bool
+	skipsSnapshot bool
 }
 
 // KindOf returns the kind of a pipeline.
@@ -37,6 +38,7 @@ func KindOf(p api.Pipeline) Kind {
 	setting := source.Config[copies.Key] // with which released clients mark a copy
 	k := Kind{Reading: FromLog, HasServers: HasServers(p), isCopy: p.Copy.Step != "" || polls && setting != ""}
 	k.IsConsistent = k.isCopy && (p.Copy.IsConsistent || setting == copies.Alone)
+	k.skipsSnapshot = p.Copy.SkipsSnapshot
 
 	switch {
 	case len(source.Connector) > 0:
@@ -68,6 +70,8 @@ func (k Kind) CopySetting() string {
 	switch {
 	case k.IsConsistent:
 		return copies.Alone
+	case k.skipsSnapshot:
+		return copies.WithoutSnapshot
 	case k.isCopy:
 		return copies.InParallel
 	}

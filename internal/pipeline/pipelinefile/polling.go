@@ -24,6 +24,10 @@ func PollingOf(p api.Pipeline, source api.PipelineSource) pollspec.Spec {
 		Queries:       map[string]pollspec.Query{},
 		Copy:          KindOf(p).CopySetting(),
 	}
+	if spec.Copy != "" {
+		threads, _ := strconv.Atoi(strings.TrimSpace(source.Config["snapshot.max.threads"])) // 0 unless it is set
+		spec.Readers = cmp.Or(p.Loads.Readers, max(threads, 0))
+	}
 
 	for _, rule := range p.Tables {
 		overlap, _ := overlapOf(rule) // it was checked

@@ -81,3 +81,6 @@ func (c *Catalog) Suspend(name tablestream.Name, cause string) {
 // through a topic begins again, since its rows are hashed. And an end of the log stays valid after a load. Otherwise a
 // table that each round resyncs would keep a barrier from ever being reached.
 func (e *Engine) UsePolling() { e.loads.isPolled = true }
+
+// LimitReaders is [load.Dispatcher.LimitReaders].
+func (e *Engine) LimitReaders(limit int) { e.scheduler.Dispatcher.LimitReaders(limit) }

@@ -27,10 +27,11 @@ import (
 // its two steps in the targets. It ends with a cutover, which removes Penstock's own tables and columns from SQL targets.
 
 type copyOptions struct {
-	file         string
-	replaces     bool
-	isConsistent bool
-	targets      pipelineclient.TargetFlags
+	file          string
+	replaces      bool
+	isConsistent  bool
+	skipsSnapshot bool
+	targets       pipelineclient.TargetFlags
 
 	format          string // of exported files
 	escapesFormulas bool
@@ -67,7 +68,9 @@ With --append or --upsert, the rows go into existing tables of a SQL database, i
 	flags := command.Flags()
 	flags.StringVarP(&o.file, "file", "f", "", "pipeline `file` in YAML or JSON, or - for stdin")
 	flags.BoolVar(&o.replaces, "replace", false, "replace the targets' existing tables and exported files, after all tables are loaded")
-	flags.BoolVar(&o.isConsistent, "consistent", false, "read all tables with one reader; only MySQL and MariaDB need it for one snapshot")
+	flags.BoolVar(&o.isConsistent, "consistent", false, "read all tables over one connection, and refuse a source without snapshots")
+	flags.BoolVar(&o.skipsSnapshot, "no-snapshot", false, "read MySQL or MariaDB at different moments, which is faster on a busy server")
+	command.MarkFlagsMutuallyExclusive("consistent", "no-snapshot")
 	flags.StringVar(&o.targets.Schema, "schema", "", "`rows`, or full for native types, defaults, indexes and constraints (default: rows)")
 	flags.StringVar(&o.format, "format", "", "`format` of exported files: parquet, csv, tsv or jsonl, or compressed as in csv.gz "+
 		"(default: as a file's name says, parquet in a folder, csv for -)")
@@ -187,7 +190,7 @@ func (r *copyRun) copyWithServer(ctx context.Context, command *cobra.Command, fi
 // asCopy returns the pipeline for the first step of a copy. It leaves out the keys that are only about later changes, with
 // a warning for each.
 func (o copyOptions) asCopy(p api.Pipeline) (_ api.Pipeline, warnings []string, _ error) {
-	p.Copy = api.PipelineCopy{Step: copies.Loads, IsConsistent: o.isConsistent, Replaces: o.replaces}
+	p.Copy = api.PipelineCopy{Step: copies.Loads, IsConsistent: o.isConsistent, SkipsSnapshot: o.skipsSnapshot, Replaces: o.replaces}
 	resolved := features.ResolveFile(p)
 	if err := resolved.Check(); err != nil {
 		return p, nil, exit.UsageErrorf("%v", err)

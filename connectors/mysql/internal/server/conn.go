@@ -266,6 +266,9 @@ func (c *Conn) Close() {
 	c.Abort()
 }
 
+// IsAborted reports whether the connection was closed or aborted.
+func (c *Conn) IsAborted() bool { return c.aborted.Err() != nil }
+
 // Abort closes the connection at once. A query that is under way fails.
 func (c *Conn) Abort() {
 	c.stopWatching()

@@ -26,16 +26,20 @@ func Fetch(conn *client.Conn, query string, reserve func(bytes int) bool) (*Fetc
 		return nil, err
 	}
 
-	f := &Fetched{fields: fields}
+	f, hasRoom := &Fetched{fields: fields}, true
 	for {
-		switch packet, err := conn.ReadPacket(); {
-		case err != nil:
+		packet, err := conn.ReadPacket()
+		if err != nil {
 			return nil, err
-		case len(packet) == 0 || packet[0] != mysql.OK_HEADER:
-			return f, errors.Join(readEndOfRows(conn, packet), statement.Close())
-		case !reserve(len(packet)):
-			return nil, errNoRoom
-		default:
+		}
+
+		if len(packet) == 0 || packet[0] != mysql.OK_HEADER {
+			if err = errors.Join(readEndOfRows(conn, packet), statement.Close()); !hasRoom {
+				return nil, errors.Join(errNoRoom, err)
+			}
+			return f, err
+		}
+		if hasRoom = hasRoom && reserve(len(packet)); hasRoom { // the rest is skipped, so that the connection stays usable
 			f.packets = append(f.packets, packet)
 		}
 	}

@@ -32,6 +32,7 @@ type Spec struct {
 	Cursors       []Cursor         `json:"cursors,omitempty"` // one for each rule, since the first that matches counts
 	Queries       map[string]Query `json:"queries,omitempty"`
 	Copy          string           `json:"copy,omitempty"`
+	Readers       int              `json:"readers,omitempty"` // of a copy; 0: the default
 }
 
 // Cursor names the column that grows when a row of some tables changes.

@@ -1,11 +1,14 @@
 package pipelines
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -128,7 +131,7 @@ func testCopyWithFullSchema(db *database) {
 			GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO PUBLIC`))
 	p := newPipelineOf(t, db.url, db.either(mySQL, postgres), targetIn(into))
 
-	p.copy(0, db.either("read at different moments", "Copied 4 tables"), "--schema", "full")
+	p.copy(0, "Copied 4 tables", "--schema", "full")
 	db.write("INSERT INTO parent (name) VALUES ('c'); UPDATE child SET parent = 3; DELETE FROM parent WHERE id = 1",
 		"ALTER TABLE parent DROP COLUMN gone")
 	p.copy(0, "Copied 4 tables", "--schema", "full", "--replace")
@@ -156,12 +159,76 @@ func newSlowCopy(db *database, rowsPerSecond int) *pipeline {
 
 func testCopyHasOneSnapshot(db *database) {
 	p := newSlowCopy(db, 250)
-	p.startCopy(": load", "--consistent="+db.either("true", "false"))
+	p.startCopy(": load")
 
 	db.write("INSERT INTO a VALUES (1000, 1); INSERT INTO b VALUES (1000, 1)")
 	must(db.t, p.running.Wait())
 
 	expectRows(db.t, openTarget(db.t, p.targets[0]), "SELECT count(*) FROM a UNION ALL SELECT count(*) FROM b", "300 300")
+}
+
+func TestACopyOfABusyMySQLHasOneMoment(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, kind := range []string{mariaDB, mySQL} {
+		t.Run(kind, func(t *testing.T) {
+			db := newDatabase(t, kind)
+			db.exec("CREATE TABLE accounts (id INT PRIMARY KEY, balance INT)", "CREATE TABLE orders (id INT PRIMARY KEY)",
+				"CREATE TABLE items (id INT)", "INSERT INTO accounts SELECT a.seq * 300 + b.seq - 300, 0 FROM "+
+					"(SELECT seq FROM "+db.series(200)+") a, (SELECT seq FROM "+db.series(300)+") b")
+			for i := range 40 { // they would be read in a group
+				db.exec(fmt.Sprintf("CREATE TABLE tiny%d (id INT PRIMARY KEY); INSERT INTO tiny%[1]d VALUES (1)", i))
+			}
+			p := newPipeline(db, sqlite)
+			expectOneMoment := func(flags ...string) {
+				t.Helper()
+				p.copy(0, "Copied 43 tables", append(flags, "--replace")...)
+				expectRows(t, openTarget(t, p.targets[0]), "SELECT count(*), sum(balance), max(balance) - (SELECT count(*) FROM orders), "+
+					"max(balance) - (SELECT count(*) FROM items), (SELECT count(*) FROM tiny39) FROM accounts", "60000,0,0,0,1")
+			}
+			expectOneMoment()
+
+			ctx, stop := context.WithCancel(t.Context())
+			var writing sync.WaitGroup
+			defer writing.Wait()
+			defer stop()
+			writing.Go(func() {
+				for i := 0; ctx.Err() == nil; i++ {
+					_, err := db.Exec(fmt.Sprintf("BEGIN; UPDATE accounts SET balance = balance - 1 WHERE id = 1; UPDATE accounts SET "+
+						"balance = balance + 1 WHERE id = 60000; INSERT INTO orders VALUES (%d); INSERT INTO items VALUES (%[1]d); COMMIT", i))
+					if err != nil {
+						t.Error(err)
+						return
+					}
+				}
+			})
+
+			expectOneMoment()
+			expectOneMoment("--consistent")
+			p.copy(0, "Copied 43 tables", "--replace", "--no-snapshot")
+		})
+	}
+}
+
+func TestACopyFromMySQLGivesWayToATruncateAndFails(t *testing.T) {
+	tier.In(t, tier.Full)
+	for _, c := range [][2]string{{mySQL, "SELECT"}, {mariaDB, "SELECT"}, {mariaDB, "ALL"}} {
+		t.Run(c[0]+" with "+c[1], func(t *testing.T) {
+			db := newDatabase(t, c[0])
+			user := db.name + "@'127.0.0.1'"
+			db.exec("CREATE USER "+user, "GRANT "+c[1]+" ON *.* TO "+user)
+			db.url = strings.Replace(db.url, "root@", db.name+"@", 1)
+			p := newSlowCopy(db, 50)
+			p.startCopy(": load")
+			time.Sleep(time.Second) // for the first ranges, of about 12 seconds in all
+
+			db.exec("SET lock_wait_timeout = 5; TRUNCATE a; TRUNCATE b")
+
+			if p.running.Wait() == nil {
+				t.Error("the copy has succeeded without its snapshot")
+			}
+			p.expectOutput("Run the copy again")
+		})
+	}
 }
 
 func testCanceledSnapshot(db *database) {
