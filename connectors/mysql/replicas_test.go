@@ -332,6 +332,23 @@ func TestOneReplicaFailsAlone(t *testing.T) {
 	})
 }
 
+func TestALoggedStatementResyncsAllTablesOnlyIfItMayHaveWrittenThem(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	r := f.replicate("", "CREATE TABLE stock (id int PRIMARY KEY, n int)", "INSERT INTO stock VALUES (1, 10)",
+		"CREATE TABLE orders (id int PRIMARY KEY)", "CREATE TABLE plain LIKE orders", "CREATE VIEW shelf AS SELECT * FROM stock",
+		"CREATE TRIGGER sells AFTER INSERT ON orders FOR EACH ROW UPDATE stock SET n = n - 1",
+		"CREATE FUNCTION take_one() RETURNS int DETERMINISTIC BEGIN UPDATE stock SET n = n - 1; RETURN 2; END")
+
+	r.apply("SET binlog_format = STATEMENT", "INSERT INTO plain VALUES (1)")
+	r.wantEqual("plain")
+	r.WantLoads("stock", 1)
+
+	for _, statement := range []string{"INSERT INTO orders VALUES (1)", "UPDATE shelf SET n = 5", "INSERT INTO plain VALUES (take_one ())"} {
+		r.apply(statement)
+		r.wantEqual("stock", "orders", "plain")
+	}
+}
+
 func TestReplicasGetOverLostBinlog(t *testing.T) {
 	server := mysqltest.StartServer(t, mysqltest.Flavors[0])
 	f := newFixture(t, server)

@@ -110,7 +110,11 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 			s.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: id.String(), Message: sideEffectWarning})
 		}
 	}
-	return nil
+
+	if s.replicas == nil {
+		return nil
+	}
+	return s.resyncAfterSideEffects(statement)
 }
 
 func (s *sender) handleTruncate(statement *schema.Statement) error {

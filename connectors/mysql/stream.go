@@ -49,6 +49,8 @@ type stream struct {
 
 	visibleUpTo binlog.Position // queries are known to see the transactions before it
 
+	sideEffects sideEffects
+
 	isIdle       bool // the server had nothing more to send
 	maintainedAt time.Time
 

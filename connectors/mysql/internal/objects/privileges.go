@@ -5,10 +5,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 )
 
 var grantOnDatabase = regexp.MustCompile("^GRANT ([A-Z0-9_, ]+) ON (\\*|`(?:[^`]|``)+`)\\.\\* TO ")
+
+// SeesTriggers reports whether the server shows the triggers of a database to the user of a connection.
+func SeesTriggers(conn *server.Conn, database string) (bool, error) {
+	grants, err := conn.Rows(1, "SHOW GRANTS")
+	_, lacked := findUnseen(slices.Concat(grants...), database)
+	return !slices.Contains(lacked, "TRIGGER"), err
+}
 
 // findUnseen returns the kinds of objects in a database that the server hides from a user without an error, and the
 // privileges that would show them. grants is the result of SHOW GRANTS.
