@@ -447,6 +447,24 @@ func TestReplicasFollowFailover(t *testing.T) {
 	r.WantLoads("keyed", 1)
 }
 
+func TestReplicasGetTheErrantRowsOfAPromotedMariaDB(t *testing.T) {
+	primary := mysqltest.StartServer(t, mysqltest.MariaDB)
+	standby := primary.StartReplica(t)
+	f := newFixture(t, primary)
+	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)")
+	standby.AwaitReplication(t, primary)
+	standby.Exec(t, "SET GLOBAL gtid_strict_mode = 0", "INSERT INTO "+f.database+".t VALUES (1)")
+	r.apply("INSERT INTO t VALUES (2)", "INSERT INTO t VALUES (3)")
+	standby.AwaitReplication(t, primary)
+
+	f.Stop()
+	f.Config["database.port"], f.session = fmt.Sprint(standby.Port), standby.Session(t)
+	f.Start()
+	r.apply("USE "+f.database, "INSERT INTO t VALUES (4)")
+
+	r.wantEqual("t")
+}
+
 func TestReplicasAreLoadedWhenTheirStateIsLost(t *testing.T) {
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
 	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)")

@@ -238,18 +238,25 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 			domainsOf(start)[domain] = gone
 		}
 	}
-	return start, t.warnOfErrantTransactions()
+	return start, t.noteErrantTransactions()
 }
 
-// warnOfErrantTransactions warns at a failover that MariaDB may skip transactions: those that were made on the new server
-// while it was a replica. Its GTIDs do not show whether there are any.
-func (t *task) warnOfErrantTransactions() error {
-	isStrict, err := t.conn.Variable("gtid_strict_mode")
-	if isStrict == "0" && t.offset.Server != t.conn.Identity {
+// noteErrantTransactions notes at a failover that MariaDB may skip transactions: those that were made on the new server while it was
+// a replica. Its GTIDs only show whether it has made any transaction of its own, and not when.
+func (t *task) noteErrantTransactions() error {
+	if t.offset.Server == t.conn.Identity {
+		return nil
+	}
+	row, err := t.conn.Row(2, "SELECT @@gtid_strict_mode, @@global.gtid_binlog_state")
+	if err != nil || row[0] != "0" || !strings.Contains(row[1], "-"+t.conn.Identity+"-") {
+		return err
+	}
+
+	if t.maySkipErrants = t.replicas != nil; !t.maySkipErrants {
 		t.log.Warn("if this server was written to while it was a replica, those errant transactions get no events; " +
 			"gtid_strict_mode prevents them")
 	}
-	return err
+	return nil
 }
 
 // addEarlierGTIDs adds the GTIDs with which MySQL begins a file to those that were read.
