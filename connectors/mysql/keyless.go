@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -99,6 +100,41 @@ func (v *view) lockBusyTables(ctx context.Context, conn *server.Conn, tables []s
 		v.unlock()
 	}
 	return nil
+}
+
+// readWithoutView reads a table without a key whose engine has no snapshots, such as MyISAM. A query of such a table returns the rows
+// that it had when the query began. So at the first row, the binlog must have no change of the table since the view's position.
+func (s *rangeScan) readWithoutView(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+	other, err := s.conn.Another(ctx)
+	if err != nil {
+		return err
+	}
+	defer other.Close()
+
+	checkUnwritten := sync.OnceValue(func() error {
+		end, err := other.LogEnd()
+		if err != nil {
+			return err
+		}
+		written, err := other.WrittenAmong(ctx, []schema.TableID{s.id()}, s.exactAt, end)
+		if len(written) > 0 {
+			return &cdc.WaitError{Reason: "table " + s.id().String() + " has neither a key nor transactions, and is written whenever " +
+				"its load begins. Give it a key, convert it to InnoDB, or stop its writers for a moment"}
+		}
+		return err
+	})
+
+	s.columns = nil // so that emit gets the first row
+	err = s.tableScan.Read(ctx, c, func(table *cdc.Table, row *cdc.Row) error {
+		if err := checkUnwritten(); err != nil {
+			return err
+		}
+		return emit(table, row)
+	})
+	if err != nil {
+		return err
+	}
+	return checkUnwritten()
 }
 
 // failInexactLoads fails the loads that would get rows twice. They are tried again later, and hold up no other table.

@@ -209,6 +209,9 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 
 	for _, o := range opened {
 		scan := o.Scan.(*rangeScan)
+		if !scan.capture.Definition.IsTransactional() {
+			scan.exactAt = v.position
+		}
 		if err = s.conn.Exec(touchTableSQL(scan.id())); err == nil {
 			err = scan.checkDefinition()
 		}
@@ -230,6 +233,8 @@ type rangeScan struct {
 	tableScan
 	key      []string
 	isPooled bool // its connection belongs to a snapshotPool
+
+	exactAt binlog.Position // of a view that does not cover the table's engine; otherwise zero
 }
 
 func (s *rangeScan) id() schema.TableID { return s.capture.Definition.ID }
@@ -244,6 +249,10 @@ func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 
 func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
 	defer context.AfterFunc(ctx, s.conn.Abort)()
+	if s.exactAt.File != "" {
+		return explainRange(s.conn, s.id(), s.readWithoutView(ctx, c, emit))
+	}
+
 	err := s.tableScan.Read(ctx, c, emit)
 
 	switch code := server.Code(err); {

@@ -349,6 +349,28 @@ func TestALoggedStatementResyncsAllTablesOnlyIfItMayHaveWrittenThem(t *testing.T
 	}
 }
 
+func TestAKeylessTableWithoutTransactionsGetsNoRowTwice(t *testing.T) {
+	server := mysqltest.SharedServer(t, mysqltest.MariaDB)
+	f := newFixture(t, server)
+	f.session.Exec("CREATE TABLE log (n int) ENGINE=MyISAM")
+	writer, written := server.Session(t), make(chan error)
+	go func() {
+		var err error
+		for n := 0; n < 1000 && err == nil; n++ {
+			err = writer.Try(fmt.Sprintf("INSERT INTO %s.log SELECT %d + sleep(0.001)", f.database, n))
+		}
+		written <- err
+	}()
+
+	r := f.replicate("")
+	if err := <-written; err != nil {
+		t.Fatal(err)
+	}
+
+	r.Sync()
+	r.wantEqual("log")
+}
+
 func TestReplicasGetOverLostBinlog(t *testing.T) {
 	server := mysqltest.StartServer(t, mysqltest.Flavors[0])
 	f := newFixture(t, server)
