@@ -169,6 +169,8 @@ func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChang
 		switch isCreated := isNative || c.Seamless[oid].WasEmpty; {
 		case c.wasUnpublished(oid, before):
 			change.Reason, change.HasGap = "a partition or a chunk has got rows before it was published", true
+		case slices.Contains(before.FilledAtBirth, oid):
+			change.Reason = cmp.Or(change.Reason, "a partition has got rows in the transaction that created it")
 		case mark == markOf(partition), mark == "" && isCreated, c.Intact[oid] && (mark != "" || !isListed):
 			hasOthers = hasOthers || mark != "" && partition.File != 0
 			continue

@@ -1,6 +1,8 @@
 package versions
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
@@ -20,7 +22,11 @@ import (
 func (c *Catalog) NoteWrite(v cdc.Version, partition, xid uint32, isVisible bool) string {
 	note := NoteOf(v)
 	if note.Partitions[partition] == "" { // no look has seen it, so no bounds are taken for granted
-		return v.Note
+		if !c.mayHaveCreated(xid, partition) || slices.Contains(note.FilledAtBirth, partition) {
+			return v.Note
+		}
+		note.FilledAtBirth = append(note.FilledAtBirth, partition)
+		return note.String()
 	}
 
 	isWithinBounds := isVisible && c.hasStayedAttached(partition, note)
@@ -35,6 +41,17 @@ func (c *Catalog) NoteWrite(v cdc.Version, partition, xid uint32, isVisible bool
 
 	note.StrayWriter = xid // each such transaction changes the note, so that a look which has not seen it can't clear it
 	return note.String()
+}
+
+// mayHaveCreated reports whether a transaction may have created a partition. It can then truncate that in place, which leaves no trace
+// in the catalog or the stream. A subtransaction has a higher number than its transaction.
+func (c *Catalog) mayHaveCreated(xid, partition uint32) bool {
+	storage := c.Partitions[partition]
+	if storage == nil {
+		return true
+	}
+	attacher, err := strconv.ParseUint(storage.Attachment, 10, 32)
+	return err != nil || int32(uint32(attacher)-xid) >= 0
 }
 
 // mayBeAncestor reports whether a partition may have had another one below it, which has then left the table with it.

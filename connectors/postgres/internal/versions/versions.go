@@ -36,6 +36,9 @@ type Note struct {
 	// StrayWriter is the last transaction since a look that may have written to a partition outside its Bounds, or 0.
 	StrayWriter uint32 `json:"stray_writer,omitempty"`
 
+	// FilledAtBirth has the partitions that no look has seen, and that the transaction which has created them may have written.
+	FilledAtBirth []uint32 `json:"filled_at_birth,omitempty"`
+
 	ComputesGenerated bool `json:"computes_generated,omitempty"` // see [server.Definition]
 
 	// Labels is a hash of the labels of the table's enums, of which the one with the OID LastLabel is the newest.

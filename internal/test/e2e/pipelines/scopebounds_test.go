@@ -64,6 +64,33 @@ func TestAScopeCoversRowsThatAPartitionHadOutsideItsKnownBounds(t *testing.T) {
 	}
 }
 
+func TestAPartitionThatNoLookHasSeenLeavesNoRowsBehind(t *testing.T) {
+	tier.In(t, tier.Full)
+	const (
+		refill = "CREATE TABLE @_d PARTITION OF @ FOR VALUES FROM (20) TO (30); INSERT INTO @ VALUES (21); TRUNCATE @_d;" +
+			"INSERT INTO @ VALUES (22);"
+		attach = "CREATE TABLE @_d (LIKE @); INSERT INTO @_d VALUES (21); ALTER TABLE @ ATTACH PARTITION @_d FOR VALUES FROM (20) TO (30);"
+	)
+	db := newDatabase(t, postgres)
+	p := newPipelineOf(t, db.url, postgres, newTargetsInAllModes(t)...)
+	cases := []scopeCase{
+		{name: "truncated", setUp: tens, event: refill},
+		{name: "nested", setUp: tens, event: "DO $$BEGIN " + refill + " EXCEPTION WHEN division_by_zero THEN NULL; END$$"},
+		{name: "visited", setUp: tens, event: attach + "UPDATE @ SET v = 1; ALTER TABLE @ DETACH PARTITION @_d"},
+	}
+	setUpScopeCases(db, p, cases)
+	p.once()
+
+	for _, c := range cases {
+		db.exec(strings.ReplaceAll(c.event, "@", c.name))
+	}
+	p.once()
+
+	for _, c := range cases {
+		expectScopeCase(db, c, p.targets...)
+	}
+}
+
 // beginWith returns a transaction that has run a statement.
 func (db *database) beginWith(statement string) *sql.Tx {
 	tx, err := db.Begin()
