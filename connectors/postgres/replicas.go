@@ -180,6 +180,11 @@ func (t *task) catalogsOf(conn *server.Conn, c *publications.Coverage) (tables [
 		}
 
 		looked := &lookedTable{problem: c.DescribeUnreplicable(table, publication)}
+		if foreign := table.AllForeignPartitions(); len(foreign) > 0 && looked.problem.Text == "" && t.settings.ForeignPartitions != "load" {
+			looked.problem.Text = fmt.Sprintf("table %s has the foreign partition %s, whose changes the WAL lacks. If its rows never "+
+				"change, set replica.foreign.partitions: load in the source's config. Otherwise detach it, or poll the source",
+				table.ID, foreign[0].ID)
+		}
 		looked.Table, looked.Publication, looked.Labels, looked.Storage = table, publication, labels, storage[table.OID]
 		looked.Partitions = map[uint32]*server.Storage{}
 		for _, partition := range append(table.WithPartitions()[1:], table.AllForeignPartitions()...) {

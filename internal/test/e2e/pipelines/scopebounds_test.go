@@ -156,7 +156,7 @@ func TestADetachThatWaitsResyncsItsBoundsOnceAndCostsAHistoryNothing(t *testing.
 	}
 }
 
-func TestAForeignPartitionBringsItsRowsAndAWarning(t *testing.T) {
+func TestAForeignPartitionPausesItsTableUnlessItsRowsMayBeLoadedOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	folder := testenv.TempDir("psforeign") // the server reads it as another user
 	must(t, os.Chmod(folder, 0o755))
@@ -166,16 +166,17 @@ func TestAForeignPartitionBringsItsRowsAndAWarning(t *testing.T) {
 		CREATE TABLE t (id int) PARTITION BY RANGE (id); CREATE TABLE a PARTITION OF t FOR VALUES FROM (0) TO (10);
 		ALTER TABLE t REPLICA IDENTITY FULL; ALTER TABLE a REPLICA IDENTITY FULL; INSERT INTO t VALUES (1)`}
 	setUpScopeCases(db, p, []scopeCase{c})
+	p.useFile(db, `{name: shop, source: {url: "SOURCE", config: {}}, targets: {copy: {url: "TARGET0"}}}`)
 	p.once()
 
 	db.exec("CREATE FOREIGN TABLE archive PARTITION OF t FOR VALUES FROM (10) TO (20) SERVER files " +
 		"OPTIONS (filename '" + filepath.Join(folder, "old.csv") + "', format 'csv')")
-	read := p.countLoadedRows()
+	p.expectFailure("has the foreign partition public.archive", "replica.foreign.partitions: load")
 
+	p.editFile("config: {}", "config: {replica.foreign.partitions: load}")
+	p.once()
 	expectScopeCase(db, c, p.targets...)
-	if read["public.t"] != 1 || !strings.Contains(p.output.String(), "public.archive is not replicated") {
-		t.Errorf("%d rows were read, or no warning names the partition", read["public.t"])
-	}
+	p.expectOutput("public.archive is not replicated")
 
 	db.exec("DROP FOREIGN TABLE archive")
 	p.once()
