@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
@@ -38,6 +39,8 @@ type polledTable struct {
 	loadMark        cursorMark // from before the last load
 	needsComparison bool       // whatever its cursor finds
 	failures        int        // in a row
+
+	deletesAsOf time.Time // of the last comparison, if the last poll has used the cursor; otherwise zero
 }
 
 // tableNote is the Note of a table's [cdc.Version].

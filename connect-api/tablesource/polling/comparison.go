@@ -86,7 +86,8 @@ func (t *task) poll(ctx context.Context, p *polledTable, feed *source.Feed) erro
 			return err
 		}
 	}
-	if usesCursor {
+	if p.deletesAsOf = (time.Time{}); usesCursor {
+		p.deletesAsOf = last.ComparedAt
 		err = c.readByCursor(ctx, r, cursor, last, &next)
 	} else {
 		err = c.readAll(ctx, r, cursor, last, &next)

@@ -215,3 +215,27 @@ func showCursorProblem(status *cdc.Status, id cdc.TableID, c *cursorColumn, p pr
 		Message:  fmt.Sprintf("the cursor %s of table %s %s", c.name, id, problem),
 	})
 }
+
+// showUncheckedDeletes says since when the tables that a round has read by their cursors may have rows that the source has deleted.
+func (t *task) showUncheckedDeletes() {
+	var oldest time.Time
+	count := 0
+	for _, p := range t.catalog.tables {
+		if !p.deletesAsOf.IsZero() {
+			if count++; count == 1 || p.deletesAsOf.Before(oldest) {
+				oldest = p.deletesAsOf
+			}
+		}
+	}
+	if count == 0 {
+		t.driver.Status().Clear(pollspec.CodeDeletesUnchecked, connectapi.Subject{})
+		return
+	}
+
+	t.driver.Status().Set(connectapi.Condition{
+		Code:     pollspec.CodeDeletesUnchecked,
+		Severity: connectapi.SeverityInfo,
+		Message: fmt.Sprintf("the tables with a cursor were last checked for deleted rows at %s. The first round from %s on checks "+
+			"them again (compare_every)", oldest.UTC().Format(time.RFC3339), oldest.Add(t.spec.CompareEvery).UTC().Format(time.RFC3339)),
+	})
+}

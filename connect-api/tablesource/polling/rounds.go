@@ -118,7 +118,10 @@ func (t *task) ReadNext(ctx context.Context, patience time.Duration) (err error)
 		wait.Sleep(ctx, patience)
 	}
 
-	r.completeIfRead()
+	completed := r.complete
+	if r.completeIfRead(); r.complete > completed {
+		t.showUncheckedDeletes()
+	}
 	return cmp.Or(err, ctx.Err())
 }
 

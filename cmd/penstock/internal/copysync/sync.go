@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -158,6 +159,11 @@ func (s *session) sync(ctx context.Context, server pipelineclient.PreparedServer
 		err = errors.Join(err, s.Print(status, pipelineclient.PipelinesTable(status)))
 	}
 
+	for _, c := range status.Source.Conditions {
+		if c.Code == pollspec.CodeDeletesUnchecked && o.isOnce {
+			s.Notef("Note: %s.", c.Message)
+		}
+	}
 	for _, r := range status.Resources {
 		s.Notef("The %s %s stays in the source, which keeps its changes for the next run. To drop it: "+
 			"penstock pipeline delete %s --data-dir %s --yes", r.Kind, r.Name, file.Name, pipelineclient.ShellQuoted(server.DataDir))

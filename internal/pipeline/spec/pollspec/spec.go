@@ -24,6 +24,9 @@ const (
 	DefaultOverlap      = 300
 )
 
+// CodeDeletesUnchecked is the code of the condition that says when the tables with a cursor were last compared.
+const CodeDeletesUnchecked = "deletes-unchecked"
+
 // Spec says how a source is read.
 type Spec struct {
 	Every         time.Duration    `json:"every_ns"`

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -67,6 +68,24 @@ func TestACursorHidesNoNewRows(t *testing.T) {
 			"millis":  {"int", "1700000000", "1700000000000", "1700000060"},
 		})
 	})
+}
+
+func TestASingleSyncSaysWhenItLastLookedForDeletes(t *testing.T) {
+	tier.In(t, tier.Full)
+	const note = "last checked for deleted rows at 20"
+	db := newDatabase(t, postgres)
+	p := newPipeline(db, sqlite)
+	db.exec("CREATE TABLE t (id int PRIMARY KEY, changed timestamptz)", "INSERT INTO t VALUES (1, now()), (2, now())")
+	p.useFile(db, cursorFile)
+	p.once()
+
+	db.exec("DELETE FROM t WHERE id = 1")
+	p.expectPrinted(p.onceArgs(), 0, note)
+
+	p.editFile("poll", "poll, every: 1s, compare_every: 1s")
+	time.Sleep(time.Second)
+	p.once()
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT id FROM t", "2")
 }
 
 func TestATableIsComparedInEachRoundUntilItsCursorWorksAgain(t *testing.T) {
