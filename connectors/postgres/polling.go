@@ -79,8 +79,13 @@ func (s *polledSession) IdentifyDatabase(context.Context, string) (string, error
 	if server.Code(err) != "" && !server.IsTransient(err) { // the server only speaks PostgreSQL's protocol
 		return "", nil
 	}
-	link, _ := s.conn.Value(dbidentity.PostgreSQLStandby) // some services withhold its functions
-	return identity + "\n" + link, err
+
+	for _, query := range dbidentity.PostgreSQLReplicaLinks {
+		if link, _ := s.conn.Value(query); link != "" { // a server may lack its functions, or withhold them
+			identity += "\n" + link
+		}
+	}
+	return identity, err
 }
 
 // Freeze returns the name of the snapshot with the start time of its server, since no other server has that snapshot.

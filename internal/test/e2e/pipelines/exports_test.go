@@ -234,6 +234,23 @@ func TestPasswordsOfTheClientAreUsedAndNotStored(t *testing.T) {
 	expectRows(t, db.DB, "SELECT count(*) FROM pg_replication_slots WHERE database = current_database()", "0")
 }
 
+func TestCopyRefusesThePublisherOfItsSubscriber(t *testing.T) {
+	tier.In(t, tier.Full)
+	publisher, subscriber, other := newDatabase(t, postgres), newDatabase(t, postgres), newDatabase(t, postgres)
+	for _, db := range []*database{publisher, subscriber, other} {
+		db.exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE PUBLICATION tables FOR ALL TABLES")
+	}
+	publisher.exec("SELECT pg_create_logical_replication_slot('" + publisher.name + "', 'pgoutput')")
+	defer publisher.exec("SELECT pg_drop_replication_slot('" + publisher.name + "')")
+	subscriber.exec("CREATE SUBSCRIPTION s CONNECTION 'host=127.0.0.1' PUBLICATION tables WITH (connect = false, slot_name = " +
+		publisher.name + ")")
+	defer subscriber.exec("ALTER SUBSCRIPTION s SET (slot_name = NONE)", "DROP SUBSCRIPTION s")
+	p := newCopies(t, postgres)
+
+	p.copy(1, "the primary of the replica", subscriber.url, publisher.url, "--replace")
+	p.copy(0, "Copied 1 table", subscriber.url, other.url, "--replace")
+}
+
 func TestCopyRefusesThePrimaryOfItsReplica(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	for _, kind := range []string{mySQL, mariaDB} {

@@ -81,9 +81,11 @@ func (d *Dialect) IdentifyDatabase(ctx context.Context, _ string) (string, error
 		return "", err
 	}
 
-	rows, _ := sqldb.Texts(ctx, d.DB, dbidentity.PostgreSQLPrimary) // the user may lack the privilege
-	for _, row := range rows {
-		identity += "\n" + row[0]
+	for _, query := range dbidentity.PostgreSQLPrimaryLinks {
+		rows, _ := sqldb.Texts(ctx, d.DB, query) // the server may lack its functions, or the user their privileges
+		if len(rows) > 0 && rows[0][0] != "" {
+			identity += "\n" + rows[0][0]
+		}
 	}
 	return identity, nil
 }
