@@ -106,7 +106,7 @@ func (s *copyServer) storeCutover(t *testing.T) {
 	})
 	s.catchUp(t, "moved")
 
-	_, err := s.Client().StartCutover(t.Context(), "moved", api.CutoverRequest{})
+	_, err := s.Client().StartCutover(t.Context(), "moved", api.CutoverRequest{AllowsMissing: true})
 	check(t, err)
 	testenv.Eventually(t, patience, "the cutover is done", func() bool {
 		report, err := s.Client().Cutover(t.Context(), "moved")

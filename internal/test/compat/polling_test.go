@@ -140,7 +140,7 @@ func (s *pollingServer) storeWayBack(t *testing.T) {
 	})
 	s.catchUp(t, "moved")
 
-	request := api.CutoverRequest{Reverses: true, SourceURL: s.urlOf("shop"), TargetURL: postgresURL}
+	request := api.CutoverRequest{AllowsMissing: true, Reverses: true, SourceURL: s.urlOf("shop"), TargetURL: postgresURL}
 	_, err := s.Client().StartCutover(t.Context(), "moved", request)
 	check(t, err)
 	testenv.Eventually(t, patience, "the cutover is done", func() bool {

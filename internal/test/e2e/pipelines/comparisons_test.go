@@ -421,7 +421,7 @@ func TestWaitATagAndACutoverWaitForComparisons(t *testing.T) {
 
 	s.editFile("rows_per_second: 1", "rows_per_second: 400")
 	s.start()
-	s.cutOver(0, "")
+	s.cutOver(0, "", "--allow-missing")
 	expectEqual(db, s.mirrors[0])
 	s.mirrors, s.stamps = s.mirrors[1:], s.stamps[1:] // the cutover has dropped _synced_at in PostgreSQL
 	s.expectOnlyWritten(changedIDs...)

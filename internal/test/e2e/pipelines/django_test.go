@@ -39,7 +39,7 @@ func TestADjangoApplicationIsMigratedWhileItMoves(t *testing.T) {
 
 			runWagtail(db, db.namespace, "migrate")
 			expectAll(t, runWagtail(db, db.namespace, "edit", "old"), "pages: old+ old-spare+\n")
-			t.Log(p.cutOver(0, db.either("is cut over", isComplete), "--verify"))
+			t.Log(p.cutOver(0, db.either("is cut over", isComplete), "--verify", "--allow-missing"))
 
 			if kind == postgres {
 				// PostgreSQL prints this condition in another way when it has read it back, as it does after pg_restore.

@@ -84,7 +84,7 @@ func TestAWholeDatabaseInSupabaseGetsOnlyTheGrantsOfItsSource(t *testing.T) {
 	p.args = append(p.args, "--schema", "database")
 
 	p.once()
-	p.run("pipeline", "cutover", db.name)
+	p.run("pipeline", "cutover", db.name, "--allow-missing")
 
 	expectRows(t, copied.DB, "SELECT count(*) FROM v, m, shown", "0")
 	expectRows(t, copied.DB, countOpenTables, "1")
@@ -105,7 +105,7 @@ func TestCutoverLeavesAnInvisibleKeyWhereMySQLRequiresOne(t *testing.T) {
 			// The pipeline goes on after this refusal.
 			p.cutOver(1, "requires one because of "+variable)
 			db.exec("DROP TABLE counted")
-			p.cutOver(0, "is cut over")
+			p.cutOver(0, "is cut over", "--allow-missing")
 
 			copied.exec("INSERT INTO visits VALUES ('b'), ('b')")
 			expectRows(t, copied.DB, "SELECT * FROM visits", "a a b b")

@@ -207,7 +207,7 @@ func TestRoundTripsDoNotGrowWithTheTables(t *testing.T) {
 			// On each side of the cutover, pg_dump takes a round trip for each sequence.
 			if strings.Contains(options, "schema: full") {
 				p.expectPerTable("verify", budget{source: 15, target: 9}, p.expectVerified)
-				p.expectPerTable("the cutover", budget{source: 1, target: 1}, func() { p.cutOver(0, "is cut over") })
+				p.expectPerTable("the cutover", budget{source: 1, target: 1}, func() { p.cutOver(0, "is cut over", "--allow-missing") })
 			}
 
 			for i := range manyTables + keyless {

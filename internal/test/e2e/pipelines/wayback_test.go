@@ -58,7 +58,7 @@ func TestTheWayBackWritesTheOldTablesAsTheyAre(t *testing.T) {
 	p.cutOver(1, "its trigger greet would fire a second time", "--reverse")
 	old.exec("ALTER TABLE users ENABLE TRIGGER greet")
 	p.expectWayBack(0, "without a load")
-	p.cutOver(0, "penstock sync --pipeline "+back, "--reverse")
+	p.cutOver(0, "penstock sync --pipeline "+back, "--reverse", "--allow-missing")
 
 	moved.exec(`INSERT INTO users (name, score, tags, paid) VALUES ('d', 'NaN', '[0:1]={7,8}', 1.5); DELETE FROM users WHERE id = 3;
 		UPDATE users SET name = NULL WHERE id = 1; UPDATE users SET name = 'a' WHERE id = 2; UPDATE users SET name = 'b' WHERE id = 1;
@@ -90,7 +90,7 @@ func TestTheWayBackWritesTheOldTablesAsTheyAre(t *testing.T) {
 	p.once()
 	expectSameRows(moved, old, "users", "visits")
 
-	p.cutOver(0, "penstock sync --pipeline "+back+"2", "--reverse")
+	p.cutOver(0, "penstock sync --pipeline "+back+"2", "--reverse", "--allow-missing")
 	expectRows(t, old.DB, "INSERT INTO users (name) VALUES ('e') RETURNING id", "6")
 	p.expect(0, []string{"sync", "--pipeline", back + "2", "--once"})
 	expectSameRows(old, moved, "users", "visits")
@@ -112,7 +112,7 @@ func TestMovingBackAdvancesAllSequencesAndNamesWhatIsOutdated(t *testing.T) {
 	moved.exec("INSERT INTO users VALUES (nextval('ids')), (nextval('down')), (nextval('down'))",
 		"CREATE TABLE logs2 PARTITION OF logs FOR VALUES IN (2)")
 	old.exec("SELECT nextval('shared')")
-	p.expect(0, []string{"pipeline", "cutover", old.name + "-back"},
+	p.expect(0, []string{"pipeline", "cutover", old.name + "-back", "--allow-missing"},
 		"lacks table public.logs2", "REFRESH MATERIALIZED VIEW public.total", "lacks the large objects")
 
 	expectRows(t, old.DB, "SELECT nextval('ids') AS a, nextval('down') AS b, nextval('shared') AS c", "51,-3,2")
@@ -137,7 +137,7 @@ func TestTheWayBackIntoMySQLInvertsTypes(t *testing.T) {
 	old.exec("CREATE TRIGGER shout BEFORE INSERT ON edits FOR EACH ROW SET NEW.note = UPPER(NEW.note)")
 	p.expectWayBack(1, "its trigger shout would fire a second time")
 	old.exec("DROP TRIGGER shout")
-	p.cutOver(0, "shop-back", "--reverse")
+	p.cutOver(0, "shop-back", "--reverse", "--allow-missing")
 
 	moved.exec("SET search_path = " + old.name + `; INSERT INTO users (wakes) VALUES ('1 day 02:00'), (NULL); DELETE FROM users WHERE id = 3;
 		UPDATE pages SET published = '2025-01-01 00:00:00+00', body = '[1]', takes = '2 days', is_live = false;
@@ -160,10 +160,10 @@ func TestTheWayBackFromMariaDB(t *testing.T) {
 			"INSERT INTO posts VALUES (1, 1), (2, 2)")
 		p := newRoundTrip(old, moved, "tables: [{match: posts, to: articles}, {match: '*'}]", "")
 		p.once()
-		p.cutOver(0, "shop-back", "--reverse")
+		p.cutOver(0, "shop-back", "--reverse", "--allow-missing")
 
 		moved.exec("DELETE FROM users WHERE id = 1", "UPDATE users SET is_active = false")
-		p.expect(0, []string{"pipeline", "cutover", "shop-back", "--verify"}, "all tables equal")
+		p.expect(0, []string{"pipeline", "cutover", "shop-back", "--verify", "--allow-missing"}, "all tables equal")
 
 		expectRows(t, old.DB, "SELECT id FROM users WHERE NOT is_active", "2")
 		expectRows(t, old.DB, "SELECT * FROM posts", "2,2")
@@ -227,10 +227,10 @@ func TestPgbenchMovesAndComesBackWithAKillAtEachStep(t *testing.T) {
 	}
 
 	workAndKill(old)
-	s.cutOverWithKills("shop", api.CutoverRequest{Reverses: true, SourceURL: old.url, TargetURL: moved.url})
+	s.cutOverWithKills("shop", api.CutoverRequest{AllowsMissing: true, Reverses: true, SourceURL: old.url, TargetURL: moved.url})
 	s.file.Name = "shop-back"
 	workAndKill(moved)
-	s.cutOverWithKills("shop-back", api.CutoverRequest{})
+	s.cutOverWithKills("shop-back", api.CutoverRequest{AllowsMissing: true})
 
 	expectSameRows(moved, old, "pgbench_accounts", "pgbench_branches", "pgbench_tellers", "pgbench_history")
 	runPgbench(old, "--no-vacuum", "--transactions=10")

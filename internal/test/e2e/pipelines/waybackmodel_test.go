@@ -25,7 +25,7 @@ func startWayBack(t *testing.T, oldKind, newKind string) *wayBack {
 	}
 	w.pipeline, w.prefix = newRoundTrip(w.old, w.moved, "", "consistency: transactional"), w.moved.either("", w.old.namespace+".")
 	w.once()
-	w.cutOver(0, "shop-back", "--reverse")
+	w.cutOver(0, "shop-back", "--reverse", "--allow-missing")
 
 	w.args = []string{"--pipeline", "shop-back"}
 	w.start()

@@ -200,7 +200,7 @@ func moveMySQL(t *testing.T, from, to string) {
 		copied.exec("CREATE USER "+definer, "GRANT ALL ON *.* TO "+definer+" WITH GRANT OPTION")
 		defer copied.exec("DROP USER " + definer)
 	}
-	p.cutOver(0, map[string]string{mySQL: isComplete, mariaDB: "lacks a running event scheduler"}[to])
+	p.cutOver(0, map[string]string{mySQL: isComplete, mariaDB: "lacks a running event scheduler"}[to], "--allow-missing")
 
 	copied.exec("CALL add_film('three')")
 	expectRows(t, copied.DB, "SELECT * FROM all_titles ORDER BY 1", "ONE+? THREE+? TWO+?")
