@@ -241,6 +241,9 @@ func (s *rangeScan) id() schema.TableID { return s.capture.Definition.ID }
 
 func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 	bound, err := s.tableScan.NextBound(within, rows)
+	if s.isPooled && server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
+		return nil, errAfterSnapshot
+	}
 	if server.Code(err) != 0 && !server.IsTransient(err) { // the bound may no longer fit the key
 		err = cmp.Or(s.checkDefinition(), err)
 	}
