@@ -177,7 +177,7 @@ func (b *farBench) measure() (err error) {
 		{"a start, and 200 updates a table", true, b.measureBacklog},
 		{"the median lag", b.target.read != nil, b.measureLag},
 		{"verify", *farVerifies, b.timed("verify")},
-		{"the cutover", *farVerifies && slices.Contains(b.flags, "full"), b.timed("cutover")},
+		{"the cutover", *farVerifies && slices.Contains(b.flags, "full"), b.timed("cutover", "--allow-missing")},
 	} {
 		isChosen, _ := regexp.MatchString(*farSteps, step.name) // a wrong expression matches nothing
 		if err == nil && step.applies && (isChosen || step.name == firstLoad) {

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
@@ -72,7 +73,7 @@ func withTableGroups(t *testing.T, test func(*testing.T, tableGroup)) {
 
 func TestAGroupLeavesOutATableThatWasAlteredBeforeItsLock(t *testing.T) {
 	withTableGroups(t, func(t *testing.T, g tableGroup) {
-		isRead := func() bool { return g.reader.fetchGroup(t.Context(), g.captures)[5] != nil }
+		isRead := func() bool { return g.reader.fetchGroup(g.captures, g.reader.withOwnConnections(t.Context()))[5] != nil }
 
 		for change, undo := range map[string]string{
 			"ALTER TABLE t5 ADD extra int": "ALTER TABLE t5 DROP extra",
@@ -109,7 +110,7 @@ func TestAStalledGroupGivesWayToAlterTable(t *testing.T) {
 
 		var err error
 		testenv.Eventually(t, time.Minute, "the group reaches its first row", func() bool {
-			err = g.reader.fetchShare(t.Context(), share, stall)
+			err = g.reader.withOwnConnections(t.Context())(func(conn *server.Conn) error { return fetchShare(conn, share, stall) })
 			return isAltered
 		})
 

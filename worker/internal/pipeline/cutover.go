@@ -74,7 +74,7 @@ func ShortfallOf(status api.PipelineStatus, targets []string) Shortfall {
 func FindReplaced(status api.PipelineStatus, targets []string) (sentences []string) {
 	for _, target := range status.Targets {
 		for _, c := range target.Conditions {
-			if slices.Contains(targets, target.Name) && isDataLoss(c) && isOfReplacement(c) {
+			if slices.Contains(targets, target.Name) && isOfReplacement(c) {
 				sentences = append(sentences, target.Name+": "+c.Message)
 			}
 		}
@@ -85,7 +85,7 @@ func FindReplaced(status api.PipelineStatus, targets []string) (sentences []stri
 func isDataLoss(c api.ConditionGroup) bool { return c.Severity == connectapi.SeverityDataLoss.String() }
 
 func isOfReplacement(c api.ConditionGroup) bool {
-	return slices.Contains([]string{
+	return c.Code == tablestream.CodeReplacedAsAllowed || isDataLoss(c) && slices.Contains([]string{
 		table.CodeNotFinite, table.CodeNULCharacter, table.CodeDateOutOfRange, table.CodeInvalidDate, table.CodeNotTimeOfDay,
 		table.CodeTooManyDigits, table.CodeShapeChanged, table.CodeJSONChanged, table.CodeValueRounded, "value-replaced",
 	}, c.Code)

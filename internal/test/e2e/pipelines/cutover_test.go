@@ -141,6 +141,19 @@ func TestACutoverFromMariaDBStopsWhileAnythingIsMissing(t *testing.T) {
 	expectRows(t, copied.DB, "SELECT id FROM "+db.name+".orders", "2")
 }
 
+func TestACutoverStopsForReplacedValuesUnlessTheyAreAccepted(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, mariaDB), newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, born DATE)", "SET sql_mode = ''; INSERT INTO t VALUES (1, '1970-05-00')")
+	p := newPipelineOf(t, db.url, mySQL, targetIn(copied))
+	p.args = append(p.args, "--schema", "full")
+	p.expectPrinted(append(p.onceArgs(), "--allow-replaced"), 0, "has caught up")
+
+	expectAll(t, p.cutOver(1, "the copy has replaced values", "--verify", "--allow-missing"), "born", "--allow-replaced")
+
+	p.cutOver(0, "is cut over", "--allow-replaced")
+}
+
 func TestACutoverFromMySQLSeesAnOpenTransaction(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabaseAt(t, mySQL, startMySQLOfKind(t, mySQL, "--performance-schema=ON"), "shop"), newDatabase(t, postgres)
