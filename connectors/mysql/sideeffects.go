@@ -23,7 +23,7 @@ type sideEffects struct {
 }
 
 // resyncAfterSideEffects resyncs all tables if a statement may have changed others than it names.
-func (s *sender) resyncAfterSideEffects(statement *schema.Statement) error {
+func (s *sender) resyncAfterSideEffects(statement binlog.Query) error {
 	cause, err := s.findSideEffect(statement)
 	if err != nil {
 		return fmt.Errorf("looking for the triggers of a statement that was logged instead of rows: %w", err)
@@ -35,7 +35,7 @@ func (s *sender) resyncAfterSideEffects(statement *schema.Statement) error {
 	return nil
 }
 
-func (s *sender) findSideEffect(statement *schema.Statement) (cause string, err error) {
+func (s *sender) findSideEffect(statement binlog.Query) (cause string, err error) {
 	known := &s.sideEffects
 	if known.causes == nil || !s.conn.Order.IsBefore(s.commit.Start, known.readAt) {
 		if *known, err = readSideEffects(s.conn); err != nil {
@@ -43,7 +43,7 @@ func (s *sender) findSideEffect(statement *schema.Statement) (cause string, err 
 		}
 	}
 
-	text := strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(statement.Text, "`", "")), ""))
+	text := strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(statement.SQL, "`", "")), ""))
 	if at := slices.IndexFunc(known.functions, func(name string) bool { return strings.Contains(text, name+"(") }); at >= 0 {
 		return "it may call the function " + known.functions[at], nil
 	}

@@ -35,7 +35,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 	}
 
 	if query.Kind == schema.RowChange || query.CopiesRows {
-		if err := s.handleUnloggedRows(index, query.Statement); err != nil {
+		if err := s.handleUnloggedRows(index, query); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (s *sender) wasSentByDebezium() bool {
 }
 
 // handleUnloggedRows handles a statement that was logged in place of the rows that it has changed.
-func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) error {
+func (s *sender) handleUnloggedRows(index int, statement binlog.Query) error {
 	if !s.wantsRows {
 		return nil
 	}

@@ -19,6 +19,8 @@ type Query struct {
 	HasFailed bool   // it ended with an error, after it had some effect
 
 	UsesTemporaryTable bool
+
+	SQL string // the whole statement. It may have hidden values, so it must not be logged
 }
 
 // QueryParser reads the statements in the log of a server.
@@ -74,7 +76,8 @@ func (p *QueryParser) Parse(e *Event) (Query, error) {
 		}
 	}
 
-	query.Statement = p.Dialect.Parse(string(text), session)
+	query.SQL = string(text)
+	query.Statement = p.Dialect.Parse(query.SQL, session)
 	return query, nil
 }
 
