@@ -124,7 +124,7 @@ func TestATagAndACutoverCommitTheChangesThatWait(t *testing.T) {
 	expectEqual(db, lake)
 
 	db.exec("INSERT INTO logs VALUES (3)")
-	p.cutOver(0, "")
+	p.cutOver(0, "", "--allow-missing")
 	expectEqual(db, lake)
 }
 
