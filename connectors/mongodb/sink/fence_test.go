@@ -183,3 +183,16 @@ func TestATaskNeedNotWaitForOneThatWasClosed(t *testing.T) {
 
 	x.expectRow(2)
 }
+
+func TestAServerWithoutDeadlinesTakesAllWrites(t *testing.T) {
+	tier.In(t, tier.Full)
+	x := startTwoTasks(t)
+	x.earlier.leases.hasDeadlines = new(false)
+
+	x.must(x.earlier.Write(t.Context(), x.step(2), []*replica.Batch{x.row(replica.Upsert, 1)}))
+	x.must(x.earlier.Sweep(t.Context(), x.step(3), 2))
+	x.must(x.earlier.Truncate(t.Context(), x.step(4)))
+	x.must(x.later.Write(t.Context(), x.step(5), []*replica.Batch{x.row(replica.Upsert, 2)}))
+
+	x.expectRow(2)
+}

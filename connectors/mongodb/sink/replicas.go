@@ -180,7 +180,11 @@ func (t *target) writeRows(ctx context.Context, p *permit, described *replica.Ta
 	if err != nil {
 		return err
 	}
-	_, err = collection.BulkWrite(ctx, models, options.BulkWrite().SetOrdered(false).SetComment(p.comment).SetLet(variables))
+	settings := options.BulkWrite().SetOrdered(false).SetComment(p.comment)
+	if variables != nil { // unlike the other requests, this one can't take nil
+		settings.SetLet(variables)
+	}
+	_, err = collection.BulkWrite(ctx, models, settings)
 	return errorOfRows(err)
 }
 

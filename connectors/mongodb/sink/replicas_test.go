@@ -28,7 +28,13 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &target{connection: conn}
+
+		// The model restarts its tasks without letting time pass, and none of them leaves a request on its way.
+		opened := &target{connection: conn}
+		if _, err := opened.states().UpdateMany(t.Context(), bson.M{}, bson.M{"$unset": bson.M{"lease": true}}); err != nil {
+			t.Fatal(err)
+		}
+		return opened
 	}
 	read := func(t *testing.T, name string) (rows []replicatest.Row) {
 		var documents []bson.M
