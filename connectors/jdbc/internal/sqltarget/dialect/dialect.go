@@ -325,6 +325,9 @@ type Swaps interface {
 	// SwapTable also gives the table the columns of its staging table. It keeps what users have added to the table.
 	SwapTable(ctx context.Context, s *Swap) error
 
+	// CanKeepOwnColumns reports whether SwapTable can keep the columns that a user has added, with their values.
+	CanKeepOwnColumns() bool
+
 	// SwapPrepared is for a table that a user has prepared, which has all columns already.
 	SwapPrepared(ctx context.Context, s *Swap) error
 

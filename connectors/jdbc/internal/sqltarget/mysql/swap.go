@@ -46,6 +46,10 @@ func (d *Dialect) SwapTable(ctx context.Context, of *dialect.Swap) error {
 	return d.SwapPrepared(ctx, of)
 }
 
+// CanKeepOwnColumns reports false. DDL is not atomic, so an interrupted step can leave a column of the source that looks like a
+// user's, and that a rule may hide later.
+func (*Dialect) CanKeepOwnColumns() bool { return false }
+
 const indexesQuery = `
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), index_type, IF(non_unique, '', 'UNIQUE')),
 	COALESCE(column_name, ''), COALESCE(CONCAT('(', sub_part, ')'), ''), IF(collation = 'D', ' DESC', '')

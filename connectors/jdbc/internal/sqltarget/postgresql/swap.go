@@ -49,6 +49,8 @@ func (d *Dialect) SwapTable(ctx context.Context, of *dialect.Swap) error {
 	return s.replaceRows(ctx)
 }
 
+func (*Dialect) CanKeepOwnColumns() bool { return true }
+
 func (d *Dialect) SwapPrepared(ctx context.Context, s *dialect.Swap) error {
 	found, err := d.findReferences(ctx, s.Tx, s.Table)
 	if err != nil {

@@ -43,6 +43,9 @@ func (d *Dialect) SwapTable(ctx context.Context, s *dialect.Swap) error {
 	return store.RestoreObjects(ctx, s.Tx, objects)
 }
 
+// CanKeepOwnColumns reports false, since a swap always creates the table again.
+func (*Dialect) CanKeepOwnColumns() bool { return false }
+
 // replace drops a table, and gives its name to another, without a change to any view. Both names are in quotes.
 func replace(ctx context.Context, tx *batches.Transaction, dropped, renamed string) error {
 	err := tx.ExecAll(ctx, "DROP TABLE "+dropped, "PRAGMA legacy_alter_table = ON", "ALTER TABLE "+renamed+" RENAME TO "+dropped)

@@ -86,11 +86,10 @@ func (s *Store) insertStaged(w *dialect.Swap, into, from []string) string {
 }
 
 // KeepsOwnColumns reports whether a swap keeps the values in a user's own columns of a table that the sink has created. That takes
-// the same key, and atomic DDL: an interrupted step could otherwise leave a column of the source that looks like a user's.
-// A swap of SQLite always creates the table again.
+// the same key.
 func (s *Store) KeepsOwnColumns(step *replica.Step) bool {
 	from, to := step.From, step.Table
-	if s.DB.Dialect != sqldb.PostgreSQL || s.IsCopy || from == nil || from.IsFull || to.IsFull || to.ColumnWith(replica.RoleID) != nil {
+	if !s.Dialect.CanKeepOwnColumns() || s.IsCopy || from == nil || from.IsFull || to.IsFull || to.ColumnWith(replica.RoleID) != nil {
 		return false
 	}
 	return slices.EqualFunc(from.Key, to.Key, func(i, j int) bool {
