@@ -200,7 +200,7 @@ func testOverRenamesOfSecret(f *fixture) {
 		}
 		f.wantError(err, "would be sent in clear")
 
-		f.Config[key] += f.expand(",$db." + c.table + "." + c.column)
+		f.Config[key] = f.expand("$db." + c.table + "." + c.column)
 		f.wantRowsFrom(f.committed(), fmt.Sprintf("c%d %s='***'", id, c.column))
 	}
 }

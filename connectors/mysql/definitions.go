@@ -114,7 +114,13 @@ func (t *task) checkNewPatterns(ctx context.Context) error {
 		return nil
 	}
 
+	// An offset that a user has set lists no patterns, but the history still knows the names that they have hidden.
 	names := t.capturedNames(definitions{}, t.tables.Catalog)
+	for _, a := range t.tables.Catalog.Ancestries() {
+		columns := slices.AppendSeq(slices.Clone(a.Dropped), maps.Keys(a.Lineage.Columns))
+		names = append(names, t.settings.RulesFor(schema.ToCDC(a.ID), columns, a.Lineage).Names()...)
+	}
+
 	if t.settings.CheckHidingPatterns(names, t.offset.CheckedPatterns) != nil {
 		present, err := t.readDefinitions(ctx, t.offset.Position, t.settings.WantsDefinition)
 		if err != nil {

@@ -162,7 +162,12 @@ func (o *Offset) decodeExtension(stored connectapi.Offset) error {
 	}
 	if o.At != o.Position.String() {
 		o.MovedFrom = Anchor{o.History, binlog.ParsePosition(o.At), o.Fingerprint}
-		o.Extension = Extension{SnapshotState: o.SnapshotState, TableLists: o.TableLists, DueSnapshots: o.DueSnapshots}
+		o.Extension = Extension{
+			SnapshotState:   o.SnapshotState,
+			TableLists:      o.TableLists,
+			DueSnapshots:    o.DueSnapshots,
+			CheckedPatterns: o.CheckedPatterns,
+		}
 		o.NoteMoved()
 	}
 	return err
