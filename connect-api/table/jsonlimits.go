@@ -17,17 +17,24 @@ type JSONLimits struct {
 	NoLoneSurrogates bool // an escape such as \ud800 without its other half becomes U+FFFD
 	NoRepeatedKeys   bool // an object keeps only one member with each name. Such a value is only reported
 	OnlyDoubles      bool // like [Limits.RoundsJSONNumbers], but for no other kind of values
+
+	// NoNull is for JSON that is embedded in the JSON of an array or a map, where its null would be taken for a missing value.
+	NoNull bool `json:",omitempty"`
 }
 
 var (
 	deepJSON      = &excess{CodeJSONChanged, "JSON that is nested so deeply", "null"}
 	loneSurrogate = &excess{CodeJSONChanged, `lone surrogates such as \ud800 in JSON`, "U+FFFD"}
 	repeatedKey   = &excess{CodeJSONChanged, "JSON objects that have a key twice", "objects with one of those members"}
+	embeddedNull  = &excess{CodeJSONChanged, "elements that are the JSON value null", "null"}
 )
 
 // replacementOfJSON is replacement for the kind JSON. Of several excesses, it returns the one that changes most.
 func (l Limits) replacementOfJSON(t *Type, v connectapi.Value) (found *excess, text []byte) {
 	text = v.Encoded()
+	if l.JSON.NoNull && string(bytes.TrimSpace(text)) == "null" {
+		return embeddedNull, nil
+	}
 	if found = l.JSON.checkStructure(text); found == deepJSON {
 		return found, nil
 	}

@@ -137,9 +137,9 @@ func (l Limits) mayNull(t *Type) bool {
 	case Decimal:
 		return l.MaxWholeDigits > 0 || l.RoundsJSONNumbers
 	case JSON:
-		return l.RoundsJSONNumbers || l.JSON.OnlyDoubles || l.JSON.MaxDepth > 0
+		return l.RoundsJSONNumbers || l.JSON.OnlyDoubles || l.JSON.MaxDepth > 0 || l.JSON.NoNull
 	case Geometry:
-		return l.OnlyPlainShapes && !t.IsPoint
+		return l.OnlyPlainShapes && !t.IsPoint || l.needsFinitePoint(t)
 	}
 	return t.Kind.HasDate() && t.Unit == 0
 }

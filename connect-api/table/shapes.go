@@ -31,6 +31,8 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 	switch {
 	case err != nil:
 		return nil, nil
+	case l.needsFinitePoint(t) && !hasFiniteCoordinates(v):
+		return notFinite, nil
 	case l.OnlyCoordinates && srid != 0:
 		return anyReference, t.withWKB(v, wkb)
 	case l.NoReferenceSystems:
@@ -57,6 +59,17 @@ func (l Limits) replacementOfShape(t *Type, v connectapi.Value) (*excess, []byte
 		return otherEncoding, t.withWKB(v, plain)
 	}
 	return nil, nil
+}
+
+// needsFinitePoint reports whether a type is a point whose coordinates are stored as numbers of JSON, rather than as well-known binary.
+func (l Limits) needsFinitePoint(t *Type) bool {
+	return t.IsPoint && l.OnlyFiniteNumbers && !l.NoReferenceSystems && !l.OnlyPlainShapes
+}
+
+func hasFiniteCoordinates(point connectapi.Value) bool {
+	x, _ := point.Field("x") // a point has both
+	y, _ := point.Field("y")
+	return isFiniteFloat(x) && isFiniteFloat(y)
 }
 
 // extendedWKB returns well-known binary with a reference system in it, as PostGIS writes that. It returns its argument if that

@@ -66,6 +66,7 @@ const exactNumber = "number"
 func (t *target) ColumnType(c replica.Column) (native string, limits table.Limits) {
 	if t.isJSON() || hasParts(c.Type) {
 		limits = jsonLimits
+		limits.JSON.NoNull = c.Type.Elem != nil
 	}
 	if kind := c.Type.Kind; kind.IsInteger() || kind == table.Decimal {
 		return exactNumber, limits

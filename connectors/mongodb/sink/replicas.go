@@ -63,6 +63,7 @@ func (t *target) ColumnName(source string) string {
 // ColumnType returns the same type for exact numbers, which MongoDB compares by their values. In an _id only some are numbers.
 func (t *target) ColumnType(c replica.Column) (native string, limits table.Limits) {
 	limits.OnlyFiniteDates, limits.JSON.NoLoneSurrogates = true, !c.IsKey
+	limits.JSON.NoNull = !c.IsKey && c.Type.Elem != nil
 	switch kind := c.Type.Kind; {
 	case c.IsKey && !isIDAsItIs(c.Type):
 		return c.Type.Kind.String() + " as text", limits

@@ -12,7 +12,6 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -164,7 +163,7 @@ func appendPlainJSON(dst []byte, v bson.RawValue) []byte {
 	case bson.TypeInt32, bson.TypeInt64:
 		return strconv.AppendInt(dst, v.AsInt64(), 10)
 	case bson.TypeDouble:
-		return connectapi.AppendFloatText(dst, v.Double(), 64)
+		return strconv.AppendFloat(dst, v.Double(), 'e', -1, 64)
 	case bson.TypeDecimal128:
 		_, exponent, err := v.Decimal128().BigInt()
 		if n, isNumber := new(big.Rat).SetString(v.Decimal128().String()); isNumber && err == nil {

@@ -78,7 +78,7 @@ func (t *Target) ColumnType(c replica.Column) (native string, limits table.Limit
 	case c.Type.Kind.HasDate():
 		limits = t.limitsOfDates(c)
 	case server.IsStoredAsJSON(c.Type):
-		limits.OnlyFiniteNumbers = true
+		limits.OnlyFiniteNumbers, limits.JSON.NoNull = true, c.Type.Elem != nil
 	case parsed.Name == "Decimal" && c.Type.Precision == 0:
 		limits.MaxWholeDigits = parsed.Precision - parsed.Scale
 	}

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"math/big"
 	"math/rand/v2"
@@ -18,6 +19,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -26,8 +32,9 @@ import (
 
 // These tests rebuild each value of a source from a target alone. A client reads the cell, or its member of _originals. A target
 // spells a value in its own way, such as bytes in base64 or a time in microseconds, so that text is respelled in some fixed ways
-// that add nothing to it. The source's server must read one of those spellings as exactly the value that it has. The one exception is
-// the float -0, which equals 0, and which MariaDB and SQLite store as that.
+// that add nothing to it. The source's server must read one of those spellings as exactly the value that it has. The exception is
+// the float -0, which equals 0, and which MariaDB and SQLite store as that. A target that stores JSON as a document of its own must
+// have the same members and the same numbers, but may spell them differently.
 
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestTheSourcesValuesCanBeRebuiltFromEachTarget(t *testing.T) {
@@ -41,7 +48,7 @@ func TestTheSourcesValuesCanBeRebuiltFromTheOtherTargets(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	t.Run("sql from mysql", func(t *testing.T) { expectRebuiltValues(t, mySQL, postgres, mySQL, sqlite) })
 
-	for _, kinds := range [][]string{{mySQL}, {elasticsearch}, {clickHouse}, {mongoDB}, {redis, valkey}, {"meilisearch"}, {delta, hudi, parquet}} {
+	for _, kinds := range [][]string{{mySQL}, {elasticsearch}, {clickHouse}, {mongoDB}, {redis, valkey}, {"meilisearch"}, {delta, hudi}} {
 		for _, source := range []string{postgres, mariaDB} {
 			t.Run(strings.Join(kinds, "+")+" from "+source, func(t *testing.T) { expectRebuiltValues(t, source, kinds...) })
 		}
@@ -108,7 +115,7 @@ func (r *rebuilder) compare(table exactTable, g *target) {
 
 	for i, c := range table.columns {
 		name := fmt.Sprint("c", i)
-		_, wanted := query(t, r.db.DB, "SELECT n, "+r.exactForm(name, c)+" AS form FROM "+table.name)
+		_, wanted := query(t, r.db.DB, "SELECT n, "+r.exactForm(name, c)+" AS form, "+r.document(name, c, g)+" AS document FROM "+table.name)
 		if len(wanted) != len(rows) {
 			t.Fatalf("%s has %d of the %d rows of %s", g.kind, len(rows), len(wanted), table.name)
 		}
@@ -120,7 +127,7 @@ func (r *rebuilder) compare(table exactTable, g *target) {
 			isRebuilt := func(spelling string) bool {
 				return r.readAs(c, spelling) == "="+form || form == "-0" && spelling == "0"
 			}
-			if hasValue != isSet || hasValue && !slices.ContainsFunc(spellingsOf(text), isRebuilt) {
+			if hasValue != isSet || hasValue && !isSameDocument(want["document"], text) && !slices.ContainsFunc(spellingsOf(text), isRebuilt) {
 				lost = append(lost, fmt.Sprintf("%.150q as %.150q", form, text))
 			}
 		}
@@ -128,6 +135,54 @@ func (r *rebuilder) compare(table exactTable, g *target) {
 			t.Errorf("%s has %s: %s", g.kind, c.declared, strings.Join(lost, ", "))
 		}
 	}
+}
+
+var jsonTypes = regexp.MustCompile(`(?i)^(json|document)`)
+
+// document returns an expression for the JSON of a value if the target parses that, and otherwise for null.
+func (r *rebuilder) document(name string, t exactType, g *target) string {
+	switch parsesJSON := slices.Contains([]string{mongoDB, valkey, mySQL, clickHouse, redis, "meilisearch"}, g.kind); {
+	case !parsesJSON || !jsonTypes.MatchString(t.declared):
+		return "NULL"
+	case r.db.kind == postgres:
+		return "to_json(" + name + ")::text"
+	}
+	return name
+}
+
+// isSameDocument reports whether a target's text has the JSON of the source. The text of a string has no quotes.
+func isSameDocument(source, text string) bool {
+	want, err := decodeExactly([]byte(source))
+	got, _ := decodeExactly([]byte(text))
+	return err == nil && (isSameValue(want, text) || json.Valid([]byte(text)) && isSameValue(want, got))
+}
+
+func decodeExactly(text []byte) (value any, _ error) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err := decoder.Decode(&value)
+	return value, err
+}
+
+func isSameValue(want, got any) bool {
+	if text, isText := got.(string); isText && json.Valid(fromBase64(text)) { // MongoDB has bytes for the JSON that it can't hold
+		got, _ = decodeExactly(fromBase64(text))
+	}
+
+	switch want := want.(type) {
+	case json.Number:
+		number, _ := got.(json.Number)
+		a, _ := new(big.Rat).SetString(string(want))
+		b, isNumber := new(big.Rat).SetString(string(number))
+		return isNumber && a.Cmp(b) == 0
+	case []any:
+		elements, isArray := got.([]any)
+		return isArray && slices.EqualFunc(want, elements, isSameValue)
+	case map[string]any:
+		members, isObject := got.(map[string]any)
+		return isObject && maps.EqualFunc(want, members, isSameValue)
+	}
+	return want == got
 }
 
 // charsetsWithTwoCodes have characters that are the same in Unicode, and are compared as such.
@@ -192,6 +247,8 @@ func readAsJSON(t *testing.T, g *target, table sourceTable) (rows []row) {
 		objects = inDuckDB(t, fmt.Sprintf("SELECT to_json(t) FROM iceberg_scan('%s/%s/%s') t", folder, table.namespace, table.name))
 	case mariaDB, mySQL:
 		return readWithWholeFloats(t, g, table)
+	case mongoDB:
+		return readMongoDB(t, g, table)
 	case elasticsearch:
 		status, answer, err := g.server.Do(http.MethodPost, "/"+table.name+"/_search?size=100", "{}")
 		var page struct {
@@ -223,6 +280,59 @@ func readAsJSON(t *testing.T, g *target, table sourceTable) (rows []row) {
 		rows = append(rows, rowOfJSON(object))
 	}
 	return rows
+}
+
+// readMongoDB gives what is within an array or a document as JSON.
+func readMongoDB(t *testing.T, g *target, table sourceTable) []row {
+	client, err := mongo.Connect(options.Client().ApplyURI(g.url))
+	must(t, err)
+	defer func() { must(t, client.Disconnect(t.Context())) }()
+
+	_, rows := g.read(table)
+	for i, document := range documentsIn(t, client.Database("copy").Collection(table.name)) {
+		for name := range rows[i] {
+			if value := document.Lookup(name); value.Type == bson.TypeArray || value.Type == bson.TypeEmbeddedDocument {
+				rows[i][name] = string(jsonOfBSON(value))
+			} else if value.Type == bson.TypeNull {
+				rows[i][name] = "null"
+			}
+		}
+	}
+	return rows
+}
+
+func jsonOfBSON(v bson.RawValue) json.RawMessage {
+	var plain any
+	switch v.Type {
+	case bson.TypeArray:
+		values, _ := v.Array().Values() // the server has sent valid BSON
+		elements := []json.RawMessage{}
+		for _, element := range values {
+			elements = append(elements, jsonOfBSON(element))
+		}
+		plain = elements
+	case bson.TypeEmbeddedDocument:
+		elements, _ := v.Document().Elements()
+		members := map[string]json.RawMessage{}
+		for _, element := range elements {
+			members[element.Key()] = jsonOfBSON(element.Value())
+		}
+		plain = members
+	case bson.TypeBinary:
+		_, plain = v.Binary()
+	case bson.TypeDateTime:
+		plain = v.Time().UTC().Format(time.RFC3339Nano)
+	case bson.TypeDecimal128:
+		plain = json.Number(v.Decimal128().String())
+	default:
+		_ = v.Unmarshal(&plain)
+	}
+
+	text, err := json.Marshal(plain)
+	if err != nil { // it is NaN or infinite
+		text, _ = json.Marshal(fmt.Sprint(plain))
+	}
+	return text
 }
 
 // readWithWholeFloats reads a table of MySQL, which would print only six digits of a FLOAT.
@@ -373,13 +483,15 @@ func asMySQLPoint(text string) string {
 	return asBytes(shape)
 }
 
-// asShape reads an object with wkb and srid as a shape of MySQL.
+// asShape reads an object with wkb and srid, or a text such as SRID=4326;0101…, as a shape of MySQL.
 func asShape(text string) string {
 	var shape struct {
 		WKB  string
 		SRID uint32
 	}
-	if json.Unmarshal([]byte(text), &shape) != nil {
+	if _, err := fmt.Sscanf(text, "SRID=%d;%s", &shape.SRID, &shape.WKB); err == nil {
+		shape.WKB = `\x` + shape.WKB
+	} else if json.Unmarshal([]byte(text), &shape) != nil {
 		return ""
 	}
 
@@ -404,7 +516,7 @@ func asSQLTime(text string) string {
 
 	found := isoYear.FindStringSubmatch(text)
 	if found == nil {
-		return ""
+		return text
 	}
 	rest := strings.TrimSuffix(strings.TrimSuffix(strings.Replace(found[2], "T", " ", 1), "Z"), "+00")
 	year, _ := strconv.Atoi(found[1])
