@@ -1,6 +1,7 @@
 package source
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -85,6 +86,7 @@ func TestADocumentGetsNoStandInAsItsKey(t *testing.T) {
 
 func TestALostDetailOnlyCountsInAKey(t *testing.T) {
 	const hashed = `, "mask": {"k": "hash", "v": "hash"}`
+	hashes := regexp.MustCompile("^[0-9a-f]{64}$")
 	for _, c := range []struct {
 		rule   string
 		column int
@@ -92,7 +94,7 @@ func TestALostDetailOnlyCountsInAKey(t *testing.T) {
 	}{
 		{"", 0, "NaN has lost detail"},
 		{"", 1, "NaN has lost "},
-		{hashed, 0, " has lost value"},
+		{hashed, 0, "HASH has lost hash"},
 		{hashed, 1, ""},
 	} {
 		_, table := newRuleKeyTable(t, c.rule)
@@ -100,7 +102,7 @@ func TestALostDetailOnlyCountsInAKey(t *testing.T) {
 
 		var got string
 		for o := range table.projection.AppendOriginals(nil, row).All() {
-			got += string(o.Data) + " has lost " + string(o.Loss)
+			got += hashes.ReplaceAllString(string(o.Data), "HASH") + " has lost " + string(o.Loss)
 		}
 
 		if got != c.want {

@@ -20,11 +20,12 @@ import (
 // FormsOf implements [replica.OriginalKeeper]. The types of a prepared table are its user's, so it gets no originals. The zero
 // dates of MySQL are an exception, since each of its types for dates holds them.
 func (r *Target) FormsOf(t *replica.Table, c replica.Column) tablestream.Forms {
-	isDateOfMySQL := r.DB.Dialect.IsMySQL() && c.Type.Kind.HasDate()
-	if t.IsPrepared && !t.IsFallback && !isDateOfMySQL || store.IsConverted(c) {
+	forms := r.Dialect.OriginalForms(t, c)
+	takesZeroDates := forms == tablestream.MySQLValue && c.Type.Kind.HasDate()
+	if t.IsPrepared && !t.IsFallback && !takesZeroDates || store.IsConverted(c) {
 		return ""
 	}
-	return r.Dialect.OriginalForms(t, c)
+	return forms
 }
 
 // CompareExactly implements [replica.OriginalKeeper].
