@@ -152,12 +152,12 @@ func (r *rebuilder) document(name string, t exactType, g *target) string {
 
 // isSameDocument reports whether a target's text has the JSON of the source. The text of a string has no quotes.
 func isSameDocument(source, text string) bool {
-	want, err := decodeExactly([]byte(source))
-	got, _ := decodeExactly([]byte(text))
+	want, err := parseExactJSON([]byte(source))
+	got, _ := parseExactJSON([]byte(text))
 	return err == nil && (isSameValue(want, text) || json.Valid([]byte(text)) && isSameValue(want, got))
 }
 
-func decodeExactly(text []byte) (value any, _ error) {
+func parseExactJSON(text []byte) (value any, _ error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	err := decoder.Decode(&value)
@@ -166,7 +166,7 @@ func decodeExactly(text []byte) (value any, _ error) {
 
 func isSameValue(want, got any) bool {
 	if text, isText := got.(string); isText && json.Valid(fromBase64(text)) { // MongoDB has bytes for the JSON that it can't hold
-		got, _ = decodeExactly(fromBase64(text))
+		got, _ = parseExactJSON(fromBase64(text))
 	}
 
 	switch want := want.(type) {
