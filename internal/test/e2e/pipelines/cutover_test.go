@@ -238,7 +238,7 @@ func TestAnInterruptedCutoverIsFinishedLater(t *testing.T) {
 
 	// A view keeps the last step from dropping our columns.
 	copied.exec("CREATE VIEW everything AS SELECT * FROM events")
-	_, err := s.Client().StartCutover(t.Context(), "shop", api.CutoverRequest{})
+	_, err := s.Client().StartCutover(t.Context(), "shop", api.CutoverRequest{AllowsMissing: true})
 	must(t, err)
 	report := s.awaitCutover("the cutover fails", hasFailed)
 	if report.StoppedAt == 0 || !strings.Contains(report.Problem, "view everything") {

@@ -156,7 +156,7 @@ func TestThePrintedStatementsForARoleAreEnoughWithoutASuperuser(t *testing.T) {
 
 	statements := regexp.MustCompile(`Run (CREATE ROLE [^.]*)`).FindStringSubmatch(p.cutOver(1, "Run CREATE ROLE"))[1]
 	copied.exec("SET LOCAL ROLE " + admin + "; " + statements)
-	p.cutOver(0, isComplete)
+	p.cutOverToNewerServer()
 
 	expectRows(t, copied.DB, "SELECT tableowner FROM pg_tables WHERE tablename = 't'", owner)
 }
@@ -240,4 +240,13 @@ func TestAnIndexMayRelyOnTheSearchPathOfItsDatabase(t *testing.T) {
 	p.expectNoDifference()
 
 	expectRows(t, copied.DB, "SELECT to_regclass('by_name'), q FROM sizes", "by_name,4")
+}
+
+// cutOverToNewerServer expects that the copy lacks nothing. Only the schemas may not be compared, if pg_dump is too old.
+func (p *pipeline) cutOverToNewerServer() {
+	p.t.Helper()
+	printed := p.cutOver(0, "is cut over", "--allow-missing")
+	if strings.Count(printed, "Missing: ") != strings.Count(printed, "Missing: postgres lacks a check of the schema") {
+		p.t.Error("the copy lacks objects")
+	}
 }

@@ -256,7 +256,7 @@ func TestAWholeDatabaseMovesWithoutASuperuserIntoANewerServer(t *testing.T) {
 	(&sqlTarget{DB: copied.DB, t: t}).awaitCount("SELECT count(*) FROM pg_largeobject_metadata", 1)
 
 	db.exec("SELECT lo_put(9001, 0, 'new')")
-	p.cutOver(0, isComplete)
+	p.cutOverToNewerServer()
 
 	expectRows(t, copied.DB, "SELECT encode(lo_get(9001), 'escape'), (SELECT count(*) FROM titles), (TABLE animal)", "new,2,1")
 }
