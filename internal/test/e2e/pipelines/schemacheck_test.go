@@ -154,7 +154,7 @@ func TestThePrintedStatementsForARoleAreEnoughWithoutASuperuser(t *testing.T) {
 	p := newMove(db, copied, "database")
 	p.once()
 
-	statements := regexp.MustCompile(`Run (CREATE ROLE [^.]*)`).FindStringSubmatch(p.cutOver(1, "Run CREATE ROLE"))[1]
+	statements := regexp.MustCompile(`Run (CREATE ROLE .*)`).FindStringSubmatch(p.cutOver(1, "Run CREATE ROLE"))[1]
 	copied.exec("SET LOCAL ROLE " + admin + "; " + statements)
 	p.cutOverToNewerServer()
 
