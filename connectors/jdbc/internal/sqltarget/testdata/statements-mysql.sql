@@ -10,8 +10,8 @@ SELECT COALESCE(MAX(collation_name), 'utf8mb4_bin') FROM information_schema.coll
 -- float32: FLOAT, as a key or compact ["FLOAT" "FLOAT"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
 -- bytes: LONGBLOB, as a key or compact ["VARBINARY" "LONGBLOB"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
 -- string: LONGTEXT, as a key or compact ["VARCHAR" "LONGTEXT"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
--- instant: DATETIME(6), as a key or compact ["DATETIME(6)" "DATETIME(6)"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
--- date: DATE, as a key or compact ["DATE" "DATE"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
+-- instant: DATETIME(6), as a key or compact ["DATETIME(6)" "DATETIME(6)"], originals true, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
+-- date: DATE, as a key or compact ["DATE" "DATE"], originals true, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
 -- time: TIME(6), as a key or compact ["TIME(6)" "TIME(6)"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
 -- decimal: LONGTEXT, as a key or compact ["VARCHAR" "LONGTEXT"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
 -- decimal(10,2): DECIMAL(10,2), as a key or compact ["DECIMAL(10,2)" "DECIMAL(10,2)"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
@@ -24,7 +24,7 @@ SELECT COALESCE(MAX(collation_name), 'utf8mb4_bin') FROM information_schema.coll
 -- array of xml: JSON, as a key or compact ["VARCHAR" "JSON"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 RoundsJSONNumbers:true]
 -- array of int64: JSON, as a key or compact ["VARCHAR" "JSON"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 RoundsJSONNumbers:true]
 -- string: LONGTEXT, as a key or compact ["VARCHAR" "VARCHAR(5)"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
--- instant: DATETIME(6), as a key or compact ["DATETIME(6)" "DATETIME(6)"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
+-- instant: DATETIME(6), as a key or compact ["DATETIME(6)" "DATETIME(6)"], originals true, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
 -- time: TIME(6), as a key or compact ["TIME(6)" "TIME(6)"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyMicroseconds:true]
 -- enum: LONGTEXT, as a key or compact ["VARCHAR" "LONGTEXT"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999]
 -- geometry: GEOMETRY, as a key or compact ["GEOMETRY" "GEOMETRY"], originals false, limits [OnlyFiniteNumbers:true MaxYear:9999 OnlyPlainShapes:true]
@@ -123,6 +123,7 @@ SELECT name, revision, state FROM `_penstock_tables` WHERE name IN (?)
 -- ^ inspect a group: [2]
 
 SELECT CONCAT_WS(' ', HEX(@@hostname), @@port, HEX(RIGHT(UUID(), 12)), UUID_SHORT() >> 24, HEX(IF(@@lower_case_table_names, LOWER(name), name))) FROM (SELECT CONVERT(COALESCE(NULLIF(X'7265636f72646564', X''), CAST(DATABASE() AS BINARY)) USING utf8mb4) AS name) chosen
+SELECT CONCAT('aurora ', server_id) FROM information_schema.replica_host_status WHERE session_id = 'MASTER_SESSION_ID'
 SHOW REPLICAS
 SHOW SLAVE HOSTS
 SHOW GLOBAL STATUS LIKE 'Slaves_connected'

@@ -134,6 +134,7 @@ SELECT name, revision, state FROM "public"."_penstock_tables" WHERE name = ANY (
 
 SELECT pg_catalog.concat_ws(' ', pg_catalog.current_database(), pg_catalog.to_char(pg_catalog.pg_postmaster_start_time() AT TIME ZONE 'UTC', 'YYYYMMDDHH24MISSUS'))
 SELECT COALESCE(max('cluster ' || system_identifier || ' ' || pg_catalog.current_database()), '') FROM pg_catalog.pg_control_system() WHERE EXISTS (SELECT FROM pg_catalog.pg_stat_replication JOIN pg_catalog.pg_stat_activity a USING (pid) WHERE a.datid IS NULL)
+SELECT COALESCE(string_agg('subscription ' || slot_name || ' ' || pubname, E'\n'), '') FROM pg_catalog.pg_replication_slots, pg_catalog.pg_publication WHERE database = pg_catalog.current_database()
 -- ^ identify the database
 
 begin
