@@ -356,7 +356,11 @@ func (s *stream) rename(from, to cdc.TableID) error {
 
 func (t *task) define(c *collection) {
 	columns := []cdc.ColumnVersion{{ID: "1", Name: columnNames[0]}, {ID: "2", Name: columnNames[1]}}
-	t.replicas.Define(cdc.Version{ID: c.table.ID, Table: c.table, Columns: columns, Key: columnNames[:1]})
+	v := cdc.Version{ID: c.table.ID, Table: c.table, Columns: columns, Key: columnNames[:1], Note: c.excluded.digest()}
+
+	known, _ := t.replicas.Known(v.ID, 0)
+	v.IsRewritten = known.Note != v.Note
+	t.replicas.Define(v)
 }
 
 func (t *task) defineAll(captured []cdc.TableID) error {

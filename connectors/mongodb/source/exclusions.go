@@ -2,6 +2,8 @@ package source
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,6 +79,33 @@ func (s *settings) excludedIn(id cdc.TableID) (excluded paths) {
 // covers reports whether a field, or one that contains it, is among the paths.
 func (p paths) covers(field []string) bool {
 	return slices.ContainsFunc(p, func(path []string) bool { return len(path) <= len(field) && slices.Equal(path, field[:len(path)]) })
+}
+
+// digest identifies a set of paths. It is empty for none.
+func (p paths) digest() string {
+	if len(p) == 0 {
+		return ""
+	}
+
+	sorted := slices.CompactFunc(slices.SortedFunc(slices.Values(p), slices.Compare), slices.Equal)
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", sorted)))
+}
+
+// followExclusions redefines the collections whose excluded fields have changed since the task last ran, which resyncs them.
+// The targets would otherwise keep a newly excluded field in each document that does not change.
+func (t *task) followExclusions() error {
+	if t.replicas == nil {
+		return nil
+	}
+
+	var changed []cdc.TableID
+	for id := range t.replicas.Tables() {
+		known, _ := t.replicas.Known(id, 0)
+		if t.captures(id) && known.Note != timeSeriesNote && known.Note != t.excludedIn(id).digest() {
+			changed = append(changed, id)
+		}
+	}
+	return t.defineAll(changed)
 }
 
 // checkRename returns an error if a field is excluded under the old name of a collection, and not under its new one.

@@ -43,8 +43,8 @@ type stream struct {
 
 // Follow implements [cdc.Log].
 func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
-	if len(t.state.ConsistentJobs) > 0 {
-		return nil
+	if err := t.followExclusions(); err != nil || len(t.state.ConsistentJobs) > 0 {
+		return err
 	}
 	return t.withStream(ctx, func(s *stream) error { return run(s) })
 }

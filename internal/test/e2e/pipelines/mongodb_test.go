@@ -286,3 +286,27 @@ func TestCollectionsAreResyncedWhenTheOplogIsLost(t *testing.T) {
 	s.once()
 	s.expectEqual()
 }
+
+func TestAnEditOfTheExcludedFieldsResyncsTheirCollections(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	s := newMongoSource(t, mongotest.Options{})
+	_, err := s.collection("users").InsertOne(t.Context(), bson.M{"_id": 1, "token": "SECRET"})
+	must(t, err)
+	s.insert("others", 1)
+	syncWithout := func(fields string) {
+		s.useFile(&database{url: s.server.URI() + "/shop"},
+			`{name: shop, source: {url: 'SOURCE', config: {field.exclude.list: '`+fields+`'}}, targets: {copy: {url: 'TARGET0'}}}`)
+		s.once()
+	}
+	syncWithout("")
+	copied := openTarget(t, s.targets[0])
+	_, err = copied.Exec("UPDATE others SET document = '1'") // a resync would undo this
+	must(t, err)
+
+	syncWithout("shop.users.token")
+	expectRows(t, copied, "SELECT count(*) FROM users WHERE document NOT LIKE '%SECRET%'", "1")
+
+	syncWithout("")
+	expectRows(t, copied, "SELECT count(*) FROM users WHERE document LIKE '%SECRET%'", "1")
+	expectRows(t, copied, "SELECT document FROM others", "1")
+}
