@@ -21,6 +21,12 @@ func WithDetails(d sqldb.Dialect, t *table.Type, c *Column) *table.Type {
 	return t
 }
 
+// HasSpellings reports whether the column stores numbers in several ways that it takes for equal, such as 1.5 and 1.50, or 0 and -0.
+func (c *Column) HasSpellings(d sqldb.Dialect) bool {
+	hasAnyScale := c.Kind == table.Decimal && !strings.Contains(c.Declaration, "(")
+	return d == sqldb.PostgreSQL && (hasAnyScale || c.Kind == table.Float64 || c.Kind == table.Float32)
+}
+
 func keptDetails(d sqldb.Dialect, t *table.Type, c *Column) table.Details {
 	isPostgreSQL := d == sqldb.PostgreSQL
 

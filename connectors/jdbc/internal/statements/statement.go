@@ -207,16 +207,21 @@ func (w *sqlWriter) tuples(rows int) string {
 
 // onConflict returns what makes an upsert of an insert.
 func (w *sqlWriter) onConflict() string {
+	// The row that an upsert finds may have another spelling of its key.
+	respelled := slices.DeleteFunc(slices.Clone(w.keyColumns()), func(c *cells.Column) bool {
+		return !w.HasExactKeys || !c.HasSpellings(w.dialect)
+	})
+
 	switch {
 	case w.Verb != Upsert:
 		return ""
 	case w.dialect.IsMySQL():
 		return w.onDuplicateKey()
-	case len(w.otherColumns()) == 0 && !w.hasLooseKey():
+	case len(w.otherColumns())+len(respelled) == 0 && !w.hasLooseKey():
 		return " ON CONFLICT (" + w.list(w.keyColumns(), "#", ", ") + ") DO NOTHING"
 	}
 
-	assigned := w.assignedColumns()
+	assigned := append(respelled, w.assignedColumns()...)
 	if len(assigned) == 0 {
 		assigned = w.Columns[:1]
 	}

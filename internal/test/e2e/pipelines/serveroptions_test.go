@@ -176,3 +176,18 @@ func TestAServerThatDiesDuringItsLoadHoldsUpNoOther(t *testing.T) {
 	s.apply()
 	s.awaitIDs(target.DB, "orders", 4*50000+2, 2*50000*50001+3)
 }
+
+func TestAResyncOfAServerBringsTheSpellingOfAnEqualKey(t *testing.T) {
+	tier.In(t, tier.Full)
+	f := newFleetWith(t, "", postgres)
+	f.execOnAll("CREATE TABLE prices (amount NUMERIC PRIMARY KEY); INSERT INTO prices VALUES (1.5)")
+	f.once()
+	copied, prices := openTarget(t, f.targets[0]), f.namespace+".prices"
+	_, err := copied.Exec("UPDATE " + prices + " SET amount = 1.50")
+	must(t, err)
+
+	f.expectOf("resync shop prices", 0, "resyncing")
+	f.once()
+
+	expectRows(t, copied, "SELECT amount::text FROM "+prices, "1.5 1.5")
+}

@@ -65,7 +65,8 @@ func (s *Store) NewRowCopy(ctx context.Context, w *dialect.Swap) (c RowCopy, err
 			continue
 		case column.IsKey:
 			c.Key, c.KeyMatches = append(c.Key, name), append(c.KeyMatches, "n."+stagedName+" = t."+name)
-			if w.Table.IsPrepared && c.Present.Columns[to.Name].HoldsText() { // the row may have a similar key
+			present := c.Present.Columns[to.Name]
+			if mayBeSimilar := w.Table.IsPrepared && present.HoldsText(); mayBeSimilar || present.HasSpellings(s.DB.Dialect) {
 				c.Assignments = append(c.Assignments, name+" = excluded."+name)
 			}
 		case to.IsAlwaysIdentity:
