@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -140,28 +141,29 @@ func (t *target) step(
 	return t.storeState(ctx, s, stored)
 }
 
-// validation has the options with which a user has prepared a collection. Its staging collection gets them too.
-type validation struct {
-	Validator bson.Raw `bson:"validator"`
-	Level     string   `bson:"validationLevel"`
-	Action    string   `bson:"validationAction"`
+// userOptions are the options that a user may have given a collection. Its staging collection gets them too.
+type userOptions struct {
+	Validator bson.Raw           `bson:"validator"`
+	Level     string             `bson:"validationLevel"`
+	Action    string             `bson:"validationAction"`
+	Collation *options.Collation `bson:"collation"` // the decoder also finds its fields, whose names it has in lower case
 }
 
-func (t *target) readValidation(ctx context.Context, name replica.Name) (v validation, err error) {
+func (t *target) readUserOptions(ctx context.Context, name replica.Name) (o userOptions, err error) {
 	found, err := t.db().ListCollectionSpecifications(ctx, bson.M{"name": name.Table})
 	if len(found) > 0 && found[0].Options != nil {
-		err = bson.Unmarshal(found[0].Options, &v)
+		err = bson.Unmarshal(found[0].Options, &o)
 	}
-	return v, err
+	return o, err
 }
 
 // Survey implements [replica.Adopter]. The fields of one document stand for the columns.
 func (t *target) Survey(ctx context.Context, name replica.Name) (found replica.Survey, err error) {
-	v, err := t.readValidation(ctx, name)
+	o, err := t.readUserOptions(ctx, name)
 	if err != nil {
 		return found, t.classify(err)
 	}
-	found.HasConstraints = v.Validator != nil
+	found.HasConstraints = o.Validator != nil || o.Collation != nil
 
 	var document bson.D
 	if err = t.collection(name.Table).FindOne(ctx, bson.M{}).Decode(&document); errors.Is(err, mongo.ErrNoDocuments) {
@@ -173,17 +175,14 @@ func (t *target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	return found, t.classify(err)
 }
 
-func (t *target) create(ctx context.Context, described *replica.Table) error {
+func (t *target) create(ctx context.Context, described *replica.Table, o userOptions) error {
 	collection := t.collectionOf(described)
 	settings := options.CreateCollection()
-	if described.IsPrepared {
-		v, err := t.readValidation(ctx, described.Name)
-		if err != nil {
-			return err
-		}
-		if v.Validator != nil {
-			settings.SetValidator(v.Validator).SetValidationLevel(cmp.Or(v.Level, "strict")).SetValidationAction(cmp.Or(v.Action, "error"))
-		}
+	if o.Validator != nil {
+		settings.SetValidator(o.Validator).SetValidationLevel(cmp.Or(o.Level, "strict")).SetValidationAction(cmp.Or(o.Action, "error"))
+	}
+	if o.Collation != nil {
+		settings.SetCollation(o.Collation)
 	}
 
 	err := t.db().CreateCollection(ctx, collection.Name(), settings)
@@ -200,7 +199,7 @@ func (t *target) Create(ctx context.Context, s *replica.Step) error {
 	if err := t.storeState(ctx, s, storedState{}); err != nil {
 		return err
 	}
-	if err := t.create(ctx, s.Table); err != nil || !s.AwaitsRanges {
+	if err := t.create(ctx, s.Table, userOptions{}); err != nil || !s.AwaitsRanges {
 		return t.classify(err)
 	}
 
@@ -219,10 +218,20 @@ func (t *target) Stage(ctx context.Context, s *replica.Step) (err error) {
 	if _, _, err := t.begin(ctx, s); err != nil {
 		return err
 	}
+
+	o, err := t.readUserOptions(ctx, s.Table.Name)
+	if err != nil {
+		return t.classify(err)
+	}
+	if o.Collation != nil && !hasIntegerKey(s.Table) {
+		return &replica.BlockedError{Err: errors.New("its collection has a collation, under which different keys may be the " +
+			"same _id. Create the collection without a collation, and set the collation in your indexes and queries")}
+	}
+
 	if err := t.collectionOf(s.Table).Drop(ctx); err != nil {
 		return t.classify(err)
 	}
-	if err := t.create(ctx, s.Table); err != nil {
+	if err := t.create(ctx, s.Table, o); err != nil {
 		return t.classify(err)
 	}
 	if !s.AwaitsRanges {
@@ -234,6 +243,11 @@ func (t *target) Stage(ctx context.Context, s *replica.Step) (err error) {
 		return err
 	}
 	return t.storeState(ctx, s, storedState{Staging: id})
+}
+
+func hasIntegerKey(described *replica.Table) bool {
+	isOther := func(i int) bool { return !described.Columns[i].Type.Kind.IsInteger() }
+	return len(described.Key) > 0 && !slices.ContainsFunc(described.Key, isOther)
 }
 
 func (t *target) Swap(ctx context.Context, s *replica.Step) (err error) {

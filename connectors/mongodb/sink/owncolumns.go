@@ -8,11 +8,16 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // LostColumns implements abilities.OwnColumnChecker. It returns the unknown fields of the first document that has any.
 func (t *target) LostColumns(ctx context.Context, s *replica.Step) (lost []string, _ error) {
+	if err := t.checkUnsharded(ctx, s); err != nil {
+		return nil, err
+	}
+
 	known := []string{"_id"}
 	for _, c := range slices.Concat(s.From.Columns, s.Table.Columns) {
 		known = append(known, c.Name, nanosPrefix+c.Name)
@@ -32,4 +37,20 @@ func (t *target) LostColumns(ctx context.Context, s *replica.Step) (lost []strin
 		}
 	}
 	return lost, t.classify(err)
+}
+
+// checkUnsharded returns an error if a load would replace a sharded collection. A server that does not tell counts as unsharded.
+func (t *target) checkUnsharded(ctx context.Context, s *replica.Step) error {
+	if isLoadedInPlace := s.Table.ColumnWith(replica.RoleDeleted) != nil; isLoadedInPlace {
+		return nil
+	}
+
+	stats, err := t.db().RunCommand(ctx, bson.D{{Key: "collStats", Value: s.From.Name.Table}}).Raw()
+	if err := t.classify(err); err != nil && connectapi.KindOf(err) == connectapi.Transient {
+		return err
+	}
+	if isSharded, _ := stats.Lookup("sharded").BooleanOK(); isSharded {
+		return s.LosesObjects("its sharding", "Unshard or drop the collection, and shard it again after the resync")
+	}
+	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // checkOwnColumns returns the error that pauses a table before a load, if that would lose the values in columns which a user has
-// added in the target. No source can send those values again.
+// added in the target, or other objects of the user. No source can send those again.
 func (t *storedTable) checkOwnColumns(ctx context.Context, d *tablestream.Definition) error {
 	checker, s := t.target.OwnColumnChecker, &t.state
 

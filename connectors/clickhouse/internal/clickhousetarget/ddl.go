@@ -63,6 +63,15 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 		if s.Table.IsPrepared {
 			return t.stagePrepared(ctx, s)
 		}
+
+		live, err := t.readLiveTable(ctx, s.Table.Name)
+		if err != nil {
+			return err
+		}
+		if live.hasOwnClauses && live.isSortedLike(s.Table) {
+			return t.stageLike(ctx, s, live)
+		}
+
 		if err := t.create(ctx, s.Table); err != nil {
 			return err
 		}

@@ -14,6 +14,10 @@ import (
 // LostColumns implements abilities.OwnColumnChecker. A loaded row has the default of each own column, so only other values are lost.
 // A column that the server computes gets its values again.
 func (t *Target) LostColumns(ctx context.Context, s *replica.Step) (lost []string, _ error) {
+	if err := t.checkOwnObjects(ctx, s); err != nil {
+		return nil, err
+	}
+
 	const query = "SELECT name, default_kind, default_expression, comment FROM system.columns WHERE "
 	name := s.From.Name.Table
 	rows, err := t.client.Query(ctx, query+t.isTable("table", name))

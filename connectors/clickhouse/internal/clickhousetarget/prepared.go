@@ -116,7 +116,7 @@ func (t *Target) stagePrepared(ctx context.Context, s *replica.Step) error {
 	if err != nil {
 		return err
 	}
-	if err := t.client.Exec(ctx, "CREATE TABLE "+t.client.Table(nameOf(s.Table))+" AS "+t.client.Table(s.Table.Name.Table)); err != nil {
+	if err := t.copyDefinition(ctx, s.Table); err != nil {
 		return err
 	}
 	return t.alter(ctx, s.Table, commands)
@@ -159,7 +159,7 @@ func (t *Target) withPreparedTypes(ctx context.Context, of *replica.Table, batch
 	return typed, nil
 }
 
-// hasTTL reports whether the rows of a prepared table expire. Its deletes must then keep the values of their rows. A delete with
+// hasTTL reports whether the rows of a table expire. Its deletes must then keep the values of their rows. A delete with
 // only a key has dates in 1970, so it would expire at once, and its row would stay.
 func (t *Target) hasTTL(ctx context.Context, of *replica.Table) (bool, error) {
 	rows, err := t.client.Query(ctx, "SELECT name FROM system.tables WHERE engine_full LIKE '% TTL %' AND "+t.isTable("name", nameOf(of)))

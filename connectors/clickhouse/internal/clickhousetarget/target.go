@@ -155,7 +155,7 @@ func (t *Target) writeBatches(ctx context.Context, into *replica.Table, batches 
 
 func (t *Target) insert(ctx context.Context, into *replica.Table, in server.Insert, b *replica.Batch, version uint64) (err error) {
 	keepsValues := b.Op == replica.Patch
-	if b.Op == replica.Delete && into.IsPrepared {
+	if b.Op == replica.Delete {
 		if keepsValues, err = t.hasTTL(ctx, into); err != nil {
 			return err
 		}

@@ -136,6 +136,7 @@ type ColumnEmptier interface {
 // OwnColumnChecker is a [contract.Target] in which users can add columns of their own to a table.
 type OwnColumnChecker interface {
 	// LostColumns returns those columns that have values, if a load from s.From to s.Table would lose them. The step has no State.
+	// If the load would lose other objects of the user, it returns the error of [contract.Step.LosesObjects].
 	LostColumns(ctx context.Context, s *contract.Step) ([]string, error)
 }
 

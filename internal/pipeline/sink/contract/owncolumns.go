@@ -32,3 +32,10 @@ func (s *Step) LosesColumns(names []string) error {
 		"somebody has added in the target: %.500s. Copy those values to another table if you need them, and drop the columns. "+
 		"The table then goes on by itself", strings.Join(names, ", "))}
 }
+
+// LosesObjects returns the error for a step that would lose something that a user has added to a table, other than a column.
+// what names it, and remedy is an imperative sentence without its period.
+func (s *Step) LosesObjects(what, remedy string) error {
+	return &BlockedError{Err: fmt.Errorf("all its rows have to be written into a new table, which would lose %.500s. %s. "+
+		"The table goes on by itself", what, remedy)}
+}

@@ -19,15 +19,19 @@ type swap struct {
 	*dialect.Swap
 }
 
-// SwapTable renames the staging table, unless the table has foreign keys. Those of other tables would follow the old
-// table, and its own would be lost. Such a table is altered, and gets a copy of the rows.
+// SwapTable renames the staging table, unless the table has foreign keys or may have triggers. The foreign keys of other tables
+// would follow the old table, and its own keys and triggers would be lost. Such a table is altered, and gets a copy of the rows.
 func (d *Dialect) SwapTable(ctx context.Context, of *dialect.Swap) error {
 	s := swap{d, of}
 	foreignKeys, err := foreignKeysOf(ctx, s.Tx, s.Table.Name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(foreignKeys) == 0:
+	}
+	mayHaveTriggers, err := s.mayLoseTriggers(ctx)
+	if err != nil {
+		return err
+	}
+	if len(foreignKeys) == 0 && !mayHaveTriggers {
 		return s.rename(ctx)
 	}
 
@@ -40,10 +44,35 @@ func (d *Dialect) SwapTable(ctx context.Context, of *dialect.Swap) error {
 			s.Table.Columns[i].Native += " NOT NULL"
 		}
 	}
-	if err := s.alterLikeStaged(ctx, s.Present, staged); err != nil {
+
+	switch err := s.alterLikeStaged(ctx, s.Present, staged); {
+	case err == nil:
+		return d.SwapPrepared(ctx, of)
+	case len(foreignKeys) > 0:
 		return s.BlockedByForeignKey(foreignKeys[0], err)
+	default:
+		return s.blockedByTriggers(err)
 	}
-	return d.SwapPrepared(ctx, of)
+}
+
+// mayLoseTriggers reports whether a rename could lose a user's triggers. A copy, and a table that takes the place of an
+// unrelated one, are meant to replace all of the old table.
+func (s swap) mayLoseTriggers(ctx context.Context) (bool, error) {
+	if s.IsCopy || s.From == nil {
+		return false, nil
+	}
+	lacksTriggers, err := s.lacksTriggers(ctx, s.Tx, s.NameOf(s.Table), anyTrigger)
+	return !lacksTriggers, err
+}
+
+// blockedByTriggers returns the error for a table that may have triggers, and that could not be altered in place.
+func (s swap) blockedByTriggers(cause error) error {
+	if class := sqldb.Classify(cause); class == sqldb.Away || class == sqldb.Conflict || s.LacksPrivilege(cause) {
+		return cause
+	}
+	return s.LosesObjects("any triggers that it has. It can't be altered in place: "+cause.Error(),
+		"Drop its triggers, and create them again after the resync. If it has none, grant TRIGGER on the database, so that "+
+			"Penstock can see that")
 }
 
 // CanKeepOwnColumns reports false. DDL is not atomic, so an interrupted step can leave a column of the source that looks like a

@@ -273,6 +273,8 @@ SELECT revision FROM `_penstock_tables` WHERE name = ?
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
+SHOW GRANTS
+SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), index_type, IF(non_unique, '', 'UNIQUE')), COALESCE(column_name, ''), COALESCE(CONCAT('(', sub_part, ')'), ''), IF(collation = 'D', ' DESC', '') FROM information_schema.statistics WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND index_name <> 'PRIMARY' AND INSTR(index_name, '_penstock_') <> 1 ORDER BY index_name, seq_in_index
 CREATE INDEX `by_size` ON `_penstock_new_86a698dc` (`size`)
 DROP TABLE IF EXISTS `_penstock_old_86a698dc`
@@ -321,6 +323,8 @@ SELECT revision FROM `_penstock_tables` WHERE name = ?
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
+SHOW GRANTS
+SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
 CREATE INDEX `by_size` ON `_penstock_new_86a698dc` (``)
 DROP TABLE IF EXISTS `_penstock_old_86a698dc`
@@ -513,6 +517,8 @@ SELECT revision FROM `_penstock_tables` WHERE name = ?
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
+SHOW GRANTS
+SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT constraint_name FROM information_schema.referential_c ... 652abd76
@@ -794,6 +800,8 @@ SELECT revision FROM `_penstock_tables` WHERE name = ?
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
+SHOW GRANTS
+SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
 DROP TABLE IF EXISTS `_penstock_old_8b7c59df`
 RENAME TABLE `keyless` TO `_penstock_old_8b7c59df`, `_penstock_new_8b7c59df` TO `keyless`
@@ -1582,6 +1590,8 @@ SELECT revision FROM `_penstock_tables` WHERE name = ?
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
+SHOW GRANTS
+SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
 DROP TABLE IF EXISTS `_penstock_old_13aa2a74`
 RENAME TABLE `parents` TO `_penstock_old_13aa2a74`, `_penstock_new_13aa2a74` TO `parents`
