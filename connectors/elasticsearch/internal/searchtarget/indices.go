@@ -164,12 +164,15 @@ func (t *Target) stage(ctx context.Context, table *replica.Table, bytes int64) (
 	if err != nil {
 		return nil, err
 	}
+	if err := t.keepAdditions(ctx, table, present.own(), definition.Mappings); err != nil {
+		return nil, err
+	}
 	if err := t.keepPreparedFields(ctx, table, mapping.Properties(definition.Mappings)); err != nil {
 		return nil, err
 	}
 	definition.Settings[hiddenSetting] = true // searches with a wildcard must not find each document twice
 	definition.Aliases = map[string]map[string]any{stagingAlias(name): asWriteIndex(object{"is_hidden": true})}
-	return present, blameUser(table, t.createIndex(ctx, newIndexName(name), definition))
+	return present, t.createTableIndex(ctx, table, definition)
 }
 
 // dropStaging deletes the staging index of a table, and one that an interrupted swap has left.

@@ -120,7 +120,7 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	}
 	definition.Aliases = map[string]map[string]any{name: asWriteIndex(nil)}
 	t.isSlowed.Delete(name)
-	return blameUser(s.Table, t.createIndex(ctx, newIndexName(name), definition))
+	return t.createTableIndex(ctx, s.Table, definition)
 }
 
 // Stage creates a hidden index.

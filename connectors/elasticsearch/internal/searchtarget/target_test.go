@@ -588,6 +588,38 @@ func TestTemplateCannotDisableTheSource(t *testing.T) {
 	expectRow(t, "sourceless", "", replicatest.Row{"c0": "1", "c1": "true", "a": "two"})
 }
 
+func TestATemplateThatFiltersTheSourcePausesTheTable(t *testing.T) {
+	tier.In(t, tier.Full)
+	ask(t, "PUT", "/_index_template/filtered",
+		`{"index_patterns":["filtered*"],"template":{"mappings":{"_source":{"excludes":["c1"]}}}}`)
+	f := newFixture(t, "filtered", connectapi.StringSchema, connectapi.StringSchema)
+
+	err := f.Create(t.Context(), f.next())
+
+	if _, isBlocked := errors.AsType[*replica.BlockedError](err); !isBlocked || !strings.Contains(err.Error(), "_source.excludes") {
+		t.Fatalf("got %v, want an obstacle with its remedy", err)
+	}
+	ask(t, "DELETE", "/_index_template/filtered", "")
+	must(t, f.Create(t.Context(), f.next()))
+}
+
+func TestANewIndexKeepsWhatAUserHasAddedToTheMapping(t *testing.T) {
+	tier.In(t, tier.Full)
+	f := newSoftDeleted(t, "extended")
+	ask(t, "PUT", "/extended/_mapping", `{"runtime":{"c0":{"type":"long"}},"properties":{
+		"everything":{"type":"text"},
+		"c2":{"type":"text","copy_to":"everything","fields":{"exact":{"type":"keyword"}}}}}`)
+
+	f.alter(f.table, renaming("a"))
+
+	for _, match := range []string{`"a.exact":"two"`, `"everything":"two"`, `"c0":"1.0"`} {
+		expectRow(t, "extended", `{"query":{"match":{`+match+`}}}`, replicatest.Row{"c0": "1", "c1": "true", "a": "two"})
+	}
+	if shown := string(ask(t, "GET", "/extended/_mapping", "")); strings.Contains(shown, `"c2"`) {
+		t.Errorf("the mapping still has the former name: %s", shown)
+	}
+}
+
 func TestFailedBulkRequestLetsThoseInFlightFinish(t *testing.T) {
 	tier.In(t, tier.Full)
 	behind, err := url.Parse(server(t).URL)
