@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"regexp"
@@ -40,15 +41,19 @@ func (t *task) readForeignKeys() error {
 	}
 
 	var all []cdc.ForeignKey
+	var denied []schema.TableID
 	read, linked := map[schema.TableID][]schema.ForeignKey{}, map[schema.TableID]bool{}
 	for ; len(unread) > 0; unread = unread[1:] {
 		id := t.conn.Dialect.Normalize(unread[0])
-		if _, isRead := read[id]; isRead {
+		if _, isRead := read[id]; isRead || slices.Contains(denied, id) {
 			continue
 		}
 		keys, isKnown := known[id]
 		if !isKnown {
-			if keys, err = t.cascadingKeysOf(id); err != nil {
+			if keys, err = t.cascadingKeysOf(id); server.IsDenied(err) {
+				denied = append(denied, id) // it is not noted as read, since the user may get the privilege
+				continue
+			} else if err != nil {
 				return err
 			}
 		}
@@ -70,11 +75,34 @@ func (t *task) readForeignKeys() error {
 
 	t.foreignKeys, t.linkedTables = read, linked
 	t.replicas.SetForeignKeys(all)
+	for _, id := range denied {
+		t.failDescendants(id, all)
+	}
 	return nil
 }
 
-// cascadingKeysOfAll reads the keys of those of some tables that the task does not know yet.
-func (t *task) cascadingKeysOfAll(ids []schema.TableID) (_ map[schema.TableID][]schema.ForeignKey, err error) {
+// failDescendants stops the tables that a cascade may reach from a table whose own foreign keys can't be read. The binlog would
+// show nothing of a cascade that passes through that table. Each retry of those tables reads the foreign keys again.
+func (t *task) failDescendants(denied schema.TableID, all []cdc.ForeignKey) {
+	grant := t.conn.Grant("SELECT", server.QuoteTable(denied))
+	cause := fmt.Errorf("a foreign key cascades into it from table %s, which the user may not read. Cascades that pass through "+
+		"that table would be missed. Run %s. If the targets must not get that table, first leave it out of the pipeline's tables",
+		denied, grant)
+
+	reached := []schema.TableID{denied}
+	for i := 0; i < len(reached); i++ {
+		for _, key := range all {
+			parent, child := t.conn.Dialect.Normalize(schema.FromCDC(key.Parent)), t.conn.Dialect.Normalize(schema.FromCDC(key.Table))
+			if parent == reached[i] && !slices.Contains(reached, child) {
+				reached = append(reached, child)
+				t.replicas.Fail(key.Table, 0, cause, grant)
+			}
+		}
+	}
+}
+
+// cascadingKeysOfAll reads the keys of those of some tables that the task does not know yet, and that the user may read.
+func (t *task) cascadingKeysOfAll(ids []schema.TableID) (map[schema.TableID][]schema.ForeignKey, error) {
 	var unknown []schema.TableID
 	for _, id := range ids {
 		id = t.conn.Dialect.Normalize(id)
@@ -85,14 +113,16 @@ func (t *task) cascadingKeysOfAll(ids []schema.TableID) (_ map[schema.TableID][]
 
 	keys := map[schema.TableID][]schema.ForeignKey{}
 	for _, id := range t.conn.EachTable(unknown, server.DefinitionQuery) {
-		if keys[id], err = t.cascadingKeysOf(id); err != nil {
+		if found, err := t.cascadingKeysOf(id); err == nil {
+			keys[id] = found
+		} else if !server.IsDenied(err) {
 			return nil, err
 		}
 	}
 	return keys, nil
 }
 
-// cascadingKeysOf returns none for a table that is gone, or that the user can't see.
+// cascadingKeysOf returns none for a table that is gone.
 func (t *task) cascadingKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
 	if keys, isKnown := t.foreignKeys[id]; isKnown {
 		return keys, nil
@@ -102,7 +132,7 @@ func (t *task) cascadingKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
 
 func (t *task) readCascadingKeys(id schema.TableID) ([]schema.ForeignKey, error) {
 	keys, err := t.conn.ForeignKeysOf(id)
-	if server.IsMissing(err) || server.IsDenied(err) {
+	if server.IsMissing(err) {
 		return nil, nil
 	}
 	return slices.DeleteFunc(keys, func(key schema.ForeignKey) bool { return key.OnDelete == "" && key.OnUpdate == "" }), err
@@ -162,7 +192,9 @@ func (s *sender) followUnlinkedTables(query binlog.Query) (isDone bool, _ error)
 		if table := s.tables.Catalog.Table(id); table == nil || table.IsSequence || !s.settings.IsCaptured(table.ID) {
 			continue
 		}
-		if keys, err := s.readCascadingKeys(id); len(keys) > 0 || err != nil {
+		if keys, err := s.readCascadingKeys(id); server.IsDenied(err) {
+			continue
+		} else if len(keys) > 0 || err != nil {
 			return false, err
 		}
 		captured[id] = nil

@@ -62,6 +62,7 @@ func (cs *Cascades) IsParent(name tablestream.Name) bool {
 func (cs *Cascades) MissChanges(name tablestream.Name, operation Operation) {
 	for _, l := range cs.LinksFrom(cascadeID(name)) {
 		if actsOn(l, operation) {
+			cs.NoteOvertaking(l, "")
 			cs.Recheck(nameOf(l.Table))
 		}
 	}
@@ -138,6 +139,8 @@ func (cs *Cascades) noteChange(t *sourceTable, c *Change) {
 			origin, isUpdate = q.NewOrigin(cs.state.Barrier), c.Operation == Update
 			if hasValues && c.Before != nil {
 				q.NoteOvertaking(l, columns.valueIn(c.Before))
+			} else {
+				q.NoteOvertaking(l, "")
 			}
 		case !isWatched || c.Operation == Update && keepsValues && !t.mayReplaceValues(l, c):
 			continue

@@ -194,14 +194,24 @@ func (q *Queue) add(like Cascade, value tablescan.Tuple) {
 	}
 }
 
-// NoteOvertaking is called with the old value of a parent row whose change causes a cascade, before that is added. It marks the
-// queued updates that may have passed the value down. That only matters for a history, which can't be compared after its load.
+// NoteOvertaking is called with the old value of a parent row whose change causes a cascade, before that is added. The value is
+// empty if it is not known. It marks the queued updates whose rows that cascade may change again. That only matters for a history,
+// which can't be compared after its load.
 func (q *Queue) NoteOvertaking(l *Link, value tablescan.Tuple) {
 	for _, c := range q.queue {
-		if c.IsUpdate && !c.IsOvertaken && c.hasPartOf(value) && slices.Contains(append(q.LinksBelow(c), q.LinksOf(c)...), l) {
+		if c.IsUpdate && !c.IsOvertaken && q.mayOvertake(l, value, c) {
 			c.IsOvertaken, q.isChanged = true, true
 		}
 	}
+}
+
+// mayOvertake reports whether the cascade of a link may change the rows of an update. On the update's own links, the values tell.
+// Another parent may have any of the rows in the tables that both cascades reach.
+func (q *Queue) mayOvertake(l *Link, value tablescan.Tuple, update *Cascade) bool {
+	if slices.Contains(append(q.LinksBelow(update), q.LinksOf(update)...), l) {
+		return value == "" || update.hasPartOf(value)
+	}
+	return slices.ContainsFunc(spread(l), func(next *Link) bool { return q.reaches(update, next.Table) })
 }
 
 // hasPartOf reports whether some adjacent texts of a value are one of the cascade's values, as in the composite key of a child.

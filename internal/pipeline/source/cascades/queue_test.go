@@ -200,9 +200,11 @@ func TestTablesThatReferToEachOtherDoNotLoadAHistoryInTurn(t *testing.T) {
 	}
 }
 
-func TestOnlyACascadeOfTheSameRowsOvertakesAnUpdate(t *testing.T) {
-	shops := TableID{"shop", "shops"}
+func TestOnlyACascadeThatMayReachTheSameRowsOvertakesAnUpdate(t *testing.T) {
+	shops, products, users := TableID{"shop", "shops"}, TableID{"shop", "products"}, TableID{"shop", "users"}
 	keys := []ForeignKey{
+		{Table: items, Parent: products, Columns: []string{"product"}, ParentColumns: []string{"id"}, ActsOnDelete: true},
+		{Table: TableID{"shop", "logins"}, Parent: users, Columns: []string{"user"}, ParentColumns: []string{"id"}, ActsOnDelete: true},
 		{Table: orders, Parent: shops, Columns: []string{"shop"}, ParentColumns: []string{"id"}, ActsOnUpdate: true},
 		{Table: items, Parent: orders, Columns: []string{"shop", "sale"}, ParentColumns: []string{"shop", "id"}, ActsOnUpdate: true},
 	}
@@ -218,6 +220,10 @@ func TestOnlyACascadeOfTheSameRowsOvertakesAnUpdate(t *testing.T) {
 		{true, shops, "12", false},
 		{true, orders, "12 1", false},
 		{false, shops, "11", false},
+		{true, shops, "", true},
+		{true, products, "7", true},
+		{true, users, "11", false},
+		{false, products, "7", false},
 	}
 
 	for _, c := range cases {

@@ -255,3 +255,26 @@ func TestManyDeletesOfParentsCostFewScans(t *testing.T) {
 	}
 	t.Logf("%d scans, with those of the test", scans)
 }
+
+func TestTheTablesBelowAnUnreadableParentFailUntilItIsGranted(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, user := newDatabase(t, mariaDB), newName()+"@'127.0.0.1'"
+	db.exec(`CREATE TABLE a (id INT PRIMARY KEY); INSERT INTO a VALUES (1), (2);
+		CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES a (id) ON DELETE CASCADE); INSERT INTO b SELECT id, id FROM a;
+		CREATE TABLE c (id INT PRIMARY KEY, b INT REFERENCES b (id) ON DELETE CASCADE); INSERT INTO c SELECT id, id FROM a`,
+		"CREATE USER "+user, "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+user,
+		"GRANT SELECT ON a TO "+user, "GRANT SELECT ON c TO "+user)
+	p, url := newPipeline(db, sqlite), strings.Replace(db.url, "root", strings.TrimSuffix(user, "@'127.0.0.1'"), 1)
+	p.useFile(db, `{name: shop, source: {url: '`+url+`'}, tables: [{match: a}, {match: c}], targets: {copy: {url: 'TARGET0'}}}`)
+	grant := "GRANT SELECT ON `" + db.name + "`.`b`"
+
+	p.expectFailure(grant)
+	db.exec(grant + " TO " + user)
+	p.once()
+	db.exec("DELETE FROM a WHERE id = 1")
+	p.once()
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT id FROM c", "2")
+
+	db.exec("REVOKE SELECT ON b FROM " + user)
+	p.expectFailure(grant)
+}
