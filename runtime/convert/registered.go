@@ -181,6 +181,18 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 	return encoded, nil
 }
 
+// DependsOnSchema reports whether a converter writes the schema, or its id, with each value. The same value then has other bytes
+// under another schema.
+func DependsOnSchema(c Converter) bool {
+	switch c := c.(type) {
+	case *registeredConverter:
+		return true
+	case *jsonConverter:
+		return c.hasSchemas
+	}
+	return false
+}
+
 // Prepare registers or looks up a schema for a topic, as the converter would for the first value with that schema. It does nothing
 // for a converter without a schema registry.
 func Prepare(ctx context.Context, c Converter, topic string, s *connectapi.Schema) (err error) {

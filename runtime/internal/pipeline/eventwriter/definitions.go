@@ -27,7 +27,7 @@ func (t *table) follow(r *tablestream.Record) error {
 	becomesHidden := t.task.hidesKey(old, s.HidingID) && !t.task.hidesKey(next, r.HidingID)
 
 	fields := s.Fields.afterChange(&t.task.Spec, old, next)
-	if (becomesHidden || !keepsKeys(old, next)) && s.Sequence != 0 {
+	if (becomesHidden || !keepsKeys(old, next) || t.changesKeyBytes(next, fields)) && s.Sequence != 0 {
 		// The deletes need the old schemas, which may not have been used yet.
 		if err := t.task.prepareEvents(old, s.Fields); err != nil {
 			return err
@@ -157,6 +157,19 @@ func keepsKeys(old, next *tablestream.Definition) bool {
 	return slices.EqualFunc(old.KeySchema().Fields(), next.KeySchema().Fields(), func(a, b connectapi.Field) bool {
 		return a.Name == b.Name && a.Schema.Optional() == b.Schema.Optional() && keepsValues(a.Schema, b.Schema)
 	})
+}
+
+// changesKeyBytes reports whether equal keys get other bytes in a Kafka topic, as with a wider type in a schema. Kafka partitions and
+// compacts by those bytes, so the events of a row would lose their order, and no later tombstone would remove its old record.
+func (t *table) changesKeyBytes(next *tablestream.Definition, fields fieldNames) bool {
+	k := t.task
+	if k.Spec.Follower != "" || !convert.DependsOnSchema(k.KeyConverter) {
+		return false
+	}
+
+	before, oldErr := newEnvelope(&k.Spec, t.state.Definition, t.state.Fields)
+	after, nextErr := newEnvelope(&k.Spec, next, fields)
+	return oldErr == nil && nextErr == nil && !before.key.Equal(after.key) // an error is reported with the next event
 }
 
 var integers = []connectapi.Type{connectapi.TypeInt8, connectapi.TypeInt16, connectapi.TypeInt32, connectapi.TypeInt64}

@@ -22,6 +22,9 @@ const truncate tablestream.Op = 't'
 
 const placeholder = "__debezium_unavailable_value"
 
+// wholeOldRow stands in source.unavailable for an old row that the target has asked for, and that the source could not send.
+const wholeOldRow = "before.*"
+
 // event is a change that has yet to be converted. Its rows are those of the table stream.
 type event struct {
 	envelope *envelope
@@ -297,15 +300,25 @@ func (ev *event) appendValue(dst, id []byte, now time.Time) []byte {
 	return dst
 }
 
-// appendUnavailable appends the names of the fields that the source's log has left out, or null.
+// appendUnavailable appends the names of the fields that the source's log has left out, and wholeOldRow, or null.
 func (ev *event) appendUnavailable(dst []byte) []byte {
-	if len(ev.unavailable) == 0 {
+	hadOldRow := ev.op == tablestream.Update || ev.op == tablestream.Delete
+	lacksOldRow := ev.envelope.spec.HasOldValues && hadOldRow && len(ev.before) == 0
+
+	count := len(ev.unavailable)
+	if lacksOldRow {
+		count++
+	}
+	if count == 0 {
 		return connectapi.AppendNull(dst)
 	}
 
-	dst = connectapi.AppendBlock(connectapi.AppendNotNull(dst), len(ev.unavailable))
+	dst = connectapi.AppendBlock(connectapi.AppendNotNull(dst), count)
 	for _, i := range ev.unavailable {
 		dst = connectapi.AppendString(dst, ev.envelope.row.Fields()[i].Name)
+	}
+	if lacksOldRow {
+		dst = connectapi.AppendString(dst, wholeOldRow)
 	}
 	return connectapi.AppendEnd(dst)
 }

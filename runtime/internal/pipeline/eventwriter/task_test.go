@@ -416,3 +416,53 @@ func TestAWarningNamesTheTableThatLeavesAMergedTable(t *testing.T) {
 		return strings.Contains(fmt.Sprint(f.task.Report().Status.Conditions), "has had the rows of t_2022,")
 	})
 }
+
+// newFixtureWithAWiderKey sends a row, and then makes its key a bigint.
+func newFixtureWithAWiderKey(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.update(1, "a")
+	f.definition.Columns[0].Schema.Schema = connectapi.Int64Schema
+	f.must(f.definition.Seal())
+	f.send(tablestream.Header{Kind: tablestream.Describe}, nil)
+	return f
+}
+
+func TestAWiderKeyWithASchemaGetsTombstonesForItsOldBytes(t *testing.T) {
+	f := newFixtureWithAWiderKey(t)
+	f.hasSchemas = true
+
+	f.start()
+
+	f.await("the old key has a tombstone", func() (isRemoved bool) {
+		_ = f.task.readTopic(f.Context(), "t", func(r *kgo.Record) error { // the topic may not exist yet
+			isRemoved = r.Value == nil && strings.Contains(string(r.Key), `"int32"`)
+			return nil
+		})
+		return isRemoved
+	})
+}
+
+func TestAWiderKeyWithoutASchemaKeepsItsRows(t *testing.T) {
+	f := newFixtureWithAWiderKey(t)
+	f.update(2, "b")
+
+	f.start()
+
+	f.expect("u1a u2b")
+}
+
+func TestAnEventSaysThatItLacksTheOldRowThatWasAskedFor(t *testing.T) {
+	f := newFixture(t)
+	f.cfg.Spec.HasOldValues = true
+	f.update(1, "a")
+	c := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{f.position + 1}, Row: rowOf(1, "b")}
+	detail := &tablestream.Detail{Position: c.Position, Op: c.Op, Before: rowOf(1, "a")}
+	f.send(tablestream.Header{Kind: tablestream.Changes, Details: tablestream.Details{}.Append(detail)}, tablestream.AppendChange(nil, c))
+
+	f.start()
+
+	f.expect("u1a u1b")
+	if sources := f.sources(); fmt.Sprint(sources[0]["unavailable"]) != "[before.*]" || sources[1]["unavailable"] != nil {
+		t.Errorf("the source blocks are %v", sources)
+	}
+}
