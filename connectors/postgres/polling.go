@@ -160,9 +160,6 @@ func (s *polledSession) List(context.Context) (objects []polling.Object, _ error
 	s.tables = map[cdc.TableID]*server.Table{}
 	add := func(t *server.Table, o polling.Object) {
 		o.ID, o.Number, o.IsLeftOut = t.ID, t.OID, o.IsLeftOut || !s.settings.IsCaptured(t.ID)
-		if t.IsUnlogged && !t.IsPartitioned && s.conn.IsStandby && !s.settings.IsNamedByRule(t.ID) {
-			o.Omission = "a standby lacks the rows of unlogged tables. To copy those, read the primary"
-		}
 		objects, s.tables[t.ID] = append(objects, o), t
 	}
 
@@ -214,6 +211,10 @@ func (s *polledSession) Describe(ctx context.Context, o polling.Object) (*pollin
 		t = &server.Table{ID: o.ID, Query: o.SQL}
 	} else if t == nil {
 		return nil, tablescan.ErrChanged
+	}
+	if t.IsUnlogged && !t.IsPartitioned && s.conn.IsStandby {
+		return nil, errors.New("a standby lacks the rows of unlogged tables. Read the primary, or leave the table out with " +
+			"--exclude-tables or the pipeline's tables")
 	}
 
 	scan := s.described[o.ID]

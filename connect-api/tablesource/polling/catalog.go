@@ -100,8 +100,6 @@ func (s *System) list(ctx context.Context, session Session) (l listing, _ error)
 		case hasQuery && o.ID.Namespace == s.Namespace: // the query takes its place
 		case o.IsLeftOut || !s.Settings.Captures(o.ID):
 			l.uncaptured = append(l.uncaptured, o.ID)
-		case o.Omission != "":
-			l.omitted = append(l.omitted, cdc.Omission{Table: o.ID, Reason: o.Omission})
 		case o.IsView && s.Settings.CompiledRules().Restricts() && !s.Settings.IsNamedByRule(o.ID):
 			l.omitted = append(l.omitted, cdc.Omission{Table: o.ID, Reason: reason})
 		default:

@@ -64,9 +64,6 @@ type Object struct {
 	IsLeftOut      bool // the configuration does not capture it
 	NeedsOriginals bool // see [cdc.TableRead]
 
-	// Omission says why the object is not read although the rules match it. It is the Reason of a [cdc.Omission].
-	Omission string `json:",omitempty"`
-
 	// Misfits counts how often a [MisfitError] has named each column.
 	Misfits map[string]int
 }

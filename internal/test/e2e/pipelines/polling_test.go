@@ -109,7 +109,9 @@ func testWithoutLog(t *testing.T, s loglessServer) {
 		t.Run("unlogged", func(t *testing.T) {
 			db := s.newDatabase(t)
 			db.write("CREATE UNLOGGED TABLE cache (n INT); CREATE TABLE t AS SELECT 1 AS n")
-			newPipeline(db, sqlite).copy(0, "a standby lacks the rows of unlogged tables")
+			p := newPipeline(db, sqlite)
+			p.copy(1, "a standby lacks the rows of unlogged tables")
+			p.copy(0, "1 table", "--exclude-tables", "cache")
 		})
 		t.Run("unpopulated", func(t *testing.T) {
 			db := s.newDatabase(t)
@@ -118,6 +120,7 @@ func testWithoutLog(t *testing.T, s loglessServer) {
 		})
 	} else {
 		t.Run("case", func(t *testing.T) { testKeysThatChangeTheirCase(s.newDatabase(t)) })
+		t.Run("collation", func(t *testing.T) { testKeysThatAPreparedTableEquates(s.newDatabase(t)) })
 	}
 }
 
@@ -137,6 +140,24 @@ func testKeysThatChangeTheirCase(db *database) {
 	p.once()
 
 	expectRows(t, into.DB, "SELECT id, n FROM tags ORDER BY id", "a,3 B,2")
+}
+
+func testKeysThatAPreparedTableEquates(db *database) {
+	t, p, into := db.t, newPipeline(db, sqlite), newDatabase(db.t, db.kind)
+	const create = "CREATE TABLE tags (id VARCHAR(9) COLLATE utf8mb4_general_ci PRIMARY KEY, n INT)"
+	db.write(create, "INSERT INTO tags VALUES ('ß', 1)")
+	into.exec(create)
+	file := `{name: shop, source: {url: "SOURCE", changes: poll}, tables: [{match: tags, cursor: n}],
+		targets: {copy: {url: "` + into.url + `", adopt: true}}}`
+	p.useFile(db, file)
+	p.once()
+
+	db.write("UPDATE tags SET id = 's', n = 2")
+	p.once()
+	p.useFile(db, strings.Replace(file, ", cursor: n", "", 1))
+	p.once()
+
+	expectRows(t, into.DB, "SELECT id, n FROM tags", "s,2")
 }
 
 func testCursor(db *database) {
