@@ -210,6 +210,9 @@ func (c *column) decodeUTF8(dst, raw []byte) ([]byte, error) {
 	if len(raw) == 0 {
 		return connectapi.AppendString(dst, ""), c.originalOfEmptyLabel()
 	}
+	if string(raw) == invalidLabel && c.hasEmptyLabel() {
+		return c.appendLabels(dst, 0)
+	}
 	return c.appendText(dst, charset.UTF8, raw)
 }
 
@@ -253,7 +256,7 @@ func (c *column) appendLabels(dst []byte, n uint64) ([]byte, error) {
 	case highest > uint64(len(c.Labels)):
 		return nil, fmt.Errorf("the row has label %d of %d: %w", highest, len(c.Labels), errOtherDefinition)
 	case n == 0:
-		return connectapi.AppendString(dst, ""), c.originalOfEmptyLabel()
+		return connectapi.AppendString(dst, ""), c.originalOfInvalidLabel()
 	case c.family == enumFamily:
 		return connectapi.AppendString(dst, c.Labels[n-1]), nil
 	}

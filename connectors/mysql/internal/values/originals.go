@@ -3,6 +3,7 @@ package values
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -135,8 +136,28 @@ func (c *column) originalOfEmptyLabel() error {
 	return &originalError{Original: tablestream.Original{Form: tablestream.MySQLValue}}
 }
 
+// invalidLabel is what a query returns for the invalid value of an ENUM that has the empty label. No label ends with a space.
+const invalidLabel = " "
+
+// hasEmptyLabel reports whether the column is an ENUM in which the invalid value looks like a label, and needs an original.
+func (c *column) hasEmptyLabel() bool {
+	return c.options.Originals != NoOriginals && c.family == enumFamily && slices.Contains(c.Labels, "")
+}
+
+// originalOfInvalidLabel returns the error for the invalid value of an ENUM, or the empty SET. Beside an empty label, only
+// its number tells the invalid value apart.
+func (c *column) originalOfInvalidLabel() error {
+	if c.hasEmptyLabel() {
+		return &originalError{Original: tablestream.Original{Loss: tablestream.LossOfValue, Data: []byte("0")}}
+	}
+	return c.originalOfEmptyLabel()
+}
+
 // selection returns what a query selects for the column.
 func (c *column) selection() string {
+	if c.hasEmptyLabel() {
+		return fmt.Sprintf("IF(%[1]s + 0 = 0, '%s', %[1]s) AS %[1]s", c.quotedName(), invalidLabel)
+	}
 	if c.isReadAsBytes() {
 		return "CAST(" + c.quotedName() + " AS BINARY) AS " + c.quotedName()
 	}

@@ -407,3 +407,19 @@ func TestADocumentKeepsTheOddValuesOfItsRows(t *testing.T) {
 		p.expectExact()
 	}
 }
+
+func TestAnInvalidValueOfAnEnumIsNotTakenForItsEmptyLabel(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, e ENUM('', 'a')); INSERT IGNORE INTO t VALUES (1, ''), (2, 'bad'), (3, NULL), (4, 'a')")
+	p, targets := newSQLPipeline(db, sqlite)
+	p.once()
+	db.exec("INSERT IGNORE INTO t VALUES (5, ''), (6, 'bad')")
+	p.once()
+
+	targets[0].expectRows("SELECT id, e, _originals ->> 'e' FROM t ORDER BY id", "1,,NULL 2,,0 3,NULL,NULL 4,a,NULL 5,,NULL 6,,0")
+	p.expectVerified()
+
+	full, _ := newSQLPipeline(db, mariaDB)
+	withOptions(db, full, "schema: full").expectFailure("allow_replaced")
+}
