@@ -487,6 +487,24 @@ func TestReplicasGetTheErrantRowsOfAPromotedMariaDB(t *testing.T) {
 	r.wantEqual("t")
 }
 
+func TestReplicasGetTheRowsThatAPromotedMariaDBHadBeforeItsLogWasReset(t *testing.T) {
+	primary := mysqltest.StartServer(t, mysqltest.MariaDB)
+	standby := primary.StartReplica(t)
+	f := newFixture(t, primary)
+	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)")
+	r.apply("INSERT INTO t VALUES (1)")
+	standby.AwaitReplication(t, primary)
+
+	f.Stop()
+	standby.Exec(t, "STOP SLAVE", "SET GLOBAL gtid_strict_mode = 1", "INSERT INTO "+f.database+".t VALUES (2)",
+		"RESET MASTER", "SET GLOBAL gtid_domain_id = 2")
+	f.Config["database.port"], f.session = fmt.Sprint(standby.Port), standby.Session(t)
+	f.Start()
+	r.apply("USE "+f.database, "INSERT INTO t VALUES (3)")
+
+	r.wantEqual("t")
+}
+
 func TestReplicasAreLoadedWhenTheirStateIsLost(t *testing.T) {
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
 	r := f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)")

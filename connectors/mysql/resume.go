@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -238,25 +239,54 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 			domainsOf(start)[domain] = gone
 		}
 	}
-	return start, t.noteErrantTransactions()
+	return start, t.noteSkippedTransactions()
 }
 
-// noteErrantTransactions notes at a failover that MariaDB may skip transactions: those that were made on the new server while it was
-// a replica. Its GTIDs only show whether it has made any transaction of its own, and not when.
-func (t *task) noteErrantTransactions() error {
+// noteSkippedTransactions notes at a failover that MariaDB may skip transactions. It skips those that were made on the new server
+// while it was a replica, and its GTIDs only show whether it has made any of its own, and not when. It also skips those that it
+// had before its binlog was reset, since unlike MySQL it then forgets their GTIDs.
+func (t *task) noteSkippedTransactions() error {
 	if t.offset.Server == t.conn.Identity {
 		return nil
 	}
 	row, err := t.conn.Row(2, "SELECT @@gtid_strict_mode, @@global.gtid_binlog_state")
-	if err != nil || row[0] != "0" || !strings.Contains(row[1], "-"+t.conn.Identity+"-") {
+	if err != nil {
 		return err
 	}
 
-	if t.maySkipErrants = t.replicas != nil; !t.maySkipErrants {
-		t.log.Warn("if this server was written to while it was a replica, those errant transactions get no events; " +
-			"gtid_strict_mode prevents them")
+	isStrict, state := row[0] != "0", row[1]
+	var reason string
+	switch {
+	case !hasLoggedAll(state, t.offset.GTIDs):
+		reason = "the server's binlog was reset or begun after the last transaction that was read, so it may lack later ones"
+	case !isStrict && strings.Contains(state, "-"+t.conn.Identity+"-"):
+		reason = "the server may have been written while it was a replica, which gtid_strict_mode would prevent"
+	default:
+		return nil
+	}
+
+	if t.replicas != nil {
+		t.skipReason = reason
+	} else {
+		t.log.Warn("some transactions may get no events after this failover", "reason", reason)
 	}
 	return nil
+}
+
+// hasLoggedAll reports whether MariaDB's gtid_binlog_state has reached some GTIDs. That state has the last GTID of each server
+// in each domain, also of purged files.
+func hasLoggedAll(state string, read mysql.GTIDSet) bool {
+	unlogged := maps.Clone(domainsOf(read))
+	for text := range strings.SplitSeq(state, ",") {
+		logged, err := mysql.ParseMariadbGTID(text)
+		if err != nil {
+			return false
+		}
+		if g := unlogged[logged.DomainID]; g != nil && g.ServerID == logged.ServerID && g.SequenceNumber <= logged.SequenceNumber {
+			delete(unlogged, logged.DomainID)
+		}
+	}
+	return len(unlogged) == 0
 }
 
 // addEarlierGTIDs adds the GTIDs with which MySQL begins a file to those that were read.

@@ -120,9 +120,9 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 		if request.After == nil {
 			s.domains = slices.Collect(maps.Keys(domainsOf(t.offset.GTIDs)))
 		}
-		if t.maySkipErrants {
-			t.maySkipErrants = false
-			t.replicas.InvalidateAll("the server may have been written while it was a replica, which gtid_strict_mode would prevent")
+		if t.skipReason != "" {
+			t.replicas.InvalidateAll(t.skipReason)
+			t.skipReason = ""
 		}
 		return follow(s)
 	})

@@ -60,7 +60,7 @@ type task struct {
 	// snapshotThreads is snapshot.max.threads, or less while the server has too few connections for a snapshot.
 	snapshotThreads int
 
-	maySkipErrants bool // see noteErrantTransactions
+	skipReason string // why the next stream may skip transactions, see noteSkippedTransactions
 }
 
 // open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
