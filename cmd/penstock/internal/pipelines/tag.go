@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -49,16 +51,28 @@ func (s *session) tag(ctx context.Context, name string, request api.TagRequest, 
 	if err := pipelineclient.ErrorOfJob(job, "tag "+request.Tag); err != nil {
 		return err
 	}
-	if err := s.Print(job, tagTable(job.Tag, request)); err != nil || request.Removes || len(job.Tag.Untagged) == 0 {
+	if err := s.Print(job, tagTable(job.Tag, request)); err != nil || request.Removes {
 		return err
 	}
-
-	others := pipelineclient.NewCatchUpGoal()
-	others.Targets = job.Tag.Untagged
-	if _, err := s.waitFor(ctx, name, others, deadline); err != nil {
+	if err := s.checkAfterTag(ctx, name, job.Tag.Untagged, deadline); err != nil {
 		return fmt.Errorf("the tag is complete, but %w", err)
 	}
 	return nil
+}
+
+// checkAfterTag waits for the targets that have got no tag. It returns an error if the pipeline has missing or wrong data.
+func (s *session) checkAfterTag(ctx context.Context, name string, untagged []string, deadline time.Time) error {
+	var waitErr error
+	if len(untagged) > 0 {
+		others := pipelineclient.NewCatchUpGoal()
+		others.Targets = untagged
+		if _, waitErr = s.waitFor(ctx, name, others, deadline); waitErr != nil && exit.CodeOf(waitErr) != exit.TimedOut {
+			return waitErr
+		}
+	}
+
+	status, err := s.Worker.PipelineStatus(ctx, name)
+	return errors.Join(s.CheckLosses(name, status.Losses()), waitErr, err) // a loss counts more than the time
 }
 
 func tagTable(report api.TagReport, request api.TagRequest) *client.Table {

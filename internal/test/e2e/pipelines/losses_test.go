@@ -138,3 +138,20 @@ func TestAMirrorWhoseTopicWasDeletedIsResyncedWithoutALoss(t *testing.T) {
 	s.awaitIDs(mirror, "orders", 3, 7)
 	s.command("pipeline", "wait", "shop")
 }
+
+func TestALossFailsATag(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newCustomers(t, postgres)
+	p := newShopInto(db, "", iceberg, "sqlite, mode: soft_delete")
+	p.once()
+	_, err := openTarget(t, p.targets[1]).Exec("DROP TABLE customers")
+	must(t, err)
+	db.exec("INSERT INTO customers VALUES (6, 'Barbara')")
+	p.expectFailure("changes-missing")
+
+	p.expectOf("tag shop first", 1, "tagged for 7d", "the tag is complete, but", "changes-missing")
+	p.expectOf("tag shop first --remove", 0, "tag removed")
+
+	p.expectOf("acknowledge shop", 0, "acknowledged")
+	p.expectOf("tag shop first", 0, "tagged for 7d")
+}
