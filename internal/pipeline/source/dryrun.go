@@ -72,7 +72,7 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (no
 		run.sampleValues(ctx, plan)
 	}
 
-	result := plans.Source{Plan: *plan, Renames: sent.renames()}
+	result := plans.Source{Plan: *plan, Renames: sent.renames(e.Tables)}
 	if e.Structures != nil {
 		result.WhyUnseen, err = e.db.WhyWritesAreUnseen()
 	}

@@ -15,7 +15,7 @@ import (
 // A user writes a rule for the present name of a column, but the changes that wait for a target have the name that the column had
 // when they were sent. A dry run tells the worker which names belong together. The stored tables have the renames that the task has
 // read. A dry run reads no log, so for later renames it can only compare the stored tables with the database: a table that is gone
-// may have any name now, and a column that is gone may be any new column of its table.
+// may have any name now, and a column that is gone may be any new column of its table, or of a new table that resembles it.
 
 // sentNames has the names in the stored tables, from before a dry run has defined the present ones.
 type sentNames struct {
@@ -25,14 +25,15 @@ type sentNames struct {
 
 type sentTable struct {
 	present *sourceTable
+	serial  int64
 	stream  tablestream.Name
 	columns []rules.Column
 }
 
 func readSentNames(ctx context.Context, c *Catalog) (sentNames, error) {
 	sent := sentNames{formerStreams: map[tablestream.Name]bool{}}
-	for _, t := range c.bySerial {
-		sent.tables = append(sent.tables, sentTable{t, t.Stream, slices.Clone(t.Columns)})
+	for serial, t := range c.bySerial {
+		sent.tables = append(sent.tables, sentTable{t, serial, t.Stream, slices.Clone(t.Columns)})
 	}
 	if len(sent.tables) == 0 {
 		return sent, nil
@@ -56,13 +57,24 @@ func readSentNames(ctx context.Context, c *Catalog) (sentNames, error) {
 }
 
 // renames is called when the present tables are defined.
-func (sent sentNames) renames() (r plans.Renames) {
+func (sent sentNames) renames(c *Catalog) (r plans.Renames) {
+	added := maps.Clone(c.bySerial)
+	for _, t := range sent.tables {
+		delete(added, t.serial)
+	}
+
 	streams := maps.Clone(sent.formerStreams)
 	for _, t := range sent.tables {
 		if t.present.IsGone || t.present.Stream != t.stream {
 			streams[t.stream] = true
 		}
 		r.Columns = append(r.Columns, rules.RenamedColumns(t.columns, t.present.Columns)...)
+
+		for _, successor := range added {
+			if t.present.IsGone && t.resembles(successor) {
+				r.Columns = append(r.Columns, rules.RenamedColumns(t.columns, successor.Columns)...)
+			}
+		}
 	}
 
 	delete(streams, tablestream.Name{})
@@ -70,4 +82,10 @@ func (sent sentNames) renames() (r plans.Renames) {
 		r.Streams = append(r.Streams, name.String())
 	}
 	return r
+}
+
+// resembles reports whether another table has at least half of the table's columns.
+func (t sentTable) resembles(other *sourceTable) bool {
+	lacking := slices.DeleteFunc(slices.Clone(t.columns), func(c rules.Column) bool { return other.Find(c.Name) >= 0 })
+	return 2*len(lacking) <= len(t.columns)
 }

@@ -214,14 +214,16 @@ func TestWaitingChangesLoseAColumnThatWasRenamedWhileTheSourceDidNotRun(t *testi
 	forEachSource(t, func(t *testing.T, kind string) {
 		db, p, file := newMaskedShop(t, kind, []string{sqlite + ", mode: history, past_values: keep"})
 		db.exec("CREATE TABLE a (id INT PRIMARY KEY, email TEXT, city TEXT)", "CREATE TABLE b (id INT PRIMARY KEY, pin TEXT)",
-			"CREATE TABLE c (id INT PRIMARY KEY, ssn TEXT)")
+			"CREATE TABLE c (id INT PRIMARY KEY, ssn TEXT)", "CREATE TABLE d (id INT PRIMARY KEY, iban TEXT)")
 		p.useFile(db, file+"  - {match: '*'}\n")
 		p.once()
 
 		const refusal = "CREATE TRIGGER refuses_%s BEFORE INSERT ON %[1]s BEGIN SELECT raise(ABORT, 'not now'); END;"
-		p.targets[0].exec(fmt.Sprintf(refusal, "a") + fmt.Sprintf(refusal, "b") + fmt.Sprintf(refusal, "c"))
+		for _, table := range []string{"a", "b", "c", "d"} {
+			p.targets[0].exec(fmt.Sprintf(refusal, table))
+		}
 		db.exec("INSERT INTO a VALUES (1, 'secret1', 'Oslo')", "INSERT INTO b VALUES (1, 'secret2')",
-			"INSERT INTO c VALUES (1, 'secret3')")
+			"INSERT INTO c VALUES (1, 'secret3')", "INSERT INTO d VALUES (1, 'secret4')")
 		p.expectFailure("not now")
 		db.exec("DELETE FROM c")
 		for _, rename := range []string{"ALTER TABLE c RENAME TO c2", "ALTER TABLE c2 RENAME TO c3"} {
@@ -229,10 +231,12 @@ func TestWaitingChangesLoseAColumnThatWasRenamedWhileTheSourceDidNotRun(t *testi
 			p.expectFailure("not now")
 		}
 
-		db.exec("ALTER TABLE a RENAME COLUMN email TO contact", "ALTER TABLE b RENAME TO b2")
-		p.targets[0].exec("DROP TRIGGER refuses_a; DROP TRIGGER refuses_b; DROP TRIGGER refuses_c")
+		db.exec("ALTER TABLE a RENAME COLUMN email TO contact", "ALTER TABLE b RENAME TO b2",
+			"ALTER TABLE d RENAME COLUMN iban TO account", "ALTER TABLE d RENAME TO d2")
+		p.targets[0].exec("DROP TRIGGER refuses_a; DROP TRIGGER refuses_b; DROP TRIGGER refuses_c; DROP TRIGGER refuses_d")
 		p.editFile("{match: '*'}", "{match: a, exclude: [contact]}\n  - {match: b2, exclude: [pin]}\n"+
-			"  - {match: c3, exclude: [ssn]}\n  - {match: '*'}")
+			"  - {match: c3, exclude: [ssn]}\n  - {match: d2, exclude: [account]}\n  - {match: '*'}")
+		p.mayHaveGaps = true // the source pauses a until it has read the rename
 		p.once()
 
 		expectRows(t, openTarget(t, p.targets[0]), "SELECT city FROM a WHERE _op = 'c'", "Oslo")
