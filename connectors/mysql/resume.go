@@ -260,7 +260,7 @@ func (t *task) noteSkippedTransactions() error {
 	case !hasLoggedAll(state, t.offset.GTIDs):
 		reason = "the server's binlog was reset or begun after the last transaction that was read, so it may lack later ones"
 	case !isStrict && strings.Contains(state, "-"+t.conn.Identity+"-"):
-		reason = "the server may have been written while it was a replica, which gtid_strict_mode would prevent"
+		reason = "the server may have made errant transactions while it was a replica, which gtid_strict_mode would prevent"
 	default:
 		return nil
 	}
@@ -268,7 +268,7 @@ func (t *task) noteSkippedTransactions() error {
 	if t.replicas != nil {
 		t.skipReason = reason
 	} else {
-		t.log.Warn("some transactions may get no events after this failover", "reason", reason)
+		t.log.Warn("some transactions may get no events after this failover, since " + reason)
 	}
 	return nil
 }
