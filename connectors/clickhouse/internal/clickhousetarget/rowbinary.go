@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -296,6 +297,8 @@ func (c *codec) appendCanonical(dst, data []byte) []byte {
 	switch {
 	case c.typ.Kind == table.Bytes:
 		return hex.AppendEncode(dst, data)
+	case c.typ.Kind == table.Array && c.typ.Elem.Kind == table.JSON:
+		return appendEmbeddedDocuments(dst, c.typ, data)
 	case c.size == 0:
 		return tablescan.AppendText(dst, c.typ, data)
 	case c.form == decimalForm:
@@ -318,4 +321,20 @@ func (c *codec) appendCanonical(dst, data []byte) []byte {
 	default:
 		return strconv.AppendInt(dst, n, 10)
 	}
+}
+
+// appendEmbeddedDocuments is appendCanonical for an array of JSON. A string in it is a whole document, and not the text of one.
+func appendEmbeddedDocuments(dst []byte, t *table.Type, data []byte) []byte {
+	var elements []json.RawMessage
+	if json.Unmarshal(data, &elements) != nil {
+		return append(dst, data...)
+	}
+
+	texts := make([][]byte, len(elements))
+	for i, element := range elements {
+		if string(element) != "null" {
+			texts[i] = tablescan.AppendText([]byte{}, t.Elem, element)
+		}
+	}
+	return tablescan.AppendList(dst, texts)
 }

@@ -137,7 +137,8 @@ func (r *rebuilder) compare(table exactTable, g *target) {
 	}
 }
 
-var jsonTypes = regexp.MustCompile(`(?i)^(json|document)`)
+// jsonTypes includes arrays of numbers, which are JSON if they have several dimensions.
+var jsonTypes = regexp.MustCompile(`(?i)^(json|document|(amount|numeric|real|double precision)\[)`)
 
 // document returns an expression for the JSON of a value if the target parses that, and otherwise for null.
 func (r *rebuilder) document(name string, t exactType, g *target) string {
