@@ -1,5 +1,7 @@
 package testenv
 
+import "fmt"
+
 // lakeScripts read a whole table. deltalake has two readers, of which only that for SQL applies deletion vectors.
 var lakeScripts = map[string]string{
 	"delta": `import deltalake, pyarrow
@@ -20,6 +22,13 @@ result = pyarrow.Table.from_batches(batches) if batches else schema.empty_table(
 // "lake-readers". options may say how the storage is reached.
 func ReadLakeTable(format, location string, options map[string]string) (Result, error) {
 	return RunLakeScript(lakeScripts[format], location, options)
+}
+
+// CopyLakeTable is like ReadLakeTable, but writes the rows into a Parquet file.
+func CopyLakeTable(format, location, path string) error {
+	const write = "\nimport pyarrow.parquet\npyarrow.parquet.write_table(result, %q)\nresult = result.select([])"
+	_, err := RunLakeScript(lakeScripts[format]+fmt.Sprintf(write, path), location, nil)
+	return err
 }
 
 // RunLakeScript runs Python that has the variables location and options, and leaves an Arrow table in the variable result.

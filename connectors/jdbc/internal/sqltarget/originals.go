@@ -17,15 +17,15 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 )
 
-// FormsOf implements [replica.OriginalKeeper]. The types of a prepared table are its user's, so it gets no originals. The zero
-// dates of MySQL are an exception, since each of its types for dates holds them.
+// FormsOf implements [replica.OriginalKeeper].
 func (r *Target) FormsOf(t *replica.Table, c replica.Column) tablestream.Forms {
-	forms := r.Dialect.OriginalForms(t, c)
-	takesZeroDates := forms == tablestream.MySQLValue && c.Type.Kind.HasDate()
-	if t.IsPrepared && !t.IsFallback && !takesZeroDates || store.IsConverted(c) {
+	switch {
+	case store.IsConverted(c):
 		return ""
+	case t.IsPrepared && !t.IsFallback:
+		return r.Dialect.PreparedForms(t, c)
 	}
-	return forms
+	return r.Dialect.OriginalForms(t, c)
 }
 
 // CompareExactly implements [replica.OriginalKeeper].

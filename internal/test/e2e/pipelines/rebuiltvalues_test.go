@@ -14,6 +14,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -246,6 +247,10 @@ func readAsJSON(t *testing.T, g *target, table sourceTable) (rows []row) {
 	switch g.kind {
 	case iceberg:
 		objects = inDuckDB(t, fmt.Sprintf("SELECT to_json(t) FROM iceberg_scan('%s/%s/%s') t", folder, table.namespace, table.name))
+	case delta, hudi:
+		path := filepath.Join(t.TempDir(), "rows.parquet")
+		must(t, testenv.CopyLakeTable(g.kind, filepath.Join(folder, table.namespace, table.name), path))
+		objects = inDuckDB(t, "SELECT to_json(t) FROM '"+path+"' t")
 	case mariaDB, mySQL:
 		return readWithWholeFloats(t, g, table)
 	case mongoDB:

@@ -153,6 +153,9 @@ type Types interface {
 	// OriginalForms returns the forms of originals that a column can store, see [replica.OriginalKeeper].
 	OriginalForms(t *replica.Table, c replica.Column) tablestream.Forms
 
+	// PreparedForms is OriginalForms for a prepared table, whose column must store them whichever type its user has chosen.
+	PreparedForms(t *replica.Table, c replica.Column) tablestream.Forms
+
 	// ComparesExactlyWith reports whether the database prints values as a source does, by [tablestream.Definition.Dialect].
 	// ComparedForms then returns the forms in which a column is compared. stored has those that it stores.
 	ComparesExactlyWith(source string) bool

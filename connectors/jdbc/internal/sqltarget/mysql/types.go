@@ -155,6 +155,14 @@ func (d *Dialect) OriginalForms(t *replica.Table, c replica.Column) tablestream.
 	return ""
 }
 
+// PreparedForms allows zero dates, since each of MySQL's types for dates holds them.
+func (d *Dialect) PreparedForms(t *replica.Table, c replica.Column) tablestream.Forms {
+	if !c.Type.Kind.HasDate() {
+		return ""
+	}
+	return d.OriginalForms(t, c)
+}
+
 func (*Dialect) ComparesExactlyWith(source string) bool { return source == tablestream.MySQL }
 
 func (d *Dialect) ComparedForms(t *replica.Table, c replica.Column, present *cells.Column, stored tablestream.Forms) tablestream.Forms {

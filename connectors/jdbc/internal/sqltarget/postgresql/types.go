@@ -106,6 +106,8 @@ func (d *Dialect) Customize(definition *tablestream.Definition) []tablestream.Co
 	return replica.MarkOriginals(definition)
 }
 
+func (*Dialect) PreparedForms(*replica.Table, replica.Column) tablestream.Forms { return "" }
+
 func (d *Dialect) OriginalForms(t *replica.Table, c replica.Column) tablestream.Forms {
 	isMoney := c.Type.HasScale && c.Type.Precision == 0 // its text has a currency
 	isVector := c.Type.Schema.Name() != ""

@@ -49,6 +49,8 @@ func (*Dialect) OriginalForms(_ *replica.Table, c replica.Column) tablestream.Fo
 	return ""
 }
 
+func (*Dialect) PreparedForms(*replica.Table, replica.Column) tablestream.Forms { return "" }
+
 // No source is a server of the same kind.
 
 func (*Dialect) Fidelity() string                                       { return "" }
