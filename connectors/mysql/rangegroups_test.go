@@ -73,7 +73,9 @@ func withTableGroups(t *testing.T, test func(*testing.T, tableGroup)) {
 
 func TestAGroupLeavesOutATableThatWasAlteredBeforeItsLock(t *testing.T) {
 	withTableGroups(t, func(t *testing.T, g tableGroup) {
-		isRead := func() bool { return g.reader.fetchGroup(g.captures, g.reader.withOwnConnections(t.Context()))[5] != nil }
+		isRead := func() bool {
+			return g.reader.fetchGroup(g.captures, g.reader.withOwnConnections(t.Context()))[5] != nil
+		}
 
 		for change, undo := range map[string]string{
 			"ALTER TABLE t5 ADD extra int": "ALTER TABLE t5 DROP extra",

@@ -50,7 +50,10 @@ func (p pastTable) erase(ctx context.Context, h tablestream.HiddenColumn, c eras
 		return err
 	}
 
-	// This comes first, since dropping the column makes a lake rewrite the files that still have the former rows.
+	// These come first, since dropping the column makes a lake rewrite the files that still have the former rows.
+	if err := p.blankRowHashes(ctx, c); err != nil {
+		return err
+	}
 	if err := p.maskOriginals(ctx, h, c); err != nil {
 		return err
 	}
@@ -79,6 +82,15 @@ func (p pastTable) erase(ctx context.Context, h tablestream.HiddenColumn, c eras
 func (p pastTable) writeHashes(ctx context.Context, c erasure.ClearColumn) error {
 	return p.patch(ctx, func(ctx context.Context, table *erasure.Table) (*erasure.Patches, error) {
 		return table.ReadHashes(ctx, c, table.Shape.ReplacementOf(c.Index), []byte(p.cfg.Secret))
+	})
+}
+
+func (p pastTable) blankRowHashes(ctx context.Context, c erasure.ClearColumn) error {
+	if p.encoder.Table.ColumnWith(contract.RoleHash) == nil {
+		return nil
+	}
+	return p.patch(ctx, func(ctx context.Context, table *erasure.Table) (*erasure.Patches, error) {
+		return table.ReadRowHashes(ctx, c)
 	})
 }
 

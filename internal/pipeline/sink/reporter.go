@@ -14,7 +14,7 @@ type reporter struct {
 	memory *memory
 	task   *table.Task // nil in a session
 
-	replaced      map[conditionKey]*connectapi.Condition // since the last report
+	counted       map[conditionKey]*connectapi.Condition // since the last report
 	announcements []announcement                         // the oldest is first
 
 	hasFreshStatus bool
@@ -90,12 +90,12 @@ func (r *reporter) tablesDueAt(count int) time.Time {
 	return atLatest
 }
 
-// publish shows the replaced values, and a list of count tables if that is due.
+// publish shows the counted conditions, and a list of count tables if that is due.
 func (r *reporter) publish(count int, list func() []connectapi.TableStatus) {
-	for _, c := range r.replaced {
+	for _, c := range r.counted {
 		r.task.Status.Add(*c)
 	}
-	clear(r.replaced)
+	clear(r.counted)
 	r.endAnnouncements()
 	r.task.Meter.Set(contract.BufferedMetric, float64(r.memory.bufferedBytes))
 	if !r.hasFreshStatus {
@@ -111,10 +111,11 @@ func (r *reporter) publish(count int, list func() []connectapi.TableStatus) {
 	r.hasFreshStatus, r.reportedAt = false, time.Now()
 }
 
-func (r *reporter) countReplaced(c connectapi.Condition) {
+// count notes one more case of a condition.
+func (r *reporter) count(c connectapi.Condition) {
 	key := conditionKey{c.Code, c.Subject}
-	if r.replaced[key] == nil {
-		r.replaced[key] = &c
+	if r.counted[key] == nil {
+		r.counted[key] = &c
 	}
-	r.replaced[key].Count++
+	r.counted[key].Count++
 }

@@ -354,7 +354,7 @@ func (t *storedTable) newBuilder(b *rowbuffer.Buffer) *rowbuffer.Builder {
 		Losses:  t.lossesOf(b.Encoder.Table),
 		Report: func(c connectapi.Condition) {
 			c.Subject.Topic = t.state.Topic
-			t.status.countReplaced(c)
+			t.status.count(c)
 		},
 	}
 }

@@ -73,7 +73,7 @@ func newParts(cfg contract.Config, target *abilities.Target) *parts {
 		wasEmptied: map[string]bool{},
 		beganAt:    map[string]int64{},
 	}
-	p.status = &reporter{memory: p.memory, replaced: map[conditionKey]*connectapi.Condition{}}
+	p.status = &reporter{memory: p.memory, counted: map[conditionKey]*connectapi.Condition{}}
 	p.background = &background{
 		calls:  p.calls,
 		status: p.status,

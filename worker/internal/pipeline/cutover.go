@@ -84,8 +84,9 @@ func FindReplaced(status api.PipelineStatus, targets []string) (sentences []stri
 
 func isDataLoss(c api.ConditionGroup) bool { return c.Severity == connectapi.SeverityDataLoss.String() }
 
+// isOfReplacement also counts the values in _originals, since a cutover drops that column.
 func isOfReplacement(c api.ConditionGroup) bool {
-	return c.Code == tablestream.CodeReplacedAsAllowed || isDataLoss(c) && slices.Contains([]string{
+	return c.Code == tablestream.CodeReplacedAsAllowed || c.Code == tablestream.CodeValuesInOriginals || isDataLoss(c) && slices.Contains([]string{
 		table.CodeNotFinite, table.CodeNULCharacter, table.CodeDateOutOfRange, table.CodeInvalidDate, table.CodeNotTimeOfDay,
 		table.CodeTooManyDigits, table.CodeShapeChanged, table.CodeJSONChanged, table.CodeValueRounded, "value-replaced",
 	}, c.Code)
@@ -103,7 +104,8 @@ func (s Shortfall) Obstacles(request api.CutoverRequest) (all []string) {
 		add("the copy lacks parts of the source's schema", s.Missing, "Add them, or cut over without them with --allow-missing")
 	}
 	if !request.AllowsReplaced {
-		remedy := "Correct them in the source and resync their tables, or accept the replacements with --allow-replaced"
+		remedy := "Correct them in the source and resync their tables, or accept the replacements with --allow-replaced. " +
+			"The cutover then drops any column _originals"
 		if request.Reverses {
 			remedy += ". The way back may then write the replacements into the old database"
 		}

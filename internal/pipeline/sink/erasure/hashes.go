@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -11,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // ClearColumn is a column that a rule hides, and that may have clear values from before.
@@ -50,6 +52,15 @@ func (t *Table) ReadHashes(ctx context.Context, from ClearColumn, into int, secr
 	return t.readPatches(ctx, into, func(row *tablescan.Row) ([]byte, bool) {
 		hash := hashOf(row.Text(at))
 		return hash, hash != nil
+	})
+}
+
+// ReadRowHashes returns the patches that blank the hash of each row without a key that has a clear value in a column. That hash has no
+// secret, so a reader could test guesses of the value against it. The caller must close the patches.
+func (t *Table) ReadRowHashes(ctx context.Context, c ClearColumn) (*Patches, error) {
+	at, hasClearOriginal, blank := t.use(c.Index), t.withClearOriginal(c), bytes.Repeat([]byte("0"), 32)
+	return t.readPatches(ctx, t.indexOf(contract.RoleHash), func(row *tablescan.Row) ([]byte, bool) {
+		return blank, c.isClear(row.Text(at)) || hasClearOriginal(row)
 	})
 }
 

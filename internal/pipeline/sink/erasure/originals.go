@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -45,9 +44,8 @@ func (t *Table) withClearOriginal(c ClearColumn) predicate {
 func (t *Table) ReadMaskedOriginals(ctx context.Context, c ClearColumn, secret []byte) (*Patches, error) {
 	c.HasHashes = secret != nil // an earlier attempt may have hashed some
 	at, mac := t.useRole(contract.RoleOriginals), hmac.New(sha256.New, secret)
-	column := slices.IndexFunc(t.Columns, func(c contract.Column) bool { return c.Role == contract.RoleOriginals })
 
-	return t.readPatches(ctx, column, func(row *tablescan.Row) ([]byte, bool) {
+	return t.readPatches(ctx, t.indexOf(contract.RoleOriginals), func(row *tablescan.Row) ([]byte, bool) {
 		texts, names := c.clearOriginals(row.Text(at))
 		for _, name := range names {
 			if secret == nil {

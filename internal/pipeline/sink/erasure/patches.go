@@ -47,10 +47,13 @@ func (t *Table) readPatches(ctx context.Context, into int, patchOf patchFunc) (_
 		if !isValid {
 			return errors.New("a key of its type can't be written as it was read")
 		}
-		if text == nil {
+		switch {
+		case text == nil:
 			patch = connectapi.AppendNull(patch)
-		} else {
+		case t.Columns[into].Type.Schema.Optional():
 			patch = connectapi.AppendBytes(connectapi.AppendNotNull(patch), text)
+		default:
+			patch = connectapi.AppendBytes(patch, text)
 		}
 
 		_, err := out.Write(append(binary.AppendUvarint(nil, uint64(len(patch))), patch...))

@@ -54,8 +54,10 @@ func (t *Table) use(column int) int {
 	return at
 }
 
-func (t *Table) useRole(role contract.Role) int {
-	return t.use(slices.IndexFunc(t.Columns, func(c contract.Column) bool { return c.Role == role }))
+func (t *Table) useRole(role contract.Role) int { return t.use(t.indexOf(role)) }
+
+func (t *Table) indexOf(role contract.Role) int {
+	return slices.IndexFunc(t.Columns, func(c contract.Column) bool { return c.Role == role })
 }
 
 func (t *Table) useAll(columns []int) (positions []int) {

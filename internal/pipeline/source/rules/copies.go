@@ -1,6 +1,10 @@
 package rules
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/penstockio/penstock/connect-api/tablestream"
+)
 
 // A table that appears after the first run may be a copy of another one, as a backup or the first step of a migration is. It may
 // also be a further shard. Its hidden columns are found by their names, so it only has to learn what the names alone don't
@@ -61,6 +65,9 @@ func (s *Set) noteOriginal(t, original *Table) {
 	// A table of another rule that has both the old and the new name of a column is no copy of this one.
 	isOfSameRule := s.ruleFor(t.Name) == s.ruleFor(original.Name)
 	isOwn := func(name string) bool { return !isOfSameRule && t.hasName(name) && !original.hasName(name) }
+
+	// In a table that does not look like a copy, a column may only share the new name of a hidden one. So the user has to decide.
+	looksLikeCopy := original.hasColumnsOf(t) || s.isLike(t, original) || s.ruleFor(t.Name).NewColumns == tablestream.AllowNewColumns
 	for i := range original.Columns {
 		old := &original.Columns[i]
 		j := t.Find(old.Name)
@@ -72,7 +79,11 @@ func (s *Set) noteOriginal(t, original *Table) {
 		if len(old.FormerNames) > 0 {
 			copied := without(s.hiddenNamesOf(original, old), c.FormerNames...)
 			copied = slices.DeleteFunc(copied, func(name string) bool { return name != c.Name && isOwn(name) })
-			c.FormerNames, c.CopiedNames = addTo(c.FormerNames, copied...), addTo(c.CopiedNames, copied...)
+			if looksLikeCopy || !isOfSameRule {
+				c.FormerNames, c.CopiedNames = addTo(c.FormerNames, copied...), addTo(c.CopiedNames, copied...)
+			} else if len(copied) > 0 {
+				s.markNew(t, c)
+			}
 		}
 		if !original.MayBeCopy && s.waitsForItsValues(original, i) {
 			s.markNew(t, c)

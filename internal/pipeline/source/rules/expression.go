@@ -189,10 +189,15 @@ func (v *evaluator) ResolveName(name string) (any, bool) {
 func (v *evaluator) Parent() cel.Activation { return nil }
 
 // evaluate returns the result for a row. After a failure that is null.
-func (v *evaluator) evaluate(row *Row) (ref.Val, error) {
+func (v *evaluator) evaluate(row *Row) (ref.Val, error) { return v.evaluateWith(row, nil) }
+
+// evaluateWith is like evaluate, but takes the values of some columns from a map.
+func (v *evaluator) evaluateWith(row *Row, given map[string]ref.Val) (ref.Val, error) {
 	defer clear(v.values)
 	for _, in := range v.inputs {
-		if field, err := in.fieldIn(row); err != nil {
+		if value, isGiven := given[in.name]; isGiven {
+			v.values[in.name] = value
+		} else if field, err := in.fieldIn(row); err != nil {
 			v.values[in.name] = types.WrapErr(err) // it only counts if the result depends on it
 		} else {
 			reader := connectapi.NewReader(field)

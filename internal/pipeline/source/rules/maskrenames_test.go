@@ -207,6 +207,23 @@ func TestANewTableOfAnotherRuleKeepsAColumnThatOnlySharesTheNameOfARenamedOne(t 
 	}
 }
 
+func TestInAnUnrelatedTableTheNewNameOfAHiddenColumnWaits(t *testing.T) {
+	set, _ := Parse(`[{"match": "*", "mask": {"email": "hash"}}]`, "secret")
+	original := tableWith("users", "id", "email")
+	set.Alter(original, textColumns("id", "email:address"), false)
+	backup, unrelated := tableWith("backup", "id", "address"), tableWith("depots", "id", "address", "size")
+
+	set.NoteOriginals(backup, []*Table{original})
+	set.NoteOriginals(unrelated, []*Table{original})
+
+	if !set.HidesByName(backup, 1) || set.WaitingIn(backup) != nil {
+		t.Errorf("the backup has the columns %+v", backup.Columns)
+	}
+	if waiting := set.WaitingIn(unrelated); len(waiting) != 1 || waiting[0].Name != "address" {
+		t.Errorf("in the unrelated table, the columns %v wait", waiting)
+	}
+}
+
 func TestANewColumnMayReplaceAListedOneThatItsRowsLack(t *testing.T) {
 	for _, c := range []struct{ keys, absent, want string }{
 		{listRule, "name", "lacks the listed column name"},

@@ -1,9 +1,15 @@
 package rules
 
 import (
+	"bytes"
+	"fmt"
 	"slices"
+	"time"
 
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
 	connectapi "github.com/penstockio/penstock/connect-api"
+
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
@@ -35,6 +41,29 @@ func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tables
 		dst = dst.Append(original)
 	}
 	return dst
+}
+
+// evaluateWithOriginals is for a filter that has given null, perhaps only because a null stands in for a value. An impossible date is
+// then compared as MySQL orders it. Any other such value is a failure, since the source might select its row.
+func (v *evaluator) evaluateWithOriginals(row *Row) (ref.Val, error) {
+	dates := map[string]ref.Val{}
+	for _, in := range v.inputs {
+		o, exists := row.Originals.Of(in.column)
+		if !exists || o.Loss == "" || in.extracted != nil || !bytes.Equal(row.Value(in.column), null) {
+			continue
+		}
+
+		var year, month, day int
+		if _, err := fmt.Sscanf(string(o.Data), "%4d-%2d-%2d", &year, &month, &day); err != nil || !in.typ.Kind.HasDate() {
+			return types.NullValue, v.fail("column " + in.name + " has a value such as NaN, which it can't use")
+		}
+		if month > 0 && day > 0 { // the day is past the end of its month
+			month++
+		}
+		nextMonth := time.Date(year, time.Month(max(month, 1)), 1, 0, 0, 0, 0, time.UTC)
+		dates[in.name] = types.Timestamp{Time: nextMonth.Add(-time.Nanosecond)}
+	}
+	return v.evaluateWith(row, dates)
 }
 
 // AppendKeyOriginals is like AppendOriginals for the columns of the key.

@@ -191,6 +191,9 @@ func (p *Projection) MatchesInputs(row *Row) (bool, error) {
 	}
 
 	result, err := p.where.evaluate(row)
+	if err == nil && result == types.NullValue && len(row.Originals) > 0 {
+		result, err = p.where.evaluateWithOriginals(row)
+	}
 	if err == nil && result.Type() != types.BoolType && result != types.NullValue {
 		err = p.where.fail("its result is neither true nor false")
 	}

@@ -154,6 +154,19 @@ func TestACutoverStopsForReplacedValuesUnlessTheyAreAccepted(t *testing.T) {
 	p.cutOver(0, "is cut over", "--allow-replaced")
 }
 
+func TestACutoverStopsBeforeItDropsOriginals(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, mariaDB), newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, born DATE)", "SET sql_mode = ''; INSERT INTO t VALUES (1, '1970-05-00')")
+	p := newPipelineOf(t, db.url, mySQL, targetIn(copied))
+	p.once()
+
+	expectAll(t, p.cutOver(1, "the copy has replaced values", "--allow-missing"), "born", "drops any column _originals")
+	expectOriginals(db, p.targets[0], "t", "1 born=1970-05-00")
+
+	p.cutOver(0, "is cut over", "--allow-missing", "--allow-replaced")
+}
+
 func TestACutoverFromMySQLSeesAnOpenTransaction(t *testing.T) {
 	tier.In(t, tier.Full)
 	db, copied := newDatabaseAt(t, mySQL, startMySQLOfKind(t, mySQL, "--performance-schema=ON"), "shop"), newDatabase(t, postgres)

@@ -162,6 +162,33 @@ func TestAPointOfPostgresKeepsItsReferenceSystemInTheOriginals(t *testing.T) {
 	p.expectExact()
 }
 
+func TestAFilterComparesImpossibleDatesAsMySQLDoes(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, mariaDB, []string{sqlite})
+	const insert = `SET sql_mode = 'ALLOW_INVALID_DATES'; INSERT INTO t VALUES (%[1]d1, '0000-00-00'), (%[1]d2, '2001-05-00'),
+		(%[1]d3, '2001-04-31'), (%[1]d4, '2001-05-01'), (%[1]d5, '2002-00-00'), (%[1]d6, NULL)`
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, day DATE)", fmt.Sprintf(insert, 1))
+	p.useFile(db, file+`  - {match: t, where: 'row.day < timestamp("2001-05-01T00:00:00Z")'}`)
+
+	p.once()
+	db.exec(fmt.Sprintf(insert, 2))
+	p.once()
+
+	const ids = "SELECT group_concat(id ORDER BY id) FROM t"
+	expectRows(t, db.DB, ids+" WHERE day < '2001-05-01'", "11,12,13,21,22,23")
+	expectRows(t, openTarget(t, p.targets[0]), ids, "11,12,13,21,22,23")
+	p.expectVerified()
+}
+
+func TestAFilterStopsItsTableAtANumberThatItCannotCompare(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, postgres, []string{sqlite})
+	db.exec("CREATE TABLE t (id int PRIMARY KEY, price numeric(8,2))", "INSERT INTO t VALUES (1, 'NaN')")
+	p.useFile(db, file+"  - {match: t, where: 'double(row.price) > 0.0'}")
+
+	p.expectFailure("column price has a value such as NaN", "id=1")
+}
+
 func TestVerifyComparesTheOriginals(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)

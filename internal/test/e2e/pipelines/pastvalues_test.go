@@ -46,6 +46,31 @@ func TestALaterMaskErasesThePastInTheOtherTargets(t *testing.T) {
 	expectErasedPast(t, mariaDB, clickHouse, delta, hudi, mongoDB)
 }
 
+func TestAnErasureLeavesNoHashOfARowWithItsClearValue(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p, file := newMaskedShop(t, mariaDB, []string{sqlite + ", mode: soft_delete", iceberg + ", mode: soft_delete"})
+	db.exec("CREATE TABLE users (id INT, pin CHAR(4))", "INSERT INTO users VALUES (1, '1234'), (2, '5678')")
+	p.useFile(db, file+"  - {match: users}\n")
+	p.once()
+	db.exec("DELETE FROM users WHERE id = 2")
+	p.once()
+	_, before := usersIn(db, p.targets[0])
+
+	p.editFile("{match: users}", "{match: users, mask: {pin: hash}}")
+	p.choosePast("erase")
+	p.once()
+
+	for _, g := range p.targets {
+		_, rows := usersIn(db, g)
+		for _, r := range before {
+			if len(r["_row_hash"]) != 32 || strings.Contains(fmt.Sprint(rows), r["_row_hash"]) {
+				t.Errorf("%s still has the hash of %v: %v", g.kind, r, rows)
+			}
+		}
+	}
+	p.expectVerified()
+}
+
 func expectErasedPast(t *testing.T, kinds ...string) {
 	var targets []string
 	for _, kind := range kinds {
