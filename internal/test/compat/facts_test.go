@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -101,6 +102,24 @@ func expectKept(t *testing.T, file string, current facts) {
 func (r release) expectSame(t *testing.T, file string, current facts) {
 	t.Helper()
 	released := r.baseline(t, file, current)
+	report(t, file, append(released.brokenIn(current), released.addedIn(current)...))
+}
+
+// expectSameAfterResync is like expectSame for tables that the upgrade resyncs on purpose. On both sides, it replaces the matches
+// of a pattern in the facts' names.
+func (r release) expectSameAfterResync(t *testing.T, file string, current facts, pattern, replacement string) {
+	t.Helper()
+	changed := regexp.MustCompile(pattern)
+	rewrite := func(all facts) facts {
+		rewritten := facts{}
+		for name, value := range all {
+			rewritten[changed.ReplaceAllString(name, replacement)] = value
+		}
+		return rewritten
+	}
+
+	released := rewrite(r.baseline(t, file, current))
+	current = rewrite(current)
 	report(t, file, append(released.brokenIn(current), released.addedIn(current)...))
 }
 

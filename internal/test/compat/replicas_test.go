@@ -59,7 +59,8 @@ func TestPipelinesContinue(t *testing.T) {
 		s.catchUp(t, "shop")
 		s.catchUp(t, "large")
 
-		r.expectSame(t, "pipelines-targets.txt", s.observe(t))
+		// A null in born may stand for a zero date, so the upgrade resyncs the customers, except in the histories.
+		r.expectSameAfterResync(t, "pipelines-targets.txt", s.observe(t), `^(soft customers .*_is_deleted:0)\|_generation:\d+`, "$1")
 	})
 }
 

@@ -113,7 +113,8 @@ func TestValuesOfMySQL(t *testing.T) {
 	}
 	const duration = "-838:59:59|-838:59:59.000000|-3020399000000" // Parquet has microseconds
 	expectValues(p, tables[0], "closes", duration, duration)
-	expectValues(p, tables[0], "zero", "NULL", "NULL")
+	const zero = "0000-00-00|NULL" // a target that can't hold it has it in _originals
+	expectValues(p, tables[0], "zero", zero, zero)
 	expectValues(p, tables[0], "s", "a,b", "a,b")
 	expectReadable(db, p)
 	p.expectVerified()
@@ -140,6 +141,7 @@ func TestValuesOfPostgreSQL(t *testing.T) {
 
 	insert(1)
 	p := newPipeline(db, allTargets...)
+	p.mayHaveGaps = true // the load begins again when it finds that grid has two dimensions
 	p.once()
 	insert(2)
 	db.exec(`UPDATE ranks SET pos = pos + 1; DELETE FROM us."order" WHERE id = 2`)

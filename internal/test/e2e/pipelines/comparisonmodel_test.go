@@ -63,6 +63,7 @@ func newLossModel(t *testing.T, seed uint64, kind string, targets ...string) *lo
 	}
 	m.useFile(db, file)
 	m.args = append(m.args, "--adopt", "--log-level", "info")
+	m.mayHaveGaps = true
 	return m
 }
 

@@ -337,7 +337,7 @@ func TestFullSchemaLeavesOutWhatWouldBeWrong(t *testing.T) {
 		CREATE PROCEDURE tidy() DELETE FROM team;
 		INSERT INTO country VALUES ('de', 2, '0000-00-00', 'invalid'); INSERT INTO team VALUES (1, 0); INSERT INTO person VALUES (1, 'DE', 1, 'a@b', 1)`)
 	p, targets := newSQLPipeline(db, postgres)
-	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {copy: {url: 'TARGET0', schema: full}},
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {copy: {url: 'TARGET0', schema: full, allow_replaced: true}},
 		tables: [{match: team, where: row.is_active == 1}, {match: person, mask: {email: hash, pin: 'null'}}, {match: '*'}]}`)
 
 	var leftOut string

@@ -286,7 +286,7 @@ func editAtItsCost(t *testing.T, index *gatedSearch) {
 	p.useFile(db, p.fileWith(fileWith("analyzer: standard", "")))
 	p.start()
 	p.awaitStreaming()
-	p.targets[1].exec("DELETE FROM books; DELETE FROM shelf") // a resync would bring the rows back
+	p.targets[1].exec("UPDATE books SET title = ''; UPDATE shelf SET title = ''") // a resync would bring the titles back
 
 	for _, c := range []struct{ mapping, settings, action, interval, field, word, hits string }{
 		{"analyzer: standard", "refresh_interval: 5s", "alter", `"5s"`, "", "GREEN ADA", "1"},
@@ -316,7 +316,7 @@ func editAtItsCost(t *testing.T, index *gatedSearch) {
 			t.Errorf("%+v has turned the indices %v into %v", c, before, after)
 		}
 	}
-	expectRows(t, openTarget(t, p.targets[1]), "SELECT (SELECT count(*) FROM books) + (SELECT count(*) FROM shelf)", "0")
+	expectRows(t, openTarget(t, p.targets[1]), "SELECT length(b.title || s.title) FROM books b, shelf s", "0")
 }
 
 func TestARefusedMappingStopsNothingAndIsTakenBackWithoutALoad(t *testing.T) {

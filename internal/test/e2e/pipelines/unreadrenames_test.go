@@ -72,7 +72,7 @@ func TestTheSuccessorOfARenamedTableLacksTheMasksOfItsLaterName(t *testing.T) {
 		db.exec("INSERT INTO r VALUES (1, 'secret')", "ALTER TABLE r RENAME TO retired",
 			"CREATE TABLE r (id INT, note TEXT, CONSTRAINT next_key PRIMARY KEY (id))", "INSERT INTO r VALUES (2, 'shown')")
 		useRules("tables: [{match: retired, columns: [id]}, {match: r}]")
-		p.once()
+		p.onceWithGaps()
 
 		expectNowhere(t, filepath.Dir(p.targets[0].folder()), "secret")
 		expectRows(t, openTarget(t, p.targets[0]), "SELECT DISTINCT note FROM r WHERE id = 2", "shown")
@@ -88,7 +88,7 @@ func TestARuleThatNamesItsTableHidesTheChangesBeforeAnUnreadRename(t *testing.T)
 
 		db.exec("INSERT INTO r VALUES (1, 'secret')", "ALTER TABLE r RENAME COLUMN tel TO phone")
 		useRules("tables: [{match: r, mask: {phone: hash}}]")
-		p.once()
+		p.onceWithGaps() // the source pauses the table until it has read the rename
 
 		expectNowhere(t, filepath.Dir(p.targets[0].folder()), "secret")
 		expectRows(t, openTarget(t, p.targets[0]), "SELECT DISTINCT length(phone) FROM r WHERE id = 1", "64")

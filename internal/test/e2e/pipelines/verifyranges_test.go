@@ -130,19 +130,20 @@ func TestRangesUseTheIndexOfAPostgreSQLTableWithoutStatistics(t *testing.T) {
 	p := newPipelineOf(t, db.url, postgres, targetIn(copied))
 	p.useFile(db, rangesFile+"targets: {copy: {url: 'TARGET0'}}")
 	p.once()
-	countScans := func() (scans [2]int) {
+	countScannedRows := func() (scanned [2]int) {
 		for i, side := range []*database{db, copied} {
 			side.pageTouches("orders") // it waits until all sessions have reported their work
-			must(t, side.QueryRow("SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'orders'").Scan(&scans[i]))
+			must(t, side.QueryRow("SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'orders'").Scan(&scanned[i]))
 		}
-		return scans
+		return scanned
 	}
-	before := countScans()
+	before := countScannedRows()
 
 	expectRanges(t, p.verify(rangesRate), "orders", "copy", rows, true)
 
-	if after := countScans(); after != before {
-		t.Errorf("the source and the target had scanned their tables %v times, and now %v times", before, after)
+	const checksForEmptiness = 3 // each reads one row of the target
+	if after := countScannedRows(); after[0] != before[0] || after[1] > before[1]+checksForEmptiness {
+		t.Errorf("the source and the target had read %v rows without an index, and now %v", before, after)
 	}
 }
 
