@@ -81,6 +81,10 @@ type Capabilities struct {
 	// DeletesOnTombstones holds if only a tombstone deletes a row. The worker warns if the source sends none.
 	DeletesOnTombstones Rule `json:"deletes_on_tombstones,omitempty"`
 
+	// Removals says what the sink does when its source deletes a row or truncates a table. A sink without it that does not only
+	// append stops at a truncation, unless it has [TruncateKey].
+	Removals *Removals `json:"removals,omitempty"`
+
 	// NeedsWholeRows is true if the sink can't keep the unchanged TOAST values that an update lacks. The source of its
 	// pipeline then fetches them, if it can.
 	NeedsWholeRows bool `json:"needs_whole_rows,omitempty"`
@@ -149,6 +153,36 @@ type ChangeStream struct {
 	// JMXName is the name of the plugin in Debezium's beans, such as "postgres". With it, the worker also serves the
 	// source's metrics by Debezium's names.
 	JMXName Derived `json:"jmx_name,omitempty"`
+}
+
+// TruncateKey is the setting of every sink that says whether a truncation empties its table. If the user has left it out, the
+// worker decides for each truncation by [Removals], and the tasks of a sink that may get one have the value "true".
+const TruncateKey = "truncate.enabled"
+
+// Removals describes how a sink treats deletes and truncations. By it, the worker passes such a record on, or stops the task
+// before a row is wrongly kept or removed. A truncation that it passes on is a change event with the op t, also after transforms
+// that unwrap events.
+type Removals struct {
+	// AppliesDeletes holds if a delete removes its row. A new sink then also gets truncations, where that is safe.
+	AppliesDeletes Rule `json:"applies_deletes,omitempty"`
+
+	// LacksDeleteSetting holds if the sink writes rows by their keys, and no setting says what a delete does. The task then stops at
+	// the first delete, with DeleteChoices, as in "Set x=true to delete rows, or x=false to keep them".
+	LacksDeleteSetting Rule   `json:"lacks_delete_setting,omitempty"`
+	DeleteChoices      string `json:"delete_choices,omitempty"`
+
+	// CanTruncate holds if the sink can empty a table. Otherwise TruncateAdvice may say what the user can do instead.
+	CanTruncate    Rule   `json:"can_truncate,omitempty"`
+	TruncateAdvice string `json:"truncate_advice,omitempty"`
+
+	// StoresEvents holds if the sink writes a change event as it is, so that the event of a truncation is only data.
+	StoresEvents Rule `json:"stores_events,omitempty"`
+
+	// TableMap and TableName tell which topics share a table. TableMap is a list of pairs, as topic:table or topic=table. TableName
+	// is for the other topics. ${topic} in its value stands for the topic, and so does TOPIC in the name of a setting. Without
+	// either, a table is named like its topic.
+	TableMap  Derived `json:"table_map,omitempty"`
+	TableName Derived `json:"table_name,omitempty"`
 }
 
 // Resource is something that only one connector can use at a time. Validation warns if two connectors, of any classes,
@@ -242,6 +276,10 @@ func (c *Capabilities) Check() error {
 	if s := c.Changes; s != nil {
 		rules = append(rules, s.SendsRows, s.NamesTopicsByTable, s.NeedsBlockingSnapshot, s.LacksDeletes, s.LacksTombstones)
 		values = append(values, s.TopicPrefix, s.HistoryTopic, s.SignalTopic, s.JMXName)
+	}
+	if r := c.Removals; r != nil {
+		rules = append(rules, r.AppliesDeletes, r.LacksDeleteSetting, r.CanTruncate, r.StoresEvents)
+		values = append(values, r.TableMap, r.TableName)
 	}
 	for _, e := range c.Endpoints {
 		errs = append(errs, e.check())

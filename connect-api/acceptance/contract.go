@@ -23,7 +23,7 @@ func capabilityProblems(d host.Description) (problems []string) {
 	}
 
 	isForSinks := c.AppendsOnly != "" || c.NeedsOrder != "" || c.DeletesOnTombstones != "" || c.StoresOffsets != "" ||
-		c.CanRebuild != "" || c.CopySettings != nil
+		c.CanRebuild != "" || c.CopySettings != nil || c.Removals != nil
 	if d.Sink && c.Changes != nil || !d.Sink && isForSinks {
 		problems = append(problems, "it has capabilities of the other kind of connector")
 	}
