@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -41,7 +42,7 @@ func (g *guardedCall) recordChange() error {
 
 // noteConfigs says that the call changes the configuration of a connector. One that does not exist is nil.
 func (g *guardedCall) noteConfigs(connector string, before, after map[string]string) {
-	g.resource, g.isAboutConfigs = "connector:"+connector, true
+	g.resource, g.isAboutConfigs = g.resourceOf(connector), true
 	if before != nil {
 		g.before = g.withoutSecrets(before)
 	}
@@ -56,6 +57,10 @@ var valueWithSecret = regexp.MustCompile(`(?i)://[^/\s]*@|(password|passwd|pwd|s
 // withoutSecrets returns a configuration for the audit log. That is kept for long, so a value is hidden when in doubt: all of
 // them are if the class does not say which of its keys are passwords.
 func (g *guardedCall) withoutSecrets(config map[string]string) map[string]string {
+	if isForPipeline(g.c) {
+		return pipelinefile.MaskedSettings(config, auditedPipeline)
+	}
+
 	ctx, cancel := requestContext(g.c)
 	defer cancel()
 	keys, err := g.server.worker.PluginConfig(ctx, config["connector.class"], "")

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -9,42 +10,63 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/rest/internal/pipelineconnector"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
 // listConnectors answers with the names of the connectors that the caller may see. With ?expand=status or ?expand=info it answers
 // with their states or configurations.
 func (s *Server) listConnectors(c *gin.Context) (response, error) {
-	names := slices.DeleteFunc(slices.Clone(s.worker.Connectors()), func(name string) bool { return !maySee(sessionOf(c), name) })
+	listed := s.listedConnectors(c)
 	expand, isExpanded := c.GetQueryArray("expand")
 	if !isExpanded {
-		return success(names), nil
+		return success(append([]string{}, slices.Sorted(maps.Keys(listed))...)), nil
 	}
 
 	expand = slices.Compact(slices.Sorted(slices.Values(expand)))
 	expand = slices.DeleteFunc(expand, func(part string) bool { return part != "status" && part != "info" })
 	expanded := map[string]api.Expanded{}
-	for _, name := range names {
-		if e, exists := s.expand(name, expand); exists {
+	for name, service := range listed {
+		if e, exists := expandConnector(c.Request.Context(), service, name, expand); exists {
 			expanded[name] = e
 		}
 	}
 	return success(expanded), nil
 }
 
-// expand returns the status and the configuration of a connector, as far as they were asked for. exists is false if the
+// listedConnectors returns the connectors that the caller may see, each with its service. Tools delete whatever is listed and not
+// theirs. So the list has only the pipelines that were created as connectors, and none of the connectors to which pipelines
+// compile. With ?parts=true it has those in the place of the pipelines.
+func (s *Server) listedConnectors(c *gin.Context) map[string]connectorService {
+	hasPipelines := s.pipelines != nil && !isQueryTrue(c, "parts")
+
+	listed := map[string]connectorService{}
+	for _, name := range s.worker.Connectors() {
+		if isPart := hasPipelines && s.pipelines.IsPartOfPipeline(name); !isPart && maySee(sessionOf(c), name) {
+			listed[name] = pluginConnectors{s.worker}
+		}
+	}
+	if hasPipelines {
+		for _, name := range s.pipelines.ConnectorPipelines(c.Request.Context()) {
+			listed[name] = pipelineconnector.Adapter{Worker: s.pipelines}
+		}
+	}
+	return listed
+}
+
+// expandConnector returns the status and the configuration of a connector, as far as they were asked for. exists is false if the
 // connector was deleted meanwhile, or has no status yet.
-func (s *Server) expand(name string, what []string) (e api.Expanded, exists bool) {
+func expandConnector(ctx context.Context, service connectorService, name string, what []string) (e api.Expanded, exists bool) {
 	for _, part := range what {
 		switch part {
 		case "status":
-			status, err := s.worker.Status(name)
+			status, err := service.Status(ctx, name)
 			if err != nil {
 				return e, false
 			}
 			e.Status = &status
 		case "info":
-			info, err := s.worker.Info(name)
+			info, err := service.Info(ctx, name)
 			if err != nil {
 				return e, false
 			}
@@ -68,7 +90,7 @@ func (s *Server) createConnector(c *gin.Context) (response, error) {
 func (s *Server) create(c *gin.Context, request api.CreateRequest) (response, error) {
 	ctx, cancel := requestContext(c)
 	defer cancel()
-	info, err := s.worker.Create(ctx, request)
+	info, err := s.connectorsOf(c).Create(ctx, request)
 	if err != nil {
 		return response{}, err
 	}
@@ -76,12 +98,12 @@ func (s *Server) create(c *gin.Context, request api.CreateRequest) (response, er
 }
 
 func (s *Server) getConnector(c *gin.Context) (response, error) {
-	info, err := s.worker.Info(pathParam(c, "name"))
+	info, err := s.connectorsOf(c).Info(c.Request.Context(), pathParam(c, "name"))
 	return success(info), err
 }
 
 func (s *Server) getConfig(c *gin.Context) (response, error) {
-	info, err := s.worker.Info(pathParam(c, "name"))
+	info, err := s.connectorsOf(c).Info(c.Request.Context(), pathParam(c, "name"))
 	return success(info.Config), err
 }
 
@@ -94,7 +116,7 @@ func (s *Server) putConfig(ctx context.Context, c *gin.Context) (response, error
 		return response{}, api.Errorf(http.StatusBadRequest, "the body must be the configuration, a flat JSON object")
 	}
 
-	info, isNew, err := s.worker.PutConfig(ctx, pathParam(c, "name"), config)
+	info, isNew, err := s.connectorsOf(c).PutConfig(ctx, pathParam(c, "name"), config)
 	if err != nil {
 		return response{}, err
 	}
@@ -110,14 +132,14 @@ func (s *Server) patchConfig(ctx context.Context, c *gin.Context) (response, err
 		return response{}, err
 	}
 
-	info, err := s.worker.PatchConfig(ctx, pathParam(c, "name"), patch)
+	info, err := s.connectorsOf(c).PatchConfig(ctx, pathParam(c, "name"), patch)
 	return success(info), err
 }
 
 // deleteConnector answers without a body, as Kafka Connect does, unless the user has to learn that something is left.
 func (s *Server) deleteConnector(ctx context.Context, c *gin.Context) (response, error) {
 	options := api.DeleteOptions{KeepResources: isQueryTrue(c, "keep_resources")}
-	result, err := s.worker.Delete(ctx, pathParam(c, "name"), options)
+	result, err := s.connectorsOf(c).Delete(ctx, pathParam(c, "name"), options)
 	if len(result.Warnings) > 0 {
 		return success(result), err
 	}
@@ -129,6 +151,13 @@ func (s *Server) deleteConnector(ctx context.Context, c *gin.Context) (response,
 func change(status int, do func(ctx context.Context, connector string) error) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		return response{status: status}, do(ctx, pathParam(c, "name"))
+	})
+}
+
+// changeBy is like change for a method of the connector's service.
+func (s *Server) changeBy(status int, do func(connectorService, context.Context, string) error) handler {
+	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
+		return response{status: status}, do(s.connectorsOf(c), ctx, pathParam(c, "name"))
 	})
 }
 
@@ -145,16 +174,13 @@ func fromWorker(do func(ctx context.Context, connector string, signed peer.Signe
 }
 
 func (s *Server) getStatus(c *gin.Context) (response, error) {
-	status, err := s.worker.Status(pathParam(c, "name"))
+	status, err := s.connectorsOf(c).Status(c.Request.Context(), pathParam(c, "name"))
 	return success(status), err
 }
 
 func (s *Server) getActiveTopics(c *gin.Context) (response, error) {
 	name := pathParam(c, "name")
-	topics, err := s.worker.ActiveTopics(name)
-	if !maySee(sessionOf(c), name) {
-		topics = []string{} // as for a connector that does not exist
-	}
+	topics, err := s.connectorsOf(c).ActiveTopics(c.Request.Context(), name)
 	return success(map[string]api.TopicsInfo{name: {Topics: topics}}), err
 }
 
@@ -189,19 +215,19 @@ func (s *Server) restartConnector(ctx context.Context, c *gin.Context) (response
 
 	name := pathParam(c, "name")
 	if !includeTasks && !onlyFailed {
-		return response{status: http.StatusNoContent}, s.worker.RestartConnector(ctx, name)
+		return response{status: http.StatusNoContent}, s.connectorsOf(c).RestartConnector(ctx, name)
 	}
-	status, err := s.worker.RequestRestart(ctx, name, includeTasks, onlyFailed)
+	status, err := s.connectorsOf(c).RequestRestart(ctx, name, includeTasks, onlyFailed)
 	return response{status: http.StatusAccepted, body: status}, err
 }
 
 func (s *Server) getTasks(c *gin.Context) (response, error) {
-	tasks, err := s.worker.Tasks(pathParam(c, "name"))
+	tasks, err := s.connectorsOf(c).Tasks(c.Request.Context(), pathParam(c, "name"))
 	return success(tasks), err
 }
 
 func (s *Server) getTaskConfigs(c *gin.Context) (response, error) {
-	tasks, err := s.worker.Tasks(pathParam(c, "name"))
+	tasks, err := s.connectorsOf(c).Tasks(c.Request.Context(), pathParam(c, "name"))
 	configs := map[string]map[string]string{}
 	for _, task := range tasks {
 		configs[task.ID.String()] = task.Config
@@ -223,7 +249,7 @@ func (s *Server) getTaskStatus(c *gin.Context) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	status, err := s.worker.Status(id.Connector)
+	status, err := s.connectorsOf(c).Status(c.Request.Context(), id.Connector)
 	if err != nil {
 		return response{}, err
 	}
@@ -241,5 +267,5 @@ func (s *Server) restartTask(ctx context.Context, c *gin.Context) (response, err
 		return response{}, err
 	}
 
-	return response{status: http.StatusNoContent}, s.worker.RestartTask(ctx, id)
+	return response{status: http.StatusNoContent}, s.connectorsOf(c).RestartTask(ctx, id)
 }

@@ -6,6 +6,8 @@
 // that runs a connector or task restarts it. If another worker gets such a call, it forwards the call, and tries again while
 // the group is rebalancing. So users may call any worker at any time.
 //
+// A connector of the class pipeline passes the same handlers, which then call an adapter for pipelines (pipelineconnectors.go).
+//
 // Differences from Kafka Connect are there to help users, and stay compatible. Malformed JSON is answered
 // with 400 and the place of the mistake, not with 500. Reads never fail because of a rebalance.
 //

@@ -46,8 +46,12 @@ func (s *Server) toLeader(ctx context.Context, _ *gin.Context) (workerURL string
 }
 
 // toOwner is the route of restarts: they go to the worker that runs the connector or the task. A restart that
-// concerns several of them goes to the leader.
+// concerns several of them goes to the leader, and so does each restart in a pipeline.
 func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string, err error) {
+	if isForPipeline(c) {
+		return s.worker.Leader(ctx)
+	}
+
 	id := api.TaskID{Connector: pathParam(c, "name"), Task: -1} // -1: the connector itself
 	if c.Param("task") != "" {
 		task, err := strconv.Atoi(pathParam(c, "task"))

@@ -208,6 +208,7 @@ func (g *guardedCall) decode(v any) error {
 // serve checks the right, audits a change, and lets the handler answer.
 func (g *guardedCall) serve() {
 	c := g.c
+	g.notePipeline()
 	if !g.server.needsLogin() || g.isForScraper() {
 		c.Request = c.Request.WithContext(access.NewContext(c.Request.Context(), g.session))
 		c.Next()

@@ -20,7 +20,7 @@ func (f *forwardedCall) putsNewConnector() bool {
 	if f.c.Request.Method != http.MethodPut || f.c.FullPath() != "/connectors/:name/config" {
 		return false
 	}
-	_, err := f.server.worker.Info(pathParam(f.c, "name"))
+	_, err := f.server.connectorsOf(f.c).Info(f.c.Request.Context(), pathParam(f.c, "name"))
 	return errs.KindOf(err) == errs.NotFound
 }
 
@@ -59,8 +59,9 @@ func (f *forwardedCall) findCreated(ctx context.Context) (info api.ConnectorInfo
 	}
 
 	name, config := request.Stored()
-	info, err = f.server.worker.Info(name)
-	return info, err == nil && f.server.worker.HasConfig(name, config)
+	service := f.server.connectorsOf(f.c)
+	info, err = service.Info(ctx, name)
+	return info, err == nil && service.HasConfig(name, config)
 }
 
 func (f *forwardedCall) createRequest() (request api.CreateRequest, err error) {

@@ -13,7 +13,7 @@ import (
 )
 
 func (s *Server) getOffsets(ctx context.Context, c *gin.Context) (response, error) {
-	committed, err := s.worker.Offsets(ctx, pathParam(c, "name"))
+	committed, err := s.connectorsOf(c).Offsets(ctx, pathParam(c, "name"))
 	return success(committed), err
 }
 

@@ -140,6 +140,10 @@ paths:
       summary: The names of all connectors, or their states and configurations
       parameters:
         - $ref: "#/components/parameters/expand"
+        - name: parts
+          in: query
+          description: List the connectors that pipelines compile to, in the place of the pipelines that were created as connectors.
+          schema: {type: boolean}
       responses:
         <<: *errors
         "200":

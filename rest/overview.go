@@ -29,7 +29,7 @@ func (s *Server) routeOverview(engine *gin.Engine) {
 	group := engine.Group("/api/v1", s.requireReady)
 	group.GET("/overview", respond(s.getOverview))
 	group.GET("/connectors", respond(s.listSummaries))
-	group.GET("/connectors/:name", respond(s.getDetails))
+	group.GET("/connectors/:name", refusePipeline, respond(s.getDetails))
 	group.GET("/series", respond(s.getSeries))
 	group.GET("/node", respond(s.getNode))
 	group.GET("/workers", respond(timed(s.listWorkers)))

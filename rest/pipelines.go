@@ -245,17 +245,19 @@ func mayApplyPipeline(g *guardedCall) error {
 // are secret.
 func auditedPipeline(file api.Pipeline) api.Pipeline {
 	file = pipelinefile.Masked(file, nil) // a copy
-	configs := []map[string]string{file.Source.Config}
+	configs := []map[string]string{file.Source.Config, file.Source.Connector}
 	for _, source := range file.Sources {
 		configs = append(configs, source.Config)
 	}
 	for _, target := range file.Targets {
-		configs = append(configs, target.Config)
+		configs = append(configs, target.Config, target.Connector)
 	}
 
 	for _, config := range configs {
 		for key := range config {
-			config[key] = connectapi.Hidden
+			if key != pipelinefile.ClassKey {
+				config[key] = connectapi.Hidden
+			}
 		}
 	}
 	return file

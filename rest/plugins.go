@@ -2,10 +2,13 @@ package rest
 
 import (
 	"context"
+	"slices"
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/rest/internal/pipelineconnector"
 )
 
 func (s *Server) listPlugins(ctx context.Context, c *gin.Context) (response, error) {
@@ -17,10 +20,23 @@ func (s *Server) listPlugins(ctx context.Context, c *gin.Context) (response, err
 		}
 	}
 
-	return success(s.worker.Plugins(ctx, connectorsOnly)), nil
+	plugins := s.worker.Plugins(ctx, connectorsOnly)
+	if s.pipelines != nil {
+		at := slices.IndexFunc(plugins, func(p api.PluginInfo) bool { return p.Type != "sink" && p.Type != "source" })
+		if at < 0 {
+			at = len(plugins)
+		}
+		plugins = slices.Insert(plugins, at,
+			api.PluginInfo{Class: pipelinefile.Class, Type: pipelineconnector.Type, Version: s.worker.ServerInfo().Penstock})
+	}
+	return success(plugins), nil
 }
 
 func (s *Server) getPluginConfig(ctx context.Context, c *gin.Context) (response, error) {
+	if isForPipeline(c) {
+		return success(pipelinefile.SettingKeys()), nil
+	}
+
 	keys, err := s.worker.PluginConfig(ctx, pathParam(c, "class"), c.Query("version"))
 	return success(keys), err
 }
@@ -31,6 +47,6 @@ func (s *Server) validateConfig(ctx context.Context, c *gin.Context) (response, 
 		return response{}, err
 	}
 
-	infos, err := s.worker.Validate(ctx, pathParam(c, "class"), config)
+	infos, err := s.connectorsOf(c).Validate(ctx, pathParam(c, "class"), config)
 	return success(infos), err
 }

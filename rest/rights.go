@@ -329,9 +329,9 @@ func onConnector(op access.Operation, missing string) check {
 }
 
 func (g *guardedCall) requireOnConnector(op access.Operation, name, missing string) error {
-	g.resource = "connector:" + name
-	err := g.require(op, access.Connector, name)
-	if err != nil && !maySee(g.session, name) {
+	g.resource = g.resourceOf(name)
+	err := g.require(op, access.Connector, g.aclNameOf(name))
+	if err != nil && !maySee(g.session, g.aclNameOf(name)) {
 		return api.Errorf(http.StatusNotFound, missing, name)
 	}
 	return err
@@ -352,7 +352,7 @@ func (g *guardedCall) currentConfig(name string) (map[string]string, error) {
 		return nil, err
 	}
 
-	info, err := g.server.worker.Info(name)
+	info, err := g.server.connectorsOf(g.c).Info(ctx, name)
 	if errs.KindOf(err) == errs.NotFound {
 		return nil, nil
 	}
@@ -369,7 +369,7 @@ func mayCreate(g *guardedCall) error {
 
 func (g *guardedCall) requireToCreate(request api.CreateRequest) error {
 	name, config := request.Stored()
-	if err := g.require(access.Create, access.Connector, name); err != nil {
+	if err := g.require(access.Create, access.Connector, g.aclNameOf(name)); err != nil {
 		return err
 	}
 
@@ -377,8 +377,8 @@ func (g *guardedCall) requireToCreate(request api.CreateRequest) error {
 	if err != nil {
 		return err
 	}
-	if existing != nil && !maySee(g.session, name) {
-		return g.require(access.Describe, access.Connector, name)
+	if existing != nil && !maySee(g.session, g.aclNameOf(name)) {
+		return g.require(access.Describe, access.Connector, g.aclNameOf(name))
 	}
 	g.noteConfigs(name, nil, config)
 	return nil
@@ -386,8 +386,9 @@ func (g *guardedCall) requireToCreate(request api.CreateRequest) error {
 
 func mayPutConfig(g *guardedCall) error {
 	name := pathParam(g.c, "name")
-	if !g.session.IsAllowed(access.AlterConfigs, access.Connector, name) && !maySee(g.session, name) {
-		if err := g.require(access.Create, access.Connector, name); err != nil {
+	aclName := g.aclNameOf(name)
+	if !g.session.IsAllowed(access.AlterConfigs, access.Connector, aclName) && !maySee(g.session, aclName) {
+		if err := g.require(access.Create, access.Connector, aclName); err != nil {
 			return err // whether it exists or not
 		}
 	}
@@ -400,7 +401,7 @@ func mayPutConfig(g *guardedCall) error {
 	if before == nil {
 		op = access.Create
 	}
-	if err := g.require(op, access.Connector, name); err != nil {
+	if err := g.require(op, access.Connector, aclName); err != nil {
 		return err
 	}
 
@@ -443,7 +444,7 @@ func mayEditOffsets(g *guardedCall) error {
 	if err := g.requireOnConnector(access.AlterConfigs, name, notFound); err != nil || !isQueryTrue(g.c, "stop") {
 		return err
 	}
-	return g.require(access.Alter, access.Connector, name)
+	return g.require(access.Alter, access.Connector, g.aclNameOf(name))
 }
 
 // onDeadLetters needs an operation on the connector, and the right to read its dead letter topic.
@@ -539,10 +540,10 @@ func mayValidate(g *guardedCall) error {
 
 	name := strings.TrimSpace(config["name"])
 	mayCreateSome := name == "" && g.session.IsAllowedAny(access.Create, access.Connector)
-	if mayCreateSome || g.session.IsAllowed(access.AlterConfigs, access.Connector, name) {
+	if mayCreateSome || g.session.IsAllowed(access.AlterConfigs, access.Connector, g.aclNameOf(name)) {
 		return nil
 	}
-	return g.require(access.Create, access.Connector, name)
+	return g.require(access.Create, access.Connector, g.aclNameOf(name))
 }
 
 // isSignedByWorker needs Kafka Connect's signature, and a worker as the caller. That signature alone covers only the body, so

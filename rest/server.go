@@ -23,6 +23,7 @@ import (
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 	"github.com/penstockio/penstock/internal/brokerinfo/producers"
+	"github.com/penstockio/penstock/rest/internal/pipelineconnector"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"
@@ -91,7 +92,8 @@ type Server struct {
 	cfg       Config
 	log       *slog.Logger
 	levels    *logging.Levels
-	worker    Worker // nil on a node without a worker
+	worker    Worker                   // nil on a node without a worker
+	pipelines pipelineconnector.Worker // nil unless the worker runs pipelines
 	health    func(context.Context) (started bool, err error)
 	peers     *http.Client // for calls to other workers; nil without a worker
 	endpoints []*endpoint
@@ -115,6 +117,7 @@ type Server struct {
 func New(cfg Config, worker Worker) *Server {
 	s := newServer(cfg, worker.Health)
 	s.worker, s.peers = worker, newPeerClient(cfg.PeerTLS)
+	s.pipelines, _ = worker.(pipelineconnector.Worker)
 
 	routes := append(s.workerRoutes(), routeOpenAPI)
 	if !cfg.HidesConsole {
@@ -233,12 +236,14 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	leader := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, repeatable, handle)) }
 	leaderOnce := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, onlyOnce, handle)) }
 	owner := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toOwner, repeatable, handle)) }
+	changingPipeline := func(handle handler) gin.HandlerFunc { return s.atLeaderIf(isForPipeline, s.toLeader, handle) }
+	readingPipeline := func(handle handler) gin.HandlerFunc { return s.atLeaderIf(isForPipeline, s.toKnownLeader, handle) }
 
 	getServerInfo := func(*gin.Context) (response, error) { return success(s.worker.ServerInfo()), nil }
 	engine.GET("/", s.leadBrowsersToConsole, s.requireReady, respond(getServerInfo))
 
 	root := engine.Group("", s.requireReady)
-	root.GET("/connectors", respond(s.listConnectors))
+	root.GET("/connectors", s.atLeaderIf(s.listsPipelineStatuses, s.toKnownLeader, s.listConnectors))
 	root.POST("/connectors", leader(s.createConnector))
 
 	connector := root.Group("/connectors/:name")
@@ -248,20 +253,20 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	connector.GET("/config", respond(s.getConfig))
 	connector.PUT("/config", leader(timed(s.putConfig)))
 	connector.PATCH("/config", leader(timed(s.patchConfig)))
-	connector.GET("/status", respond(s.getStatus))
+	connector.GET("/status", readingPipeline(s.getStatus))
 	connector.GET("/offsets", respond(timed(s.getOffsets)))
 	connector.GET("/topics", respond(s.getActiveTopics))
-	connector.PUT("/topics/reset", respond(change(http.StatusAccepted, s.worker.ResetActiveTopics)))
-	connector.POST("/signals", respond(timed(s.sendSignal)))
-	connector.PUT("/pause", respond(change(http.StatusAccepted, s.worker.Pause)))
-	connector.PUT("/resume", respond(change(http.StatusAccepted, s.worker.Resume)))
-	connector.PUT("/stop", leader(change(http.StatusNoContent, s.worker.Stop)))
-	connector.POST("/stop", leader(change(http.StatusNoContent, s.worker.Stop)))
+	connector.PUT("/topics/reset", respond(s.changeBy(http.StatusAccepted, connectorService.ResetActiveTopics)))
+	connector.POST("/signals", refusePipeline, respond(timed(s.sendSignal)))
+	connector.PUT("/pause", changingPipeline(s.changeBy(http.StatusAccepted, connectorService.Pause)))
+	connector.PUT("/resume", changingPipeline(s.changeBy(http.StatusAccepted, connectorService.Resume)))
+	connector.PUT("/stop", leader(s.changeBy(http.StatusNoContent, connectorService.Stop)))
+	connector.POST("/stop", leader(s.changeBy(http.StatusNoContent, connectorService.Stop)))
 	connector.POST("/restart", owner(timed(s.restartConnector)))
 
 	// Kafka Connect would ignore dry_run. So the calls that have it are also served under a path that only we have.
-	ours := root.Group("/api/v1/connectors/:name")
-	for _, group := range []*gin.RouterGroup{connector, ours} {
+	ours := root.Group("/api/v1/connectors/:name", refusePipeline)
+	for _, group := range []*gin.RouterGroup{connector.Group("", refusePipeline), ours} {
 		group.PATCH("/offsets", leader(s.alterOffsets))
 		group.DELETE("/offsets", leader(s.resetOffsets))
 	}
@@ -278,12 +283,12 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 
 	connector.GET("/tasks", respond(s.getTasks))
 	connector.GET("/tasks-config", respond(s.getTaskConfigs))
-	connector.GET("/tasks/:task/status", respond(s.getTaskStatus))
+	connector.GET("/tasks/:task/status", readingPipeline(s.getTaskStatus))
 	connector.POST("/tasks/:task/restart", owner(timed(s.restartTask)))
 	connector.POST("/tasks", respond(fromWorker(s.worker.PutTasks)))
 	connector.PUT("/fence", respond(fromWorker(s.worker.FenceTasks)))
 
-	root.GET("/api/v1/logs", respond(s.getLogs))
+	root.GET("/api/v1/logs", refusePipeline, respond(s.getLogs))
 
 	root.GET("/connector-plugins", respond(timed(s.listPlugins)))
 	root.GET("/connector-plugins/:class/config", respond(timed(s.getPluginConfig)))

@@ -59,6 +59,9 @@ func (c *configurator) Create(ctx context.Context, request api.CreateRequest) (a
 		if _, exists := c.configs.Get(name); exists {
 			return errs.Errorf(errs.AlreadyExists, "Connector %s already exists", name)
 		}
+		if err := service.RefuseIfPipeline(c.configs, name); err != nil {
+			return err
+		}
 		return w.PutConnector(ctx, name, config, target)
 	})
 	if err != nil {
@@ -213,6 +216,9 @@ func (c *configurator) replaceConfig(
 			isStale = exists != existed || !maps.Equal(now.Config, before.Config)
 			if isStale || exists && maps.Equal(config, before.Config) {
 				return nil
+			}
+			if err := service.RefuseIfPipeline(c.configs, name); err != nil {
+				return err
 			}
 			if err := w.PutConnector(ctx, name, config, nil); err != nil {
 				return err

@@ -42,6 +42,7 @@ func (h *Herder) openPipelines(cfg Config) {
 		DataDir:   cfg.DataDir,
 
 		HasRemoteState: cfg.HasRemoteState,
+		ShowsSecrets:   cfg.ShowsSecrets,
 	})
 }
 
@@ -87,6 +88,10 @@ func (h pipelineHost) CheckUserLimits(user string, configs ...map[string]string)
 }
 
 func (h pipelineHost) CheckSealed(config map[string]string) error { return h.checkSealed(config) }
+
+func (h pipelineHost) Seal(connector string, config map[string]string) map[string]string {
+	return h.keyring().Seal(connector, config, nil)
+}
 
 func (h pipelineHost) AwaitTasksEnded(ctx context.Context, connector string) error {
 	_, err := h.awaitTasksEnded(ctx, connector)

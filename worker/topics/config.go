@@ -91,8 +91,9 @@ type Config struct {
 	needsFencing map[string]bool
 	stagedTasks  map[string]map[int]map[string]string
 
-	pipelines map[string]*Pipeline
-	buses     map[string]bool
+	pipelines       map[string]*Pipeline
+	formerPipelines map[string]FormerPipeline
+	buses           map[string]bool
 
 	sessionKey peer.Key
 	converters map[string]string // see LoadOrRecordConverters
@@ -131,6 +132,8 @@ func newConfig(log *slog.Logger, listener ConfigListener) *Config {
 		fencedTasks:  map[string]int{},
 		needsFencing: map[string]bool{},
 		stagedTasks:  map[string]map[int]map[string]string{},
+
+		formerPipelines: map[string]FormerPipeline{},
 	}
 }
 

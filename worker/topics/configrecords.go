@@ -77,6 +77,9 @@ func (c *Config) applyToView(key string, value []byte, offset int64) *Change {
 	if name, ok := strings.CutPrefix(key, pipelinePrefix); ok {
 		c.applyPipeline(name, value)
 	}
+	if name, ok := strings.CutPrefix(key, formerPipelinePrefix); ok {
+		c.applyFormerPipeline(name, value)
+	}
 	if key == convertersKey && value != nil {
 		c.applyConverters(value)
 	}

@@ -35,6 +35,9 @@ const (
 	// hidingVersion is that of a record that hides columns, or awaits a file. An earlier worker would drop the keys for all
 	// tables, and would send the columns that wait.
 	hidingVersion = 6
+
+	// connectorVersion is that of a record with settings or predecessors. An earlier worker would drop them.
+	connectorVersion = 7
 )
 
 // Pipeline is what the config topic says about a pipeline.
@@ -49,6 +52,17 @@ type Pipeline struct {
 	Retired    []string `json:"retired,omitempty"` // connectors of former targets, which are still to be deleted
 	IsPaused   bool     `json:"paused,omitempty"`
 	IsDeleting bool     `json:"deleting,omitempty"`
+
+	// Settings is set if the pipeline was created as a connector. It has that connector's configuration as it was written, with
+	// masks in place of its secrets. If there are any, PlainSettings has it with them, as one secret in the stored form.
+	Settings      map[string]string `json:"settings,omitempty"`
+	PlainSettings map[string]string `json:"plain_settings,omitempty"`
+
+	// IsStopped makes a pause end the tasks. It is only set together with IsPaused.
+	IsStopped bool `json:"stopped,omitempty"`
+
+	// Predecessors has the ids of the deleted pipelines whose tables it may take. See [FormerPipeline].
+	Predecessors []string `json:"predecessors,omitempty"`
 
 	// Removed describes the targets, servers, documents and embedded fields that earlier files had. Their rows may still exist.
 	Removed []string `json:"removed,omitempty"`
@@ -70,6 +84,20 @@ type Pipeline struct {
 
 // HasEnded reports whether only the record of the pipeline is left, after a cutover.
 func (p Pipeline) HasEnded() bool { return p.Cutover != nil && !p.IsDeleting }
+
+// IsConnector reports whether the pipeline was created as a connector.
+func (p Pipeline) IsConnector() bool { return p.Settings != nil }
+
+// TargetState returns the state that a user wants the connectors of the pipeline to have.
+func (p Pipeline) TargetState() runtime.TargetState {
+	switch {
+	case p.IsStopped:
+		return runtime.TargetStopped
+	case p.IsPaused:
+		return runtime.TargetPaused
+	}
+	return runtime.TargetStarted
+}
 
 // Pipeline returns a pipeline. The caller must not change its maps and slices.
 func (c *Config) Pipeline(name string) (_ Pipeline, exists bool) {
@@ -109,7 +137,7 @@ func (c *Config) applyPipeline(name string, value []byte) {
 func decodePipeline(name string, value []byte) *Pipeline {
 	p := &Pipeline{}
 	err := json.Unmarshal(value, p)
-	if p.Version > hidingVersion {
+	if p.Version > connectorVersion {
 		err = fmt.Errorf("it has version %d of the format: upgrade this worker", p.Version)
 	}
 	if err != nil {
@@ -142,6 +170,9 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 	if hidesColumns(p.File) || p.AwaitsFile {
 		p.Version = hidingVersion
 	}
+	if p.IsConnector() || len(p.Predecessors) > 0 {
+		p.Version = connectorVersion
+	}
 	records := []table.Record{{Key: []byte(pipelinePrefix + p.File.Name), Value: encodeJSON(p)}}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Connectors)) {
@@ -150,7 +181,7 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 			continue
 		}
 		if !exists && p.IsPaused {
-			records = append(records, targetStateRecord(name, runtime.TargetPaused))
+			records = append(records, targetStateRecord(name, p.TargetState()))
 		}
 		records = append(records, table.Record{Key: []byte(connectorPrefix + name), Value: encodeProperties(p.Connectors[name])})
 	}

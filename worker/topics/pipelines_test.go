@@ -36,7 +36,7 @@ func TestPipelineRecordKeepsItsFormat(t *testing.T) {
 	if got := decodePipeline("shop", encodeJSON(want)); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if later := decodePipeline("shop", []byte(`{"version": 7, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
+	if later := decodePipeline("shop", []byte(`{"version": 8, "file": []}`)); !strings.Contains(fmt.Sprint(later.Problem), "upgrade") {
 		t.Errorf("a later version gives %+v", later)
 	}
 }

@@ -31,21 +31,31 @@ func Parse(text []byte) (p api.Pipeline, err error) {
 		return p, errTooLarge
 	}
 
-	file, err := yamlfile.Parse(asYAML(textfile.Decode(text)))
-	switch {
-	case err != nil:
+	root, err := parseDocument(textfile.Decode(text))
+	if err != nil {
 		return p, err
-	case len(file.Warnings) > 0:
-		return p, errors.New(file.Warnings[0])
-	case len(file.Documents) == 0:
+	}
+	if root == nil {
 		return p, errors.New("it is empty: a pipeline needs a name, a source and targets")
-	case len(file.Documents) > 1:
-		return p, errors.New("it has more than one document: give each pipeline a file of its own")
 	}
 
 	d := decoder{room: 2 * MaxBytes}
-	err = d.decode(file.Documents[0], reflect.ValueOf(&p).Elem(), "")
+	err = d.decode(root, reflect.ValueOf(&p).Elem(), "")
 	return p, err
+}
+
+// parseDocument returns the only document in a text, or nil if the text is empty.
+func parseDocument(text []byte) (*yaml.Node, error) {
+	file, err := yamlfile.Parse(asYAML(text))
+	switch {
+	case err != nil || len(file.Documents) == 0:
+		return nil, err
+	case len(file.Warnings) > 0:
+		return nil, errors.New(file.Warnings[0])
+	case len(file.Documents) > 1:
+		return nil, errors.New("it has more than one document: give each pipeline a file of its own")
+	}
+	return file.Documents[0], nil
 }
 
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
@@ -68,7 +78,11 @@ type decoder struct {
 	room int // bytes that may still be decoded
 }
 
+// errorAt returns an error with the line of a node. A node that was made from a setting's name or plain value has no line.
 func errorAt(n *yaml.Node, format string, args ...any) error {
+	if n.Line == 0 {
+		return fmt.Errorf(format, args...)
+	}
 	return fmt.Errorf("line %d: %s", n.Line, fmt.Sprintf(format, args...))
 }
 

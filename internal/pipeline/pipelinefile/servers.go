@@ -122,6 +122,22 @@ func FindServer(p api.Pipeline, source api.PipelineSource) string {
 	return ""
 }
 
+// SharesSource reports whether two pipelines read at least one place in common, whoever logs in.
+func SharesSource(a, b api.Pipeline) bool {
+	if len(a.Source.Connector) > 0 || len(b.Source.Connector) > 0 {
+		return SourceAddress(a) == SourceAddress(b) // only the connector knows which settings say where it reads
+	}
+
+	for _, first := range Servers(a) {
+		for _, second := range Servers(b) {
+			if IsSamePlace(ForServer(a, first).Source.URL, ForServer(b, second).Source.URL) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // ErrSameDatabase returns the error about two servers that are one database.
 func ErrSameDatabase(first, second string) error {
 	return fmt.Errorf("sources: %s and %s read the same database, so the targets would get its rows twice. Remove one of them",

@@ -47,6 +47,9 @@ func (c *catalog) mayTake(s *tablestate.State, source contract.Name) bool {
 	if c.isCopy() {
 		return c.copyObstacle(s, source) == nil
 	}
+	if slices.Contains(c.cfg.Predecessors, s.Owner) { // that pipeline was deleted, so it can't take the table back
+		return true
+	}
 
 	own, theirs := c.claimTo(source), s.Claim
 	isLater := cmp.Or(cmp.Compare(own.Millis, theirs.Millis), cmp.Compare(c.cfg.Owner, s.Owner)) > 0

@@ -30,9 +30,10 @@ func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 		return nil
 	}
 
+	mayAdopt := matchesAny(t.cfg.Adopted, d.Name) || len(t.cfg.Predecessors) > 0
 	switch s.Past = s.Past.Within(s.Live, d.Hidden); {
 	case len(d.Hidden) == 0 && s.Past == nil:
-	case !t.table.exists && !t.table.isContinued && !matchesAny(t.cfg.Adopted, d.Name): // an adoption may have left an archive
+	case !t.table.exists && !t.table.isContinued && !mayAdopt: // an adoption may have left an archive
 		s.Past = s.Past.Settled(d.Hidden)
 	case t.cfg.PastValues == tablestream.KeepPastValues:
 		s.Past = s.Past.Following(d.Hidden).WithClearVersions(false)

@@ -189,7 +189,7 @@ func TestBadPlugins(t *testing.T) {
 	}
 	var classes []struct{ Class string }
 	call(t, s, "GET", "/connector-plugins", "").into(t, &classes)
-	if len(classes) != 2*2+4 { // two classes with two names each, and the broken files
+	if len(classes) != 2*2+1+4 { // two classes with two names each, pipeline, and the broken files
 		t.Errorf("plugins: %v", classes)
 	}
 	if n := len(children(t, s.PID())); n != 1 {

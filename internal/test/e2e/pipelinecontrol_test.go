@@ -231,7 +231,8 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 	as("ada", 400, "PUT", "/pipelines/shop", fileWith(shop.url, api.PipelineTarget{URL: target.URL, Mode: "history"}), "mode can't change")
 	as("ada", 200, "GET", "/pipelines/shop/status", nil, "public.orders")
 	as("ada", 200, "GET", "/pipelines", nil, "shop.source")
-	as("admin", 200, "GET", "/connectors?expand=info&expand=status", nil, "shop.a")
+	as("admin", 200, "GET", "/connectors?expand=info&expand=status&parts=true", nil, "shop.a")
+	as("admin", 200, "GET", "/connectors", nil, "[]")
 	as("eve", 200, "GET", "/pipelines", nil, "[]")
 	as("eve", 404, "GET", "/pipelines/shop/status", nil, "not found")
 	as("eve", 404, "GET", "/pipelines/shop/tables", nil, "not found")
@@ -312,7 +313,7 @@ func TestPipelineOnAServerKeepsToACLs(t *testing.T) {
 	if got := as("ada", 200, "DELETE", "/pipelines/shop", nil, "deleted"); strings.Contains(got.body, "warnings") {
 		t.Error(got.body)
 	}
-	for _, list := range []string{"/connectors", "/api/v1/topics", "/api/v1/groups"} {
+	for _, list := range []string{"/connectors?parts=true", "/api/v1/topics", "/api/v1/groups"} {
 		if left := as("admin", 200, "GET", list, nil, "").body; strings.Contains(left, "shop.") || strings.Contains(left, "other.") {
 			t.Errorf("%s has %s", list, left)
 		}
@@ -421,8 +422,9 @@ func TestPipelineOutlivesItsLeaderOnKafka(t *testing.T) {
 	shop.write(sh.path("shop.yaml"), file)
 	sh.expect(0, "pipeline apply -f shop.yaml", "updated")
 	testenv.Eventually(t, time.Minute, "the connector of the removed target is deleted", func() bool {
-		names, _ := follower.Client().Connectors(t.Context())
-		return slices.Equal(names, []string{"shop.a", "shop.source"})
+		var names []string
+		err := follower.Client().Get(t.Context(), "/connectors?parts=true", &names)
+		return err == nil && slices.Equal(names, []string{"shop.a", "shop.source"})
 	})
 
 	sh.expect(0, "pipeline delete shop --yes", "deleted")

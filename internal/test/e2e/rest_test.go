@@ -202,7 +202,7 @@ func TestRESTShapes(t *testing.T) {
 	})
 	var plugins []struct{ Class, Type, Version string }
 	call(t, s, "GET", "/connector-plugins", "").into(t, &plugins)
-	if len(plugins) != 4 || plugins[0].Type != "sink" || plugins[2].Type != "source" || plugins[1].Version == "" {
+	if len(plugins) != 5 || plugins[4].Class != "pipeline" || plugins[0].Type != "sink" || plugins[2].Type != "source" || plugins[1].Version == "" {
 		t.Errorf("plugins: %+v", plugins)
 	}
 }

@@ -28,6 +28,8 @@ const (
 	TablesKey   = "replica.tables"
 	ApprovedKey = "replica.approved"
 	ModeKey     = "replica.mode"
+
+	predecessorsKey = "replica.predecessors"
 )
 
 const (
@@ -57,6 +59,8 @@ type Input struct {
 	Skipped  map[string]string // the values of tablestream.SkippedKey, by target
 	Claims   map[string]string // the values of tablestream.ClaimKey, by target
 	Classes  []*plugins.ConnectorClass
+
+	Predecessors []string // the ids of the deleted pipelines whose tables it may take
 
 	HasOlderRules bool        // the topics may have records from before an edit of the rules, see [HasOlderRules]
 	FormerNames   FormerNames // see [FindFormerNames]
@@ -215,7 +219,7 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 		"topics":                     "",
 		"topics.regex":               tablestream.TopicPattern(Prefix(in.File.Name, in.ID)),
 		"consumer.override.group.id": "",
-		"replica.owner":              in.File.Name + "/" + in.ID + "/" + name,
+		"replica.owner":              ownerOf(in.File.Name, in.ID, name),
 		ModeKey:                      cmp.Or(target.Mode, config[ModeKey]),
 		"replica.adopt":              strings.Join(target.Adopt, ","),
 		"replica.schema.changes":     in.File.SchemaChanges,
@@ -226,6 +230,13 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	})
 	if sink.HasSetting(tablestream.ClaimKey) {
 		fixed[tablestream.ClaimKey] = in.Claims[name]
+	}
+	if sink.HasSetting(predecessorsKey) {
+		var owners []string
+		for _, id := range in.Predecessors {
+			owners = append(owners, ownerOf(in.File.Name, id, name))
+		}
+		fixed[predecessorsKey] = strings.Join(owners, ",")
 	}
 	if step := in.File.Copy.Step; step != "" {
 		fixed[copies.Key] = step
@@ -256,6 +267,9 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	}
 	return config, cmp.Or(checkKeep(sink), err)
 }
+
+// ownerOf returns what marks the tables of a target as those of a pipeline.
+func ownerOf(pipeline, id, target string) string { return pipeline + "/" + id + "/" + target }
 
 // commonSettings returns the settings of all connectors that users can't change. An empty one stays unset.
 func (in Input) commonSettings(name string, class *plugins.ConnectorClass) map[string]string {

@@ -13,6 +13,7 @@
 //   - settingnames.go tells plugins what the file calls their settings, and hints.go says where the other settings go.
 //   - servers.go compiles a pipeline with several servers, and joins their plans and statuses.
 //   - status.go joins the reports into what users see, and problems.go names what an operator has to look at.
+//     asconnector.go says the same in the states of Kafka Connect.
 //
 // The controller stores nothing. A new leader begins with an empty [State], and finds all that is to be done in the reports.
 //

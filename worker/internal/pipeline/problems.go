@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -9,53 +10,78 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// problemsOf returns what keeps a pipeline from following its source, and what its targets are known to lack. A load is no
-// problem, and neither is a user's pause.
-func problemsOf(status *api.PipelineStatus) (problems []string) {
-	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+// problem is something that keeps a pipeline from following its source, or that a target is known to lack.
+type problem struct {
+	text      string
+	connector string   // of the source or the target that it is about
+	causes    []string // lines with what the text leaves out
+	isLag     bool
+}
+
+// problemsOf returns the texts of a pipeline's problems.
+func problemsOf(status *api.PipelineStatus) (texts []string) {
+	for _, p := range findProblems(status) {
+		texts = append(texts, p.text)
+	}
+	return texts
+}
+
+// findProblems returns the problems of a pipeline. A load is no problem, and neither is a user's pause.
+func findProblems(status *api.PipelineStatus) (problems []problem) {
+	add := func(connector, format string, args ...any) *problem {
+		problems = append(problems, problem{text: fmt.Sprintf(format, args...), connector: connector})
+		return &problems[len(problems)-1]
+	}
 
 	for i, side := range append(status.AllSources(), status.Targets...) {
 		name := "target " + side.Name
 		if i < len(status.AllSources()) {
 			name = side.SourceTitle()
 		}
+
+		var added *problem
 		switch {
 		case side.State == api.Failed:
-			add("%s has failed: %.300s", name, side.Problem)
+			added = add(side.Connector, "%s has failed: %.300s", name, side.Problem)
 		case side.IsUnreachable:
-			add("%s does not respond (%.300s)", name, side.Problem)
+			added = add(side.Connector, "%s does not respond (%.300s)", name, side.Problem)
 		case side.IsStalled:
-			add("%s makes no progress (%.300s)", name, side.Problem)
+			added = add(side.Connector, "%s makes no progress (%.300s)", name, side.Problem)
+		}
+		if added != nil && !strings.Contains(added.text, side.Problem) {
+			added.causes = []string{side.Problem}
 		}
 	}
 	for _, c := range status.Source.Conditions {
 		if c.Code == tablestream.CodeSourceReplaced || c.Code == tablestream.CodeCascadeFailed {
-			add("%.300s", c.Message)
+			if added := add(status.Source.Connector, "%.300s", c.Message); added.text != c.Message {
+				added.causes = []string{c.Message}
+			}
 		}
 	}
 	for _, loss := range status.Losses() {
-		add("%s. %s", loss, api.AcknowledgeAdvice(status.Name))
+		add(loss.Connector, "%s. %s", loss, api.AcknowledgeAdvice(status.Name))
 	}
-	problems = append(problems, status.DescribeWaitingColumns()...)
+	for _, sentence := range status.DescribeWaitingColumns() {
+		add(status.Source.Connector, "%s", sentence)
+	}
 
 	for _, target := range status.Targets {
-		for _, state := range []string{api.TableFailed, api.TablePaused} {
-			if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.State == state }); names != "" {
-				add("%s in target %s: %s", state, target.Name, names)
+		addTables := func(what string, matches func(api.TableState) bool) {
+			if names, causes := tablesThat(status.Tables, target.Name, matches); len(names) > 0 {
+				add(target.Connector, "%s in target %s: %s", what, target.Name, listFirst(names)).causes = causes
 			}
 		}
-		if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.Failure != "" }); names != "" {
-			add("being loaded after a failure in target %s: %s", target.Name, names)
+		for _, state := range []string{api.TableFailed, api.TablePaused} {
+			addTables(state, func(t api.TableState) bool { return t.State == state })
 		}
-		if names := namesOf(status.Tables, target.Name, func(t api.TableState) bool { return t.LeftOutRows > 0 }); names != "" {
-			add("refused rows are left out in target %s: %s", target.Name, names)
-		}
-		if names := namesOf(status.Tables, target.Name, isWrong); names != "" {
-			add("verify has found differences in target %s: %s", target.Name, names)
-		}
+		addTables("being loaded after a failure", func(t api.TableState) bool { return t.Failure != "" })
+		addTables("refused rows are left out", func(t api.TableState) bool { return t.LeftOutRows > 0 })
+		addTables("verify has found differences", isWrong)
+
 		if status.OverdueMillis(target.Name) > api.MaxHealthyLag.Milliseconds() && !status.IsPaused {
 			lag := time.Duration(target.StreamingLagMillis) * time.Millisecond
-			add("target %s is %s behind", target.Name, lag.Round(time.Second))
+			add(target.Connector, "target %s is %s behind", target.Name, lag.Round(time.Second)).isLag = true
 		}
 	}
 	return problems
@@ -65,19 +91,26 @@ func isWrong(t api.TableState) bool {
 	return t.Verified != nil && t.Verified.IsWrong && t.State == api.TableStreaming
 }
 
-// namesOf lists the first tables whose state in a target matches.
-func namesOf(tables []api.PipelineTable, target string, matches func(api.TableState) bool) string {
-	var names []string
+// maxNames is how many tables a message names.
+const maxNames = 5
+
+// tablesThat returns the names of the tables whose state in a target matches, and the causes of the first ones.
+func tablesThat(tables []api.PipelineTable, target string, matches func(api.TableState) bool) (names, causes []string) {
 	for _, table := range tables {
-		if matches(table.Targets[target]) {
-			names = append(names, table.Name)
+		state := table.Targets[target]
+		if !matches(state) {
+			continue
+		}
+
+		names = append(names, table.Name)
+		if cause := cmp.Or(state.Failure, state.Cause); cause != "" && len(names) <= maxNames {
+			causes = append(causes, "table "+table.Name+": "+cause)
 		}
 	}
-	return listFirst(names)
+	return names, causes
 }
 
 func listFirst(names []string) string {
-	const maxNames = 5
 	if more := len(names) - maxNames; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), more)
 	}

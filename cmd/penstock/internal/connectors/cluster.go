@@ -2,6 +2,7 @@ package connectors
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +10,8 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // cluster is a session with a worker group. It reads connectors and waits for them, which the commands of all groups need.
@@ -21,7 +24,7 @@ func (c *cluster) commandForConnectors(use, short string, args cobra.PositionalA
 
 // completeConnectors offers the names of connectors.
 func (c *cluster) completeConnectors() cobra.CompletionFunc {
-	return c.CompleteRemote(func(ctx context.Context) ([]string, error) { return c.Worker.Connectors(ctx) })
+	return c.CompleteRemote(c.namesWithParts)
 }
 
 // requirePenstock returns an error if the worker is one of Kafka Connect. feature is what the user has asked for.
@@ -43,6 +46,26 @@ func (c *cluster) namesOrAll(ctx context.Context, names []string) ([]string, err
 	return names, err
 }
 
+// namesWithParts returns the names of all connectors, and of those to which the pipelines compile that are no connectors themselves.
+func (c *cluster) namesWithParts(ctx context.Context) ([]string, error) {
+	var listed map[string]api.Expanded
+	var parts []string
+	if err := c.Worker.Get(ctx, "/connectors?expand=info", &listed); err != nil {
+		return nil, err
+	}
+	if err := c.Worker.Get(ctx, "/connectors?parts=true", &parts); err != nil {
+		return nil, err
+	}
+
+	parts = slices.DeleteFunc(parts, func(name string) bool {
+		pipeline, _, _ := strings.Cut(name, ".")
+		return listed[pipeline].Info != nil && pipelinefile.IsClassOf(listed[pipeline].Info.Config)
+	})
+	names := slices.AppendSeq(parts, maps.Keys(listed))
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
 // readEach calls read for the named connectors, or for all. It goes on after those that do not exist, and returns their
 // names. If none of the named ones exists, that is an error.
 func readEach[T any](
@@ -52,7 +75,13 @@ func readEach[T any](
 	if err != nil {
 		return nil, nil, err
 	}
+	return readNamed(ctx, names, len(named) > 0, read)
+}
 
+// readNamed is like readEach for a list of names. Unless a user has given those, a connector that is gone does not count as missing.
+func readNamed[T any](
+	ctx context.Context, names []string, areGiven bool, read func(context.Context, string) (T, error),
+) (results []T, missing []string, err error) {
 	results = []T{}
 	for _, name := range names {
 		result, err := read(ctx, name)
@@ -61,7 +90,7 @@ func readEach[T any](
 			results = append(results, result)
 		case exit.CodeOf(err) != exit.NotFound:
 			return nil, nil, err
-		case len(named) > 0: // otherwise it has just been deleted
+		case areGiven: // otherwise it has just been deleted
 			missing = append(missing, name)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/format/textfile/yamlfile"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -151,16 +152,29 @@ func decodeConfig(node *yaml.Node) (api.Config, error) {
 		return nil, err
 	}
 
-	config := api.Config{}
+	config, isPipeline := api.Config{}, pipelinefile.IsClassOf(map[string]string{classKey: members[classKey].Value})
 	for key, member := range members {
-		if member.ShortTag() == "!!null" {
-			continue
+		switch {
+		case member.ShortTag() == "!!null":
+		case isPipeline && cmp.Or(member.Alias, &member).Kind != yaml.ScalarNode:
+			config[key], err = encodeNested(key, &member)
+		default:
+			config[key], err = decodeText(key, &member)
 		}
-		if config[key], err = decodeText(key, &member); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
 	return config, nil
+}
+
+// encodeNested returns a list or a mapping as the text in YAML that a setting of a pipeline takes.
+func encodeNested(key string, node *yaml.Node) (string, error) {
+	text, err := yaml.Marshal(cmp.Or(node.Alias, node))
+	if err != nil {
+		return "", fmt.Errorf("the value of %s can't be written as one text: put it in quotes", key)
+	}
+	return strings.TrimSuffix(string(text), "\n"), nil
 }
 
 // decodeText returns a value as it is written, so that 1.10 and 007 stay what they are.

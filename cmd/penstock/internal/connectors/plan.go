@@ -135,7 +135,7 @@ func newStep(current api.Config, wanted Definition, secrets Secrets) step {
 	}
 
 	wanted.Config = withShownNames(wanted.Config, current)
-	masked := providers.Mask(wanted.Config, nil)
+	masked := maskedByNames(wanted.Config)
 	both := maps.Clone(wanted.Config)
 	maps.Copy(both, current)
 	shownOld, shownNew := secrets.hideInConfig(current), secrets.hideInConfig(wanted.Config)

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -46,6 +47,12 @@ func (ch *Checker) FindSecrets(ctx context.Context, versions ...Definition) Secr
 		passwordKeys, isKnown := ch.passwordKeysOf(ctx, d.Config[classKey])
 		hiddenByName := new(connectapi.ConfigDef).Redact(d.Config)
 
+		if pipelinefile.IsClassOf(d.Config) {
+			for key, masked := range maskedByNames(d.Config) {
+				found.keys[key] = found.keys[key] || masked != d.Config[key]
+			}
+		}
+
 		for key, value := range d.Config {
 			texts := append(providers.EmbeddedSecrets(value), d.fromEnvironment[key]...)
 			if slices.Contains(passwordKeys, key) || hiddenByName[key] != value {
@@ -62,6 +69,14 @@ func (ch *Checker) FindSecrets(ctx context.Context, versions ...Definition) Secr
 
 	slices.SortFunc(found.texts, func(a, b string) int { return len(b) - len(a) })
 	return found
+}
+
+// maskedByNames returns a configuration as a worker would show it if it knew no plugin.
+func maskedByNames(config api.Config) map[string]string {
+	if pipelinefile.IsClassOf(config) {
+		return pipelinefile.MaskedSettings(config, func(file api.Pipeline) api.Pipeline { return pipelinefile.Masked(file, nil) })
+	}
+	return providers.Mask(config, nil)
 }
 
 // passwordKeysOf returns the keys of type PASSWORD that a class has. isKnown is false if the worker does not tell.

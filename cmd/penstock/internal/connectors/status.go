@@ -30,7 +30,7 @@ func (cc *connectorCommands) statusCommand() *cobra.Command {
 			return cc.watchStatuses(ctx, args)
 		}
 
-		statuses, missing, err := readEach(ctx, cc.cluster, args, cc.readStatus)
+		statuses, missing, err := cc.readNamedOrAllStatuses(ctx, args)
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func checkHealth(statuses []api.StateInfo, isStrict bool) error {
 func (cc *connectorCommands) watchStatuses(ctx context.Context, args []string) error {
 	var printed []api.StateInfo
 	return cc.watch(ctx, func() error {
-		statuses, missing, err := readEach(ctx, cc.cluster, args, cc.readStatus)
+		statuses, missing, err := cc.readNamedOrAllStatuses(ctx, args)
 		if err != nil || reflect.DeepEqual(statuses, printed) {
 			return err
 		}
@@ -100,6 +100,17 @@ func (c *cluster) watch(ctx context.Context, poll func() error) error {
 		wasAway = err != nil
 	}
 	return nil
+}
+
+// readNamedOrAllStatuses is like readEach for states. Without names it also reads those of pipelines, so that it covers all that runs.
+func (c *cluster) readNamedOrAllStatuses(ctx context.Context, named []string) (_ []api.StateInfo, missing []string, err error) {
+	names := named
+	if len(named) == 0 {
+		if names, err = c.namesWithParts(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	return readNamed(ctx, names, len(named) > 0, c.readStatus)
 }
 
 // readStatuses returns the states of the named connectors, or of all. It fails if one is missing.

@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -230,7 +231,7 @@ func (d *doctor) checkPlugins(ctx context.Context) {
 		if p.Error != "" {
 			d.report("plugin "+p.Class, connectors.SeverityFail, "%s", p.Error)
 		}
-		if connectors.IsConnectorClass(p) {
+		if connectors.IsConnectorClass(p) && p.Class != pipelinefile.Class { // that needs no plugin
 			classes++
 		}
 	}
@@ -240,8 +241,7 @@ func (d *doctor) checkPlugins(ctx context.Context) {
 
 // checkConnectors checks the states of all connectors, and whether their configurations are still valid.
 func (d *doctor) checkConnectors(ctx context.Context) {
-	var err error
-	if d.connectors, err = d.Worker.ExpandedConnectors(ctx); err != nil {
+	if err := d.Worker.Get(ctx, "/connectors?expand=info&expand=status&parts=true", &d.connectors); err != nil {
 		d.report("connectors", connectors.SeverityFail, "listing them: %v", err)
 	}
 	maps.DeleteFunc(d.connectors, func(_ string, c api.Expanded) bool { return c.Info == nil || c.Status == nil })

@@ -31,6 +31,7 @@ type Config struct {
 	Tables         []string `connect:"replica.tables,default=,group=Replica,importance=low" doc:"Patterns of the tables to keep, with * and ?; default: all."`
 	Adopted        []string `connect:"replica.adopt,default=,group=Replica,importance=low" doc:"Patterns of the tables that may replace one which this connector has not created."`
 	Claim          string   `connect:"replica.claim,default=,group=Replica,importance=low" doc:"Decides between two pipelines that want the same tables. Pipelines set it."`
+	Predecessors   []string `connect:"replica.predecessors,default=,internal" doc:"Former values of replica.owner, whose tables this connector takes over. Pipelines set it."`
 	Approved       []string `connect:"replica.approved,default=,group=Replica,importance=low" doc:"Schema changes that are approved, as the status of a paused table names them."`
 	Skipped        string   `connect:"replica.skipped,default=,group=Replica,importance=low" doc:"JSON object with the records that a user has given up, by topic. Pipelines set it."`
 	Hiding         string   `connect:"replica.hiding,default=,group=Replica,importance=low" doc:"JSON object with the columns that the rules hide, which older records may still have. Pipelines set it."`

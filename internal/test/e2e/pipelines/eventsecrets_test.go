@@ -65,7 +65,8 @@ func TestOnlyAWebhookGetsThePathOfItsURL(t *testing.T) {
 	s.awaitState("t", api.TableFailed)
 
 	const sink = "/connectors/shop.copy.sink"
-	for _, path := range []string{"/pipelines/shop", "/pipelines/shop/status", "/connectors?expand=info&expand=status", sink + "/tasks"} {
+	const parts = "/connectors?expand=info&expand=status&parts=true"
+	for _, path := range []string{"/pipelines/shop", "/pipelines/shop/status", parts, sink + "/tasks"} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.Client().Base+path, nil)
 		must(t, err)
 		response, err := http.DefaultClient.Do(request)

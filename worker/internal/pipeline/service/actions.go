@@ -45,7 +45,7 @@ func (e *editor) alter(ctx context.Context, name string, do func(topics.Pipeline
 func (e *editor) PausePipeline(ctx context.Context, name string, _ api.PipelineRequest) (api.PipelineResult, error) {
 	return api.PipelineResult{Name: name, Result: "paused"}, e.alter(ctx, name, func(before topics.Pipeline) error {
 		after := before
-		after.IsPaused = true
+		after.IsPaused, after.IsStopped = true, false
 		return e.storeAndFollow(ctx, before, after)
 	})
 }
@@ -74,7 +74,7 @@ func (e *editor) ResumePipeline(ctx context.Context, name string, request api.Pi
 		}
 
 		after := before
-		after.IsPaused, after.AwaitsFile = false, false
+		after.IsPaused, after.IsStopped, after.AwaitsFile = false, false, false
 		if before.IsPaused && len(request.Tables) == 0 && !request.AcceptsReplacedSource {
 			return e.storeAndFollow(ctx, before, after)
 		}

@@ -4,7 +4,8 @@
 // herder runs those like any others, and knows nothing else about pipelines. The [Service] has six parts:
 //
 //   - The editor stores what users apply, and makes the connectors match it (editor.go, actions.go, reconcile.go, status.go).
-//     It also says what applying a file would do (plan.go).
+//     It also says what applying a file would do (plan.go). A pipeline that was created as a connector also has settings
+//     (settings.go) and the states of Kafka Connect (connectorstates.go), and leaves its tables to the next one (successors.go).
 //   - The flows ask each source for barriers and loads, and bound its topics (flows.go, flowmaintenance.go). They also measure
 //     its lag, and store its progress (lag.go, captured.go). Like the editor, they work on the leader.
 //   - The verifier compares targets with their source, repairs cascades, and resyncs tables by comparison (verifier.go,

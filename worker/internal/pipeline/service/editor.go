@@ -116,6 +116,9 @@ func (e *editor) store(ctx context.Context, before, after topics.Pipeline) error
 
 // checkNamesAreFree returns an error if a connector that belongs to no pipeline has a name that a pipeline needs.
 func (e *editor) checkNamesAreFree(p topics.Pipeline) error {
+	if _, exists := e.configs.Get(p.File.Name); exists && p.IsConnector() && !e.IsConnectorPipeline(p.File.Name) {
+		return connectorExists(p.File.Name)
+	}
 	for _, name := range connectorsOf(p) {
 		if _, exists := e.configs.Get(name); exists && e.configs.PipelineOf(name) == "" {
 			return errs.Errorf(errs.AlreadyExists, "Connector %s already exists, and the pipeline needs that name: "+
@@ -154,12 +157,31 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 	defer unlock()
 
 	before, exists := e.configs.Pipeline(file.Name)
-	if !exists && file.IsWayBack {
-		return result, errs.Errorf(errs.Invalid, "way_back: only penstock cutover --reverse can start such a pipeline. Use its data "+
-			"directory, or remove the key and adopt the old tables, which loads them again")
-	}
 	if exists && ifExists != nil {
 		return result, ifExists
+	}
+	return e.replace(ctx, before, pipelineEdit{file: file})
+}
+
+// pipelineEdit is what a user wants a pipeline to be.
+type pipelineEdit struct {
+	file api.Pipeline // it has passed features.CheckFile
+
+	// These are set by a request for a connector.
+	settings   map[string]string // that stand for the file
+	isPartial  bool              // most of the settings are the stored ones
+	firstState api.State         // of a new pipeline; empty: it runs
+}
+
+var errWayBack = errs.Errorf(errs.Invalid, "way_back: only penstock cutover --reverse can start such a pipeline. Use its data "+
+	"directory, or remove the key and adopt the old tables, which loads them again")
+
+// replace carries out an edit. The caller has locked the pipeline, and before is the zero value if that is new.
+func (e *editor) replace(ctx context.Context, before topics.Pipeline, next pipelineEdit) (api.PipelineResult, error) {
+	file, exists := next.file, before.File.Name != ""
+	result := api.PipelineResult{Name: file.Name}
+	if !exists && file.IsWayBack {
+		return result, errWayBack
 	}
 	if err := e.checkChange(ctx, before, file); err != nil {
 		return result, err
@@ -175,14 +197,24 @@ func (e *editor) apply(ctx context.Context, file api.Pipeline, ifExists error) (
 		return result, err
 	}
 
+	isSame := reflect.DeepEqual(before.Connectors, after.Connectors) && pipelinefile.Equal(before.File, after.File)
+	if !isSame || next.settings != nil {
+		after = e.withSettings(before, after, next)
+	}
+	after.AwaitsFile = before.AwaitsFile && next.isPartial
+
 	switch {
 	case !exists:
 		result.Result = "created"
-	case reflect.DeepEqual(before.Connectors, after.Connectors) && pipelinefile.Equal(before.File, after.File):
-		if result.Result = "unchanged"; before.AwaitsFile {
-			return result, e.store(ctx, before, after)
+		after.IsStopped = next.firstState == api.Stopped
+		after.IsPaused = next.firstState == api.Paused || after.IsStopped
+	case isSame:
+		result.Result = "unchanged"
+		isSameText := maps.Equal(before.Settings, after.Settings) && maps.Equal(before.PlainSettings, after.PlainSettings)
+		if isSameText && before.AwaitsFile == after.AwaitsFile {
+			return result, nil
 		}
-		return result, nil
+		return result, e.store(ctx, before, after)
 	default:
 		result.Result = "updated"
 	}
@@ -335,17 +367,17 @@ func (e *editor) compile(
 	}
 
 	after := before
-	after.ID, after.Connectors, after.AwaitsFile = in.ID, map[string]map[string]string{}, false
-	after.File = pipelinefile.Masked(file, func(name string) *connectapi.ConfigDef {
-		if follower := configs[pipelinefile.FollowerName(name)]; follower != nil {
-			_, _ = e.runtime.Plugins().Find(waitCtx, plugins.SelectorOf(follower)) // the validation says if it is missing
-			return e.runtime.KeysOf(follower)
+	after.ID, after.Predecessors, after.Connectors = in.ID, in.Predecessors, map[string]map[string]string{}
+	named := []string{pipelinefile.SourceConnectorName} // the parts whose classes the file names
+	for target := range file.Targets {
+		named = append(named, pipelinefile.FollowerName(target))
+	}
+	for _, part := range named {
+		if config := configs[part]; config != nil {
+			_, _ = e.runtime.Plugins().Find(waitCtx, plugins.SelectorOf(config)) // the validation says if it is missing
 		}
-		if name == pipelinefile.SourceConnectorName {
-			_, _ = e.runtime.Plugins().Find(waitCtx, plugins.SelectorOf(configs[name])) // the same
-		}
-		return e.runtime.KeysOf(configs[name])
-	})
+	}
+	after.File = e.masked(file, func(part string) map[string]string { return configs[part] })
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		connector := configs[name]["name"]
 		stored := before.Connectors[connector]
@@ -379,6 +411,16 @@ func (e *editor) compile(
 	return after, nil
 }
 
+// masked returns a file without its secrets, which include the passwords of the plugins that its parts compile to.
+func (e *editor) masked(file api.Pipeline, configOf func(part string) map[string]string) api.Pipeline {
+	return pipelinefile.Masked(file, func(part string) *connectapi.ConfigDef {
+		if follower := configOf(pipelinefile.FollowerName(part)); follower != nil {
+			return e.runtime.KeysOf(follower)
+		}
+		return e.runtime.KeysOf(configOf(part))
+	})
+}
+
 // inputFor returns what a file is compiled with. The id, the secret and the approvals are those of the stored pipeline, if there is one.
 func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline, renames []plans.Renames) (pipeline.Input, error) {
 	in := pipeline.Input{ID: before.ID, Approved: map[string]string{}, Classes: e.runtime.Plugins().All()}
@@ -387,9 +429,11 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline, renames []p
 	in.Namespace = pipeline.NamespaceOf(file, before.Connectors)
 	in.Claims = pipeline.Claims(before.File, file, before.Connectors, time.Now())
 	if before.ID == "" {
-		in.ID, in.Secret = pipeline.NewID(), e.newSecretFor(file)
-		return in, nil
+		predecessors, secret, err := e.inherit(file)
+		in.ID, in.Predecessors, in.Secret = pipeline.NewID(), predecessors, cmp.Or(secret, e.newSecretFor(file))
+		return in, err
 	}
+	in.Predecessors = before.Predecessors
 
 	in.StoredFile, in.Stored, in.Skipped = before.File, before.Connectors, map[string]string{}
 	for name := range file.Targets {

@@ -24,14 +24,10 @@ import (
 	"github.com/penstockio/penstock/worker/topics"
 )
 
-// PlanPipeline returns what applying a file would do. It takes the steps of apply up to the one that stores, and then asks the
-// plugins what their tasks would do. It needs the ACLs that applying the file would. The file may have no targets yet.
-func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.PipelinePlan, error) {
-	before, exists := e.configs.Pipeline(file.Name)
-	plan := api.PipelinePlan{Name: file.Name, Exists: exists, Tables: []api.PlannedTable{}}
-	if err := features.CheckDraft(file); err != nil {
-		return plan, invalid(err)
-	}
+// rehearse takes the steps of apply up to the one that stores, and begins a plan with their problems and warnings. The record is
+// nil if the file does not compile, or if it needs a name that is taken.
+func (e *editor) rehearse(ctx context.Context, before topics.Pipeline, file api.Pipeline) (*topics.Pipeline, api.PipelinePlan, error) {
+	plan := api.PipelinePlan{Name: file.Name, Exists: before.File.Name != "", Tables: []api.PlannedTable{}}
 
 	var after topics.Pipeline
 	err := e.checkChange(ctx, before, file)
@@ -45,16 +41,31 @@ func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.Pipel
 	}
 	if errs.KindOf(err) == errs.Invalid {
 		plan.Problems = problemsIn(err)
-		return plan, nil
+		return nil, plan, nil
 	} else if err != nil {
-		return plan, err
+		return nil, plan, err
 	}
 
 	if err := e.checkNamesAreFree(after); err != nil {
 		plan.Problems = append(plan.Problems, api.PlanMessage{Message: err.Error()})
-		return plan, nil
+		return nil, plan, nil
+	}
+	return &after, plan, nil
+}
+
+// PlanPipeline returns what applying a file would do. It rehearses that, and then asks the plugins what their tasks would do. It
+// needs the ACLs that applying the file would. The file may have no targets yet.
+func (e *editor) PlanPipeline(ctx context.Context, file api.Pipeline) (api.PipelinePlan, error) {
+	before, exists := e.configs.Pipeline(file.Name)
+	if err := features.CheckDraft(file); err != nil {
+		return api.PipelinePlan{}, invalid(err)
+	}
+	compiled, plan, err := e.rehearse(ctx, before, file)
+	if compiled == nil {
+		return plan, err
 	}
 
+	after := *compiled
 	if file.IsWayBack && !exists {
 		after.Connectors = pipeline.WithAttaching(file.Name, after.Connectors, true)
 	}

@@ -118,8 +118,8 @@ func (e *environment) hasConnectors(p topics.Pipeline) bool {
 
 // wrongTargetState returns the target state that a connector should have, or "" if it has it.
 func (e *editor) wrongTargetState(p topics.Pipeline, name string) runtime.TargetState {
-	wanted := runtime.TargetStarted
-	if p.IsPaused || e.mustWait(p, name) {
+	wanted := p.TargetState()
+	if wanted == runtime.TargetStarted && e.mustWait(p, name) {
 		wanted = runtime.TargetPaused
 	}
 	if present, _ := e.configs.Get(name); present.Target == wanted {
@@ -137,6 +137,8 @@ func (e *editor) setTargetStates(ctx context.Context, p topics.Pipeline) error {
 			err = e.herder.Pause(ctx, name)
 		case runtime.TargetStarted:
 			err = e.herder.Resume(ctx, name)
+		case runtime.TargetStopped:
+			err = e.herder.Stop(ctx, name)
 		}
 		if err != nil {
 			return err
@@ -146,8 +148,30 @@ func (e *editor) setTargetStates(ctx context.Context, p topics.Pipeline) error {
 }
 
 // DeletePipeline deletes a pipeline with its connectors, their offsets, its topics and what it keeps in its source. It never
-// touches a target. If it is interrupted, the leader finishes it.
+// touches a target. If it is interrupted, the leader finishes it. It also deletes what a connector of that name has left for its
+// successor.
 func (e *editor) DeletePipeline(ctx context.Context, name string, request api.PipelineRequest) (api.PipelineResult, error) {
+	_, exists := e.configs.Pipeline(name)
+	if _, isFormer := e.configs.FormerPipeline(name); isFormer && !exists {
+		return api.PipelineResult{Name: name, Result: "deleted"}, e.deleteFormer(ctx, name)
+	}
+
+	return e.deletePipeline(ctx, name, func(p topics.Pipeline) error {
+		for _, connector := range sourcesOf(p) {
+			source := p.Connectors[connector]
+			if resources := e.resourcesOf(source); len(resources) > 0 && !request.IsForced {
+				if _, err := e.secrets.Resolve(connector, source, e.runtime.KeysOf(source)); err != nil {
+					return errs.Errorf(errs.Invalid, "Pipeline %s is not deleted, since its %s %s would be left: %v. "+
+						"Provide that, or add --force (?force=true)", name, resources[0].Kind, resources[0].Name, err)
+				}
+			}
+		}
+		return e.forgetFormer(ctx, name)
+	})
+}
+
+// deletePipeline deletes a pipeline unless prepare returns an error. That is called before anything is changed.
+func (e *editor) deletePipeline(ctx context.Context, name string, prepare func(topics.Pipeline) error) (api.PipelineResult, error) {
 	result := api.PipelineResult{Name: name, Result: "deleted"}
 	unlock, err := e.lock(ctx, name)
 	if err != nil {
@@ -159,15 +183,8 @@ func (e *editor) DeletePipeline(ctx context.Context, name string, request api.Pi
 	if err != nil {
 		return result, err
 	}
-
-	for _, connector := range sourcesOf(before) {
-		source := before.Connectors[connector]
-		if resources := e.resourcesOf(source); len(resources) > 0 && !request.IsForced {
-			if _, err := e.secrets.Resolve(connector, source, e.runtime.KeysOf(source)); err != nil {
-				return result, errs.Errorf(errs.Invalid, "Pipeline %s is not deleted, since its %s %s would be left: %v. "+
-					"Provide that, or add --force (?force=true)", name, resources[0].Kind, resources[0].Name, err)
-			}
-		}
+	if err := prepare(before); err != nil {
+		return result, err
 	}
 
 	after := before

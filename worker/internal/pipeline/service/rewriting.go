@@ -19,7 +19,30 @@ func (e *editor) RewritePipelines(ctx context.Context, rewrite Rewrite) error {
 			problems = append(problems, fmt.Errorf("pipeline %s: %w", name, err))
 		}
 	}
+	for _, name := range e.configs.FormerPipelineNames() {
+		if err := e.rewriteFormer(ctx, name, rewrite); err != nil {
+			problems = append(problems, fmt.Errorf("deleted pipeline %s: %w", name, err))
+		}
+	}
 	return errors.Join(problems...)
+}
+
+func (e *editor) rewriteFormer(ctx context.Context, name string, rewrite Rewrite) error {
+	unlock, err := e.lock(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	former, exists := e.configs.FormerPipeline(name)
+	if !exists || former.Problem != nil {
+		return nil
+	}
+	before := former.Config
+	if former.Config = rewrite(former.Connector, before); maps.Equal(before, former.Config) {
+		return nil
+	}
+	return e.putFormer(ctx, former)
 }
 
 func (e *editor) rewritePipeline(ctx context.Context, name string, rewrite Rewrite) error {
@@ -39,7 +62,11 @@ func (e *editor) rewritePipeline(ctx context.Context, name string, rewrite Rewri
 		after.Connectors[connector] = rewrite(connector, config)
 	}
 
-	if reflect.DeepEqual(before.Connectors, after.Connectors) {
+	if before.PlainSettings != nil {
+		after.PlainSettings = rewrite(name, before.PlainSettings)
+	}
+
+	if reflect.DeepEqual(before, after) {
 		return nil
 	}
 	return e.store(ctx, before, after)

@@ -76,6 +76,9 @@ type Connectors interface {
 	CheckUserLimits(user string, configs ...map[string]string) error
 	CheckSealed(config map[string]string) error
 
+	// Seal returns a configuration with its secrets sealed, if the group seals secrets.
+	Seal(connector string, config map[string]string) map[string]string
+
 	Pause(ctx context.Context, connector string) error
 	Resume(ctx context.Context, connector string) error
 	Stop(ctx context.Context, connector string) error
@@ -114,6 +117,7 @@ type Config struct {
 	DataDir   string // may be empty
 
 	HasRemoteState bool // see worker.RemoteState
+	ShowsSecrets   bool // rest.secrets.plain
 }
 
 // environment is what all parts of a service share.
@@ -140,6 +144,7 @@ type environment struct {
 	onlyPlans        bool
 	runsOnce         bool
 	hasRemoteState   bool
+	showsSecrets     bool
 }
 
 // Service has the exported methods of its parts, which are safe for concurrent use. Only PipelineCollector may be called before
@@ -181,6 +186,7 @@ func (s *Service) OpenPipelines(workerCtx context.Context, cfg Config) {
 		onlyPlans:        cfg.OnlyPlans,
 		runsOnce:         cfg.RunsOnce,
 		hasRemoteState:   cfg.HasRemoteState,
+		showsSecrets:     cfg.ShowsSecrets,
 	}
 	if cfg.Clients != nil {
 		env.watcher = cfg.Clients.Watcher()

@@ -101,6 +101,7 @@ func newClasses() (source, sink *plugins.ConnectorClass) {
 		connectapi.ConfigKey{Name: tablestream.SkippedKey},
 		connectapi.ConfigKey{Name: tablestream.HidingKey},
 		connectapi.ConfigKey{Name: "replica.names"},
+		connectapi.ConfigKey{Name: "replica.predecessors"},
 		connectapi.ConfigKey{Name: tablestream.ServersKey},
 	))
 	sink.Capabilities = &connectapi.Capabilities{
@@ -141,6 +142,7 @@ func (h *host) Traffic() *traffic.Store                             { return &h.
 func (*host) Owner(context.Context, api.TaskID) (string, error)     { return "", nil }
 func (*host) AdviceConfig(_ string, c settings) settings            { return c }
 func (*host) ShownTrace(_, trace string, _ topics.Connector) string { return trace }
+func (*host) Seal(_ string, c settings) settings                    { return c }
 func (*host) CheckSealed(settings) error                            { return nil }
 
 func (*host) ConfigToStore(_ context.Context, given, _ settings) (settings, error) { return given, nil }
