@@ -160,7 +160,7 @@ bench: build deps ## measure, and print ratios against peers; it continues an un
 
 DEMO_PROGRAMS := build-server build-plugin-mysql build-plugin-lake build-iceberg
 
-demo: $(DEMO_PROGRAMS) $(if $(ELASTICSEARCH_URL)$(DEMO_SEARCH),build-plugin-elasticsearch) ## the main job, end to end: penstock sync from MariaDB into Iceberg, through schema changes
+demo: $(DEMO_PROGRAMS) $(if $(ELASTICSEARCH_URL)$(DEMO_SEARCH),build-plugin-elasticsearch) ## the main job, end to end: POST /connectors with a pipeline from MariaDB into Iceberg, through schema changes
 	@tools/deps.sh demo-iceberg
 	@$(SAME_FLAGS) $(GO) run ./examples/demo
 

@@ -1,6 +1,6 @@
-// Command demo shows how Penstock keeps Iceberg tables equal to those of a database. It starts a MariaDB of its own and runs
-// penstock sync, changes rows and columns, and compares the tables with DuckDB. In between it posts a MySQL source and a lake sink
-// to the same server, which write Debezium's events into Parquet files. At the end it prints how long each step took, and stops
+// Command demo shows how Penstock keeps Iceberg tables equal to those of a database. It starts a MariaDB of its own and a
+// server, posts a pipeline to /connectors, changes rows and columns, and compares the tables with DuckDB. In between it posts a MySQL
+// source and a lake sink, which write Debezium's events into Parquet files. At the end it prints how long each step took, and stops
 // everything that it has started. `make demo` runs it.
 //
 // With DEMO_SEARCH=1 it also starts Elasticsearch, and the events arrive there as well. A second pipeline joins the tables into
@@ -70,7 +70,8 @@ func (d *demo) run() error {
 
 	steps := []step{
 		{"start a MariaDB and fill the database of a shop", d.startDatabase},
-		{"run penstock sync", d.startServer},
+		{"run penstock server", d.startServer},
+		{"POST a pipeline to /connectors", func() error { return d.post("pipeline.json") }},
 		{"the Iceberg tables equal those of the database", d.compareIceberg},
 		{"POST connectors for a log of events in Parquet files", d.createConnectors},
 		{"snapshot: 1,006 rows arrive in the lake", func() error { return d.awaitLake(rowsAtStart) }},
@@ -80,7 +81,7 @@ func (d *demo) run() error {
 	d.search = os.Getenv("ELASTICSEARCH_URL")
 	startsSearch := d.search == "" && os.Getenv("DEMO_SEARCH") != ""
 	if startsSearch {
-		steps = slices.Insert(steps, 3, step{"start Elasticsearch", d.startElasticsearch})
+		steps = slices.Insert(steps, 4, step{"start Elasticsearch", d.startElasticsearch})
 	}
 	if startsSearch || d.search != "" {
 		steps = append(steps,
@@ -136,7 +137,7 @@ func (d *demo) startServer() error {
 	brokerAddress := "127.0.0.1:" + strconv.Itoa(testenv.FreePort())
 	d.client = &api.Client{Base: "http://" + restAddress}
 	args := []string{
-		"sync", fmt.Sprintf("mysql://penstock:penstock@127.0.0.1:%d/shop", d.db.Port), "iceberg://" + d.warehouse(),
+		"server",
 		"--data-dir", filepath.Join(work, "data"),
 		"--rest-listen", restAddress,
 		"--broker-listen", brokerAddress,
@@ -166,13 +167,16 @@ func (d *demo) startElasticsearch() error {
 	return nil
 }
 
-// createConnectors creates the connectors of this folder's JSON files, after it has filled in addresses and paths.
 func (d *demo) createConnectors() error {
-	files := []string{"source.json", "lake.json"}
+	files := []string{"events.json", "lake.json"}
 	if d.search != "" {
 		files = append(files, "search.json")
 	}
+	return d.post(files...)
+}
 
+// post creates the connectors of some of this folder's JSON files, after it has filled in addresses and paths.
+func (d *demo) post(files ...string) error {
 	for _, f := range files {
 		b, err := os.ReadFile(filepath.Join(d.dir, f))
 		if err != nil {
@@ -182,6 +186,7 @@ func (d *demo) createConnectors() error {
 		body := strings.NewReplacer(
 			"${DB_PORT}", strconv.Itoa(d.db.Port),
 			"${LAKE}", d.lake,
+			"${WAREHOUSE}", d.warehouse(),
 			"${ELASTICSEARCH_URL}", d.search,
 		).Replace(string(b))
 		fmt.Printf("curl -X POST %s/connectors -d '%s'\n", d.client.Base, strings.TrimSpace(body))
