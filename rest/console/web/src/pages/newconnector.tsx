@@ -126,7 +126,7 @@ function DraftPage({ plugin }: { plugin: string }) {
     const request = { name: draft.name ?? '', config: draft, initial_state: startsStopped ? 'STOPPED' : 'RUNNING' };
     const { name } = await call<{ name: string }>('POST', '/connectors', request);
     tell(t('{name} was created.', { name }));
-    go(link('connectors', name));
+    go(link(plugin === 'pipeline' ? 'pipelines' : 'connectors', name));
   }
 
   return (
