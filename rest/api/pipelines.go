@@ -382,6 +382,11 @@ type TableState struct {
 // HasFailed reports whether the table has failed, and has not streamed since.
 func (t TableState) HasFailed() bool { return t.State == TableFailed || t.Failure != "" }
 
+// IsWrong reports whether the table streams, although verify has found it different from its source and not equal since.
+func (t TableState) IsWrong() bool {
+	return t.Verified != nil && t.Verified.IsWrong && t.State == TableStreaming
+}
+
 // IsBeingLoaded reports whether the table is loading or resyncing.
 func (t TableState) IsBeingLoaded() bool {
 	return t.State == TableLoading && !t.IsStarting || t.State == TableResyncing

@@ -157,7 +157,11 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 	switch s := &t.table.state; action.Kind {
 	case follow.NoteGap:
 		s.Position = action.Position
-		t.table.noteGap(action.Cause)
+		if s.HasLoaded || s.Gap.Cause != "" || t.table.isContinued {
+			t.table.noteGap(action.Cause)
+		} else { // a history only begins with its first load
+			s.NeedResync(action.Cause)
+		}
 	case follow.AskForLoad:
 		s.Position = action.Position
 		s.NeedResync(action.Cause)

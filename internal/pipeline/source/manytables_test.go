@@ -108,6 +108,7 @@ func describeCopy(t *rules.Table) string {
 	slices.Sort(t.UnlistedElsewhere)
 	for _, c := range t.Columns {
 		slices.Sort(c.FormerNames)
+		slices.Sort(c.CopiedNames)
 	}
 	text, _ := json.Marshal(t)
 	return string(text)

@@ -129,7 +129,7 @@ func (s *session) sync(ctx context.Context, server pipelineclient.PreparedServer
 	var status api.PipelineStatus
 	if o.isOnce {
 		if status, err = s.CatchUp(ctx, file.Name); err == nil {
-			err = errors.Join(s.ExpireIfDue(ctx, file), s.CheckLosses(file.Name, status.Losses()))
+			err = errors.Join(s.ExpireIfDue(ctx, file), s.CheckLosses(file.Name, status.Losses()), pipelineclient.CheckVerified(status))
 		}
 	} else {
 		if server.RESTAddress != "" {

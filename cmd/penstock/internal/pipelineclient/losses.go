@@ -37,6 +37,23 @@ func (s *Session) CheckLosses(pipeline string, losses []api.Loss) error {
 	return exit.Errorf(exit.Finding, "pipeline %s has missing or wrong data:\n%s\n%s", pipeline, lines, advice)
 }
 
+// CheckVerified returns an error with [exit.Finding] if the last verification of a table has found differences.
+func CheckVerified(status api.PipelineStatus) error {
+	var lines []string
+	for _, table := range status.Tables {
+		for _, target := range status.Targets {
+			if table.Targets[target.Name].IsWrong() {
+				lines = append(lines, "table "+table.Name+" in target "+target.Name)
+			}
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return exit.Errorf(exit.Finding, "verify has found differences in pipeline %s:\n%s\nRepeat it with --repair",
+		status.Name, strings.Join(lines, "\n"))
+}
+
 // DescribeLosses returns a line for each loss.
 func DescribeLosses(losses []api.Loss) (lines []string) {
 	for _, loss := range losses {

@@ -59,10 +59,11 @@ func stagingStep(s *replica.Step) *replica.Step {
 	return &staged
 }
 
-// ColumnType returns no limits, so that the engine replaces no value.
+// ColumnType returns only the limit that holds whatever type the user's column has, and only if the engine may replace values.
+// The staging table refuses all else that does not fit.
 func (a *appender) ColumnType(c replica.Column) (string, table.Limits) {
-	native, _ := a.target.ColumnType(c)
-	return native, table.Limits{}
+	native, limits := a.target.ColumnType(c)
+	return native, table.Limits{NoNULCharacters: limits.NoNULCharacters && a.target.AllowsReplaced}
 }
 
 func (a *appender) Inspect(ctx context.Context, name replica.Name) (exists bool, _ replica.State, _ error) {

@@ -88,7 +88,7 @@ func (b *Builder) appendWithOriginals(dst []byte, at place, t *table.Type, v con
 	case t.Kind == table.Array && t.Elem.Schema.Name() == tablestream.EmbeddedName:
 		dst = append(dst, '[')
 		for i := range in.Block(t.Schema) { // appendArray writes one block
-			dst = b.appendWithOriginals(withComma(dst, int(i)), append(at, int(i)), t.Elem, in.Value(t.Elem.Schema))
+			dst = b.appendWithOriginals(withComma(dst, i), append(at, i), t.Elem, in.Value(t.Elem.Schema))
 		}
 		return append(dst, ']')
 	}

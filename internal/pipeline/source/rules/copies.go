@@ -30,10 +30,14 @@ func (s *Set) DigestAsOriginal(t *Table) string {
 
 // NoteOriginals tells a new table which hidden values it may have copied from other tables.
 func (s *Set) NoteOriginals(t *Table, originals []*Table) {
+	// Each original meets the table as it was, so that the result does not depend on their order.
+	before := *t
+	before.Columns = slices.Clone(t.Columns)
+
 	var alike []*Table
 	for _, original := range originals {
-		s.noteOriginal(t, original)
-		if !original.MayBeCopy && s.isLike(t, original) {
+		s.noteOriginal(t, &before, original)
+		if !original.MayBeCopy && s.isLike(&before, original) {
 			alike = append(alike, original)
 		}
 	}
@@ -50,14 +54,14 @@ func (s *Set) NoteOriginals(t *Table, originals []*Table) {
 // noteOriginal lets a new table know the former names of the hidden columns that it may have copied from another one.
 // If the original has lost one, it may be in any of its columns, so a table with all of those gets its rules. A list would
 // exclude the table's own columns for good, so a table that pauses as a possible copy anyway gets no rules with a list.
-func (s *Set) noteOriginal(t, original *Table) {
+func (s *Set) noteOriginal(t, before, original *Table) {
 	hasList := s.hasList(original)
 	if hasList {
 		s.noteUnlistedOf(t, original)
 	}
 
 	pausesAsCopy := hasList && t.MayBeCopy && s.ruleFor(t.Name).isCatchAll()
-	if len(original.Lost) > 0 && t.hasColumnsOf(original) && !pausesAsCopy {
+	if len(original.Lost) > 0 && before.hasColumnsOf(original) && !pausesAsCopy {
 		t.FormerNames = addTo(addTo(t.FormerNames, original.Name), original.FormerNames...)
 		t.Lost = addTo(t.Lost, original.Lost...)
 	}
@@ -67,17 +71,18 @@ func (s *Set) noteOriginal(t, original *Table) {
 	isOwn := func(name string) bool { return !isOfSameRule && t.hasName(name) && !original.hasName(name) }
 
 	// In a table that does not look like a copy, a column may only share the new name of a hidden one. So the user has to decide.
-	looksLikeCopy := original.hasColumnsOf(t) || s.isLike(t, original) || s.ruleFor(t.Name).NewColumns == tablestream.AllowNewColumns
+	allowsNewColumns := s.ruleFor(t.Name).NewColumns == tablestream.AllowNewColumns
+	looksLikeCopy := original.hasColumnsOf(before) || s.isLike(before, original) || allowsNewColumns
 	for i := range original.Columns {
 		old := &original.Columns[i]
-		j := t.Find(old.Name)
+		j := before.Find(old.Name)
 		if j < 0 {
 			continue
 		}
 
 		c := &t.Columns[j]
 		if len(old.FormerNames) > 0 {
-			copied := without(s.hiddenNamesOf(original, old), c.FormerNames...)
+			copied := without(s.hiddenNamesOf(original, old), before.Columns[j].FormerNames...)
 			copied = slices.DeleteFunc(copied, func(name string) bool { return name != c.Name && isOwn(name) })
 			if looksLikeCopy || !isOfSameRule {
 				c.FormerNames, c.CopiedNames = addTo(c.FormerNames, copied...), addTo(c.CopiedNames, copied...)

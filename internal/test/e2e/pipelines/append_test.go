@@ -208,3 +208,15 @@ func TestWritesIntoMariaDBWaitForTheApplicationDespiteSnapshotIsolation(t *testi
 	p.running = nil
 	expectRows(t, db.DB, "SELECT * FROM t ORDER BY id", "1,new 2,new")
 }
+
+func TestAddedRowsGetReplacementsOnlyOnRequest(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, p := newDatabase(t, postgres), newCopies(t, "files")
+	db.exec("CREATE TABLE public.t (id INT PRIMARY KEY, name TEXT)")
+	p.writeFiles("t.jsonl", `{"id": 1, "name": "a\u0000b"}`+"\n")
+
+	p.copy(1, "NUL", p.pathOf("t.jsonl"), db.url, "--append")
+	p.copy(0, "1 inserted", p.pathOf("t.jsonl"), db.url, "--append", "--allow-replaced")
+
+	expectRows(t, db.DB, "SELECT name FROM public.t", "a\uFFFDb")
+}

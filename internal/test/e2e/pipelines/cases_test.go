@@ -141,7 +141,6 @@ func TestValuesOfPostgreSQL(t *testing.T) {
 
 	insert(1)
 	p := newPipeline(db, allTargets...)
-	p.mayHaveGaps = true // the load begins again when it finds that grid has two dimensions
 	p.once()
 	insert(2)
 	db.exec(`UPDATE ranks SET pos = pos + 1; DELETE FROM us."order" WHERE id = 2`)

@@ -454,3 +454,19 @@ func (g *target) countDifferences(db *database, table sourceTable) (count int64)
 	}
 	return count
 }
+
+func TestASingleSyncFailsUntilTheDifferencesThatVerifyHasFoundAreRepaired(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec("CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 1), (2, 2)")
+	p := newPipeline(db, sqlite)
+	p.once()
+	_, err := openTarget(t, p.targets[0]).Exec("UPDATE t SET n = 3 WHERE id = 2")
+	must(t, err)
+
+	p.verify()
+	p.expectFailure("verify has found differences", db.name+".t", "--repair")
+
+	p.verify("--repair")
+	p.once()
+}

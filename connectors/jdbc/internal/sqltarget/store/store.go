@@ -49,6 +49,7 @@ type Store struct {
 	MaxIdle       time.Duration // see maxIdle
 
 	KeepsTransactions bool
+	AllowsReplaced    bool // see replica.Config
 
 	serverMu sync.Mutex // see ReadServer
 }
@@ -72,6 +73,7 @@ func Open(cfg Config) (*Store, error) {
 		Attaches:          cfg.Attaches,
 		MaxIdle:           maxIdle,
 		KeepsTransactions: cfg.Consistency == tablestream.Transactional,
+		AllowsReplaced:    cfg.Replica.AllowsReplaced,
 	}, nil
 }
 
