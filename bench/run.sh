@@ -114,6 +114,7 @@ part sync-verify "penstock verify beside the load, and beside reladiff" program 
 part sync-compare "a resync by comparison beside one by a load, under writes" program path -only sync-compare -rows 10000000
 part sync-schema "the full schema from MariaDB into PostgreSQL, beside pgloader" program path -only sync-schema -rows 10000000 -rounds 3
 part sync-cascades "a backlog with cascading foreign keys, beside one without" program path -only sync-cascades -rows 600000 -rounds 3
+part sync-child-keys "what the keys of child rows cost a history" program path -only sync-child-keys -rows 10000000 -rounds 3
 part sync-outage "the disk that a load takes while its target is down" program path -only sync-outage -rows 30000000
 part sync-vectors "a load with vectors beside a bare loop, and updates of another column" program path -only sync-vectors -rows 100000 -rounds 3
 part sync-documents "joined documents beside PGSync, and a change to all of them" program path -only sync-documents -rows 500000 -rounds 1

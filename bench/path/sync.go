@@ -56,6 +56,7 @@ var syncSections = map[string]func(rows, rounds int) error{
 	"sync-scopes":       scopesSection,
 	"sync-outage":       outageSection,
 	"sync-cascades":     cascadesSection,
+	"sync-child-keys":   childKeysSection,
 	"sync-documents":    documentsSection,
 	"sync-rebuild":      rebuildSection,
 	"sync-verify":       verifySection,

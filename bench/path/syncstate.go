@@ -44,7 +44,7 @@ func stateSection(rows, rounds int) error {
 	b := &stateBench{}
 	testenv.OnStop(b.servers.run)
 	defer b.servers.run()
-	if err := b.start(); err != nil {
+	if err := b.start("iceberg", "jdbc"); err != nil {
 		return err
 	}
 
@@ -64,8 +64,8 @@ func stateSection(rows, rounds int) error {
 	return nil
 }
 
-func (b *stateBench) start() error {
-	bin, err := programs("mysql", "iceberg", "jdbc")
+func (b *stateBench) start(plugins ...string) error {
+	bin, err := programs(append(plugins, "mysql")...)
 	if err != nil {
 		return err
 	}

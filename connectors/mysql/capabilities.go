@@ -3,11 +3,14 @@ package mysql
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 )
 
 const historySetting = "schema.history.internal.kafka.topic|database.history.kafka.topic"
 
 var historyTopicName = connectapi.Derived{"{" + historySetting + "}", "{topic.prefix|database.server.name}.schema-history"}
+
+var childKeysTopicName = connectapi.Derived{"{topic.prefix|database.server.name}" + config.ChildKeysSuffix}
 
 func capabilities() *connectapi.Capabilities {
 	c := connectapi.ChangeSourceCapabilities()
@@ -30,7 +33,7 @@ func capabilities() *connectapi.Capabilities {
 	}}
 	c.Changes.JMXName = connectapi.Derived{"mariadb if connector.class=*mariadb*", "mysql"}
 	c.Changes.HistoryTopic = historyTopicName
-	c.OwnTopics = append(c.OwnTopics, historyTopicName, cdc.ReplicaStateTopic)
+	c.OwnTopics = append(c.OwnTopics, historyTopicName, childKeysTopicName, cdc.ReplicaStateTopic)
 
 	c.Resources = append(c.Resources,
 		connectapi.Resource{

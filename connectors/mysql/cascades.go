@@ -3,29 +3,32 @@ package mysql
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
 
-// The replicator is told of the foreign keys as the server has them now, which may be ahead of the stream. So when a statement in
-// the log may have changed one, its table is verified. That happens at the end of the log, and covers the time in between.
+// The task reads the foreign keys as the server has them now, which may be ahead of the stream. If the worker repairs cascades, the
+// replicator is told of those. A foreign key that is known too early does no harm. One that is dropped may never have been known,
+// so its table is verified then. That happens at the end of the log, and covers the time in between.
 
-var effects = map[string]cdc.Effect{"CASCADE": cdc.DeletesRows, "SET NULL": cdc.ChangesRows}
+var effects = map[string]cdc.Effect{schema.Cascade: cdc.DeletesRows, schema.SetNull: cdc.ChangesRows}
 
 // readForeignKeys reads those of the captured tables and of their ancestors, as far as they are not known.
 func (t *task) readForeignKeys() error {
-	if t.replicas == nil {
-		return nil
-	}
-	if areLogged, err := t.conn.LogsCascades(); areLogged || err != nil {
+	if areLogged, err := t.conn.LogsCascades(); err != nil {
 		return err
+	} else if areLogged {
+		t.foreignKeys, t.linkedTables = nil, nil
+		return nil
 	}
 
 	var unread []schema.TableID
@@ -74,31 +77,48 @@ func (t *task) readForeignKeys() error {
 	}
 
 	t.foreignKeys, t.linkedTables = read, linked
-	t.replicas.SetForeignKeys(all)
+	if t.isRepairedByWorker() {
+		t.replicas.SetForeignKeys(all)
+	}
 	for _, id := range denied {
-		t.failDescendants(id, all)
+		if err := t.failDescendants(id, all); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
+// isRepairedByWorker reports whether the worker looks for the effects of cascades in a target. Joined documents always need that.
+func (t *task) isRepairedByWorker() bool {
+	return t.replicas != nil && (!t.settings.KeepsChildKeys() || t.settings.Documents != "")
+}
+
 // failDescendants stops the tables that a cascade may reach from a table whose own foreign keys can't be read. The binlog would
 // show nothing of a cascade that passes through that table. Each retry of those tables reads the foreign keys again.
-func (t *task) failDescendants(denied schema.TableID, all []cdc.ForeignKey) {
+// A connector stops as a whole.
+func (t *task) failDescendants(denied schema.TableID, all []cdc.ForeignKey) error {
 	grant := t.conn.Grant("SELECT", server.QuoteTable(denied))
-	cause := fmt.Errorf("a foreign key cascades into it from table %s, which the user may not read. Cascades that pass through "+
-		"that table would be missed. Run %s. If the targets must not get that table, first leave it out of the pipeline's tables",
-		denied, grant)
+	causeFor := func(child schema.TableID) error {
+		return fmt.Errorf("a foreign key cascades into table %s from table %s, which the user may not read. Cascades that pass through "+
+			"that table would be missed. Run %s. If consumers must not get that table, first leave it out of the captured ones. %s",
+			child, denied, grant, config.CascadesAdvice(child))
+	}
 
 	reached := []schema.TableID{denied}
 	for i := 0; i < len(reached); i++ {
 		for _, key := range all {
 			parent, child := t.conn.Dialect.Normalize(schema.FromCDC(key.Parent)), t.conn.Dialect.Normalize(schema.FromCDC(key.Table))
-			if parent == reached[i] && !slices.Contains(reached, child) {
-				reached = append(reached, child)
-				t.replicas.Fail(key.Table, 0, cause, grant)
+			if parent != reached[i] || slices.Contains(reached, child) {
+				continue
 			}
+			if t.replicas == nil {
+				return connectapi.ConfigError(config.CascadesExcludeKey, causeFor(child))
+			}
+			reached = append(reached, child)
+			t.replicas.Fail(key.Table, 0, causeFor(child), grant)
 		}
 	}
+	return nil
 }
 
 // cascadingKeysOfAll reads the keys of those of some tables that the task does not know yet, and that the user may read.
@@ -131,14 +151,21 @@ func (t *task) cascadingKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
 }
 
 func (t *task) readCascadingKeys(id schema.TableID) ([]schema.ForeignKey, error) {
+	if t.settings.IgnoresCascadesInto(id) {
+		return nil, nil
+	}
+
 	keys, err := t.conn.ForeignKeysOf(id)
 	if server.IsMissing(err) {
 		return nil, nil
 	}
-	return slices.DeleteFunc(keys, func(key schema.ForeignKey) bool { return key.OnDelete == "" && key.OnUpdate == "" }), err
+	return slices.DeleteFunc(keys, func(key schema.ForeignKey) bool { return !key.ChangesRows() }), err
 }
 
-var aboutForeignKeys = regexp.MustCompile(`(?i)\b(DROP\s+(FOREIGN|CONSTRAINT)|REFERENCES)\b`)
+var (
+	aboutForeignKeys = regexp.MustCompile(`(?i)\b(DROP\s+(FOREIGN|CONSTRAINT)|REFERENCES)\b`)
+	dropsConstraint  = regexp.MustCompile(`(?i)\bDROP\s+(FOREIGN|CONSTRAINT)\b`)
+)
 
 // followForeignKeys reads again those that a statement may have changed.
 func (s *sender) followForeignKeys(query binlog.Query) error {
@@ -165,15 +192,29 @@ func (s *sender) followForeignKeys(query binlog.Query) error {
 		return err
 	}
 
+	if !s.isRepairedByWorker() {
+		return nil
+	}
 	for id, keys := range s.foreignKeys {
 		earlier, wasKnown := before[id]
 		mayBeRenamed := len(query.Tables) > 1 && (isNamed(id) && len(keys) > 0 || hasNamedParent(keys))
-		isDifferent := len(keys)+len(earlier) > 0 && !reflect.DeepEqual(keys, earlier)
-		if mayBeRenamed || wasKnown && (isDifferent || isNamed(id) && aboutForeignKeys.MatchString(query.Text)) {
+		if mayBeRenamed || wasKnown && isNamed(id) && mayDropUnknownKey(query.Statement, earlier, keys) {
 			s.replicas.Recheck(s.replicaName(id))
 		}
 	}
 	return nil
+}
+
+// mayDropUnknownKey reports whether a statement may drop a foreign key that the task has not known. The task has read the
+// table's foreign keys before and after the statement, but both times the server may have been ahead of the stream.
+func mayDropUnknownKey(statement *schema.Statement, before, after []schema.ForeignKey) bool {
+	isUnknown := func(name string) bool {
+		hasName := func(key schema.ForeignKey) bool { return strings.EqualFold(key.Name, name) }
+		return !slices.ContainsFunc(before, hasName) || slices.ContainsFunc(after, hasName)
+	}
+
+	dropped := statement.DroppedConstraints()
+	return slices.ContainsFunc(dropped, isUnknown) || len(dropped) == 0 && dropsConstraint.MatchString(statement.Text)
 }
 
 // followUnlinkedTables handles a statement whose tables are in no cascade, before it and now, and reports whether it has.

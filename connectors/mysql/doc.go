@@ -10,6 +10,9 @@
 // snapshots only define tables, and its workers read the rows in key ranges, beside the stream (ranges.go). Tables without a key
 // are read at an exact position (keyless.go).
 //
+// The rows that foreign keys change without a trace in the log are found by the worker (cascades.go), or by a store of their keys
+// (childkeys.go).
+//
 // Generated columns that MariaDB leaves out of row images are fetched from their table (generated.go).
 //
 // A damaged or missing part of the binlog is skipped only if GTIDs show that it has no transaction (binloggaps.go).
@@ -36,6 +39,7 @@
 //	conditions the codes of conditions
 //	offsets    the stored offset
 //	history    the schema history topic
+//	childkeys  the keys of child rows, and the cascades through them
 //	captures   the tables at the task's position, with their masks
 //	server     connections, and most questions to the server
 //	protocol   protection from answers that no real server gives

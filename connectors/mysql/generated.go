@@ -85,12 +85,9 @@ func (s *sender) fetchGenerated(table *mappedTable, rows values.Rows, unlogged [
 
 // selectPresent reads the rows of a lookup, as they are after the transaction or later.
 func (s *sender) selectPresent(id schema.TableID, lookup *values.Lookup) error {
-	if err := s.awaitCommit(); err != nil {
+	lockClause, err := s.awaitCommit()
+	if err != nil {
 		return err
-	}
-	lockClause := ""
-	if s.commit.Outcome == binlog.XACommitted { // MariaDB logs that before it carries it out
-		lockClause = " LOCK IN SHARE MODE"
 	}
 
 	needs := queryNeeds{utc: lookup.KeyHasType("timestamp"), invalidDates: lookup.KeyHasType("date", "datetime")}
@@ -105,20 +102,23 @@ func (s *sender) selectPresent(id schema.TableID, lookup *values.Lookup) error {
 	})
 }
 
-// awaitCommit waits until queries see the transaction that is being sent.
-func (s *sender) awaitCommit() error {
+// awaitCommit waits until queries see the transaction that is being sent. It returns the clause that they need for that.
+func (s *sender) awaitCommit() (lockClause string, _ error) {
+	if s.commit.Outcome == binlog.XACommitted { // MariaDB logs that before it carries it out
+		lockClause = " LOCK IN SHARE MODE"
+	}
 	if s.conn.Order.IsBefore(s.commit.Start, s.visibleUpTo) {
-		return nil
+		return lockClause, nil
 	}
 
 	end, err := s.conn.LogEnd()
 	if err == nil {
-		_, err = s.conn.AwaitLoggedCommits()
+		err = s.conn.AwaitVisible()
 	}
 	if err == nil {
 		s.visibleUpTo = end
 	}
-	return err
+	return lockClause, err
 }
 
 // missGenerated reports that generated columns can't be fetched. For a replica it returns an error, which leads to a load.

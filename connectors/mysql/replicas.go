@@ -38,7 +38,7 @@ func (t *task) Place() cdc.Place {
 // FindEnd implements [cdc.EndFinder].
 func (s *stream) FindEnd() (func() (bool, error), error) {
 	end, err := s.conn.LogEnd()
-	return func() (bool, error) { return s.scanner.HasReached(end), nil }, err
+	return func() (bool, error) { return s.scanner.HasReached(end) && !s.childReads.isUnderWay(), nil }, err
 }
 
 // placeChange tells the replicator, if there is one, that a row of an event of the transaction comes next.

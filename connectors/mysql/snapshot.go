@@ -102,9 +102,6 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offsets.Offset, err 
 		if definition.Table.IsSequence || !t.settings.IsCaptured(id) {
 			continue
 		}
-		if err := t.warnOfCascades(id, definition.SQL); err != nil {
-			return o, err
-		}
 		if t.settings.ReadsRows {
 			tables = append(tables, schema.ToCDC(id))
 		}
@@ -218,6 +215,10 @@ func (s *snapshot) Close() {
 // Plan implements [cdc.Snapshot]. It removes the jobs for tables that are gone, or no longer captured.
 func (s *snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 	s.stopAborting = context.AfterFunc(ctx, s.conn.Abort) // it looks for the bounds of chunks
+
+	if err := s.readChildTablesIn(ctx, s.view); err != nil {
+		return cdc.Plan{}, err
+	}
 
 	definitions := map[cdc.TableID]*schema.Table{}
 	for _, definition := range s.view.definitions.tables {

@@ -12,8 +12,6 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
 	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
-	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/connectors/mysql/internal/validation"
 )
 
 const sideEffectWarning = "a session logged a statement instead of rows (binlog_format). Its table is not captured, " +
@@ -39,6 +37,9 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 			return err
 		}
 	}
+	if err := s.trackStatement(ctx, index, query); err != nil {
+		return err
+	}
 
 	switch query.Kind {
 	case schema.Truncate:
@@ -57,9 +58,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 			return s.handleTruncate(query.Statement)
 		}
 	case schema.Definition:
-		if err := s.warnOfSideEffects(query.Statement); err != nil {
-			return err
-		}
+		s.warnOfDroppedRows(query.Statement)
 
 		changes, err := s.handleDefinition(ctx, query)
 		if err != nil {
@@ -68,6 +67,9 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 		s.noteSent(index+1, 0)
 		s.noteAltered(query.Statement)
 		if err := s.followForeignKeys(query); err != nil {
+			return err
+		}
+		if err := s.followChildTables(ctx, query, changes); err != nil {
 			return err
 		}
 		return s.verifyDoubtful(ctx, query, changes)
@@ -152,43 +154,16 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 	return nil
 }
 
-func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
+func (s *sender) warnOfDroppedRows(statement *schema.Statement) {
 	for _, id := range statement.Tables {
-		if !s.settings.IsCaptured(id) {
-			continue
-		}
-
-		if statement.DropsRows && s.replicas == nil {
+		if statement.DropsRows && s.replicas == nil && s.settings.IsCaptured(id) {
 			const text = "a statement such as DROP, TRUNCATE or EXCHANGE PARTITION may have removed or added rows. " +
 				"The server does not log them, so they get no events"
 			w := cdc.Warning{Subject: id.String(), Message: text}
 			s.status.Count(conditions.UnloggedChanges, w, "position", s.origin.position.String())
 			s.status.ShowWrongRows(conditions.RowsNotLogged, schema.ToCDC(id), relational.Rebuild, text)
 		}
-
-		sql := statement.Text
-		if isNewName := len(statement.Tables) > 1 && s.tables.Catalog.Table(id) == nil; isNewName {
-			present, _ := s.conn.DefinitionUnlessLocked(id) // it is only for a warning
-			sql = present.SQL
-		}
-		if err := s.warnOfCascades(id, sql); err != nil {
-			return err
-		}
 	}
-	return nil
-}
-
-// warnOfCascades logs a warning if a statement gives a table a foreign key whose effects are not logged.
-func (t *task) warnOfCascades(id schema.TableID, sql string) error {
-	if t.replicas != nil || !server.HasCascades(sql) {
-		return nil
-	}
-
-	areLogged, err := t.conn.LogsCascades()
-	if err == nil && !areLogged {
-		t.log.Warn(validation.CascadeWarning, "table", id.String())
-	}
-	return err
 }
 
 func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]schema.Change, error) {

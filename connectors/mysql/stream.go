@@ -92,6 +92,11 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	if err := t.readForeignKeys(); err != nil {
 		return err
 	}
+	defer t.rollBackChildKeys()
+	if err := t.trackChildTables(ctx); err != nil {
+		return err
+	}
+	t.resumeChildReads()
 	if err := t.findUnreadRenames(ctx, request); err != nil {
 		return t.explainStreamError(err)
 	}
@@ -123,6 +128,7 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 		if t.skipReason != "" {
 			t.replicas.InvalidateAll(t.skipReason)
 			t.skipReason = ""
+			t.forgetAllChildRows()
 		}
 		return follow(s)
 	})
@@ -151,6 +157,9 @@ func (t *task) explainStreamError(err error) error {
 
 // ReadNext implements [cdc.Stream].
 func (s *stream) ReadNext(ctx context.Context, patience time.Duration) error {
+	if err := s.stepChildReads(ctx); err != nil {
+		return err
+	}
 	if patience < serverHeartbeat && !s.reader.Await(patience) {
 		return nil
 	}
@@ -172,6 +181,9 @@ func (s *stream) ReadNext(ctx context.Context, patience time.Duration) error {
 		if err := s.handleTransaction(ctx, step.Transaction); err != nil {
 			return err
 		}
+	}
+	if s.childKeys != nil {
+		s.childKeys.Commit()
 	}
 	return s.advanceOffset(step)
 }
@@ -224,6 +236,11 @@ func (s *stream) Maintain(ctx context.Context, now time.Time) error {
 	}
 	if err := s.findUnseenTables(ctx, now); err != nil {
 		return err
+	}
+	if s.childKeys != nil {
+		if err := s.childKeys.Compact(func() error { return s.out.FlushIfFull(ctx) }); err != nil {
+			return err
+		}
 	}
 	if s.history.Length > history.MaxChainLength {
 		return s.history.BeginChain(ctx, s.tables.Catalog)

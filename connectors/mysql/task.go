@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/childkeys"
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/history"
@@ -47,8 +48,13 @@ type task struct {
 	unreadRenames unreadRenames
 
 	definedCatalog *schema.Catalog                        // see defineCatalog
-	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the replicator needs none
+	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the binlog has those rows
 	linkedTables   map[schema.TableID]bool                // the children and parents in foreignKeys
+
+	childKeys      *childkeys.Store // nil while it is closed, or not needed
+	hadChildKeys   bool
+	childReads     childReads
+	lacksUsableKey map[schema.TableID]bool // as the last read of each child table has found
 
 	schemaChanges   int64 // that were read from the log
 	retentionReadAt time.Time
@@ -88,7 +94,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	}
 
 	t.driver.Start(ctx)
-	return t.driver, nil
+	return closingTask{t.driver, t}, nil
 }
 
 func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Conn) *task {
@@ -99,6 +105,8 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		log:       host.Log(),
 		replicaID: uint32(s.ServerID),
 		source:    newSourceFormat(name, s.Prefix),
+
+		lacksUsableKey: map[schema.TableID]bool{},
 	}
 	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
 		Connector:       name,
@@ -146,7 +154,9 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
-	t.unreadRenames = unreadRenames{}
+	t.closeChildKeys()
+	t.childReads.close()
+	t.unreadRenames, t.childReads, t.foreignKeys = unreadRenames{}, childReads{}, nil
 	t.offset = offsets.Offset{Extension: offsets.Extension{SnapshotState: t.offset.Cleared(), DueSnapshots: t.offset.DueSnapshots}}
 }
 
@@ -167,6 +177,8 @@ func (t *task) Connect(ctx context.Context) (err error) {
 
 // Disconnect implements [cdc.Database].
 func (t *task) Disconnect() {
+	t.childReads.close()
+	t.childReads = childReads{} // the next connection may be to another server
 	t.conn.Close()
 }
 
@@ -233,6 +245,9 @@ func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]cdc.TableID, er
 
 // Checkpoint implements [cdc.Log].
 func (t *task) Checkpoint() cdc.Checkpoint {
+	if t.childKeys != nil {
+		t.childKeys.Checkpoint()
+	}
 	return cdc.Checkpoint{Offset: t.offset.Stored(), IsPartial: t.offset.Partial.Rows > 0}
 }
 

@@ -37,6 +37,8 @@ type mappedTable struct {
 	decoded    *replication.TableMapEvent // for capture
 	images     *values.ImageReader        // for capture
 	signals    *signalReader              // nil unless it is the signal table
+
+	linked *linkedRows // nil before its first rows, and without a store of child keys
 }
 
 // sender makes the events for one transaction.
@@ -132,6 +134,7 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 		return problem
 	} else if s.replicas != nil {
 		s.replicas.InvalidateAll(problem.Error())
+		s.forgetAllChildRows()
 		return nil
 	}
 
@@ -143,6 +146,9 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 	if mode == "fail" {
 		return fmt.Errorf("reading the binlog at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
 			at, problem, key, s.settings.NewSnapshotAdvice())
+	}
+	if _, isLost := errors.AsType[*lostLogError](problem); isLost {
+		s.forgetAllChildRows()
 	}
 	w := cdc.Warning{Subject: problem.Error(), Message: "changes are left out (" + key + ")"}
 	s.status.Count(conditions.SkippedEvents, w, "position", at.String())
@@ -161,8 +167,13 @@ func (s *sender) handleEvent(ctx context.Context, index int, e *binlog.Event) er
 	}
 
 	switch {
-	case e.HasRows() && s.wantsRows:
-		return s.handleRows(ctx, index, e)
+	case e.HasRows():
+		if s.wantsRows {
+			if err := s.handleRows(ctx, index, e); err != nil {
+				return err
+			}
+		}
+		return s.trackRows(ctx, index, e)
 	case e.Type == replication.TABLE_MAP_EVENT:
 		return s.handleTableMap(e)
 	case e.IsQuery() && (index >= s.sent.Events || s.sent.IsFromDebezium):

@@ -131,10 +131,10 @@ var findingCases = map[string]findingCase{
 		settings: "database.exclude.list=shop.t",
 		want:     "warning database.exclude.list.*put shop.t into table.exclude.list",
 	},
-	"cascade": {
+	"cascade into a table without a key": {
 		only: mysqltest.MariaDB,
-		sql:  "ALTER TABLE shop.t ADD FOREIGN KEY (n) REFERENCES shop.t (id) ON DELETE CASCADE",
-		want: "warning table.include.list.*CASCADE",
+		sql:  "CREATE TABLE shop.u (n INT REFERENCES shop.t (id) ON DELETE CASCADE)",
+		want: "warning cascades.exclude.list.*shop.u.*primary key",
 	},
 }
 

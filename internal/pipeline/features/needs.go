@@ -188,10 +188,8 @@ var (
 	searchIndex = plugin(ofTarget, isSearchIndex)
 	removals    = plugin(ofTarget, removesRows)
 
-	comparableRows = someTarget("a target in the mode mirror or soft_delete", func(t *Part) bool {
-		return keepsReplicas(t.Target) && t.Target.Mode != "history" && t.Can().AppendsOnly != connectapi.Always
-	})
-	sqlMirror = someTarget("a SQL database in the mode mirror, which an application can take over", func(t *Part) bool {
+	comparableRows = someTarget("a target in the mode mirror or soft_delete", HasCurrentRows)
+	sqlMirror      = someTarget("a SQL database in the mode mirror, which an application can take over", func(t *Part) bool {
 		return t.Can().CutsOver && !keepsPastRows(t.Target)
 	})
 	ownColumns = need{
@@ -225,6 +223,11 @@ var (
 		instead:  "remove schema from that target",
 	}
 )
+
+// HasCurrentRows reports whether the rows of a target can be compared with those of the source.
+func HasCurrentRows(t *Part) bool {
+	return keepsReplicas(t.Target) && t.Target.Mode != "history" && t.Can().AppendsOnly != connectapi.Always
+}
 
 func keepsReplicas(t api.PipelineTarget) bool { return !pipelinefile.GetsEvents(t) }
 func keepsPastRows(t api.PipelineTarget) bool { return t.Mode != "" && t.Mode != "mirror" }

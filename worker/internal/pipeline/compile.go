@@ -173,6 +173,7 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 	in.addModels(fixed)
 	in.addWishesOfTargets(config, fixed, source)
 	in.addDetails(fixed, source)
+	in.addCascades(fixed, source)
 	in.addWayBack(fixed)
 	in.addPolling(fixed, source)
 	if err := in.addTopics(config, fixed, source); err != nil {

@@ -83,6 +83,20 @@ func (in Input) addWishesOfTargets(config, fixed map[string]string, source *feat
 	}
 }
 
+// cascadesKey is the setting that says who finds the rows that a foreign key has changed, if the source's log lacks them.
+const cascadesKey = "replica.cascades"
+
+// addCascades has the source keep the keys of child rows, if a table may have no target in which the worker can look them up.
+func (in Input) addCascades(fixed map[string]string, source *features.Part) {
+	lacksRows := func(sink *features.Part) bool { return !features.HasCurrentRows(sink) }
+	hasAllRows := func(sink *features.Part) bool { return features.HasCurrentRows(sink) && len(sink.Target.Tables) == 0 }
+
+	fixed[cascadesKey] = ""
+	if slices.ContainsFunc(in.Targets, lacksRows) && !slices.ContainsFunc(in.Targets, hasAllRows) && source.HasSetting(cascadesKey) {
+		fixed[cascadesKey] = "keys"
+	}
+}
+
 // checkKeep returns an error if the keep of a target is malformed, or does not fit its mode.
 func checkKeep(sink *features.Part) error {
 	target := sink.Target

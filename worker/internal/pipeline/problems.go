@@ -77,7 +77,7 @@ func findProblems(status *api.PipelineStatus) (problems []problem) {
 		}
 		addTables("being loaded after a failure", func(t api.TableState) bool { return t.Failure != "" })
 		addTables("refused rows are left out", func(t api.TableState) bool { return t.LeftOutRows > 0 })
-		addTables("verify has found differences", isWrong)
+		addTables("verify has found differences", api.TableState.IsWrong)
 
 		if status.OverdueMillis(target.Name) > api.MaxHealthyLag.Milliseconds() && !status.IsPaused {
 			lag := time.Duration(target.StreamingLagMillis) * time.Millisecond
@@ -85,10 +85,6 @@ func findProblems(status *api.PipelineStatus) (problems []problem) {
 		}
 	}
 	return problems
-}
-
-func isWrong(t api.TableState) bool {
-	return t.Verified != nil && t.Verified.IsWrong && t.State == api.TableStreaming
 }
 
 // maxNames is how many tables a message names.

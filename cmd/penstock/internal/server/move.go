@@ -45,7 +45,7 @@ func (r *remoteState) moveIn(ctx context.Context, folder string) error {
 	if _, err := os.Stat(filepath.Join(folder, "meta")); err != nil {
 		return exit.Errorf(exit.NotFound, "%s is no data directory", folder)
 	}
-	if hashes, _ := os.ReadDir(filepath.Join(folder, "hashes")); len(hashes) > 0 {
+	if hashes, _ := fs.Glob(os.DirFS(folder), "hashes/*/MANIFEST-*"); len(hashes) > 0 { // the folders beside those files are caches
 		return fmt.Errorf("%s has a pipeline that polls, and its hashes need a local disk. Leave it in a folder", folder)
 	}
 	keyFile := r.settings.Get("secrets.key.file", broker.KeyFile(folder))

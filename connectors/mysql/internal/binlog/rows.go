@@ -49,6 +49,13 @@ func (e *Event) TableNumber() uint64 {
 	return c.uint(tableNumberSize)
 }
 
+// ChecksForeignKeys reports whether the session that has changed the rows had foreign_key_checks on. Otherwise nothing cascades.
+func (e *Event) ChecksForeignKeys() bool {
+	c := cursor{data: e.Body}
+	c.skip(tableNumberSize)
+	return c.uint(tableFlagsSize)&replication.NO_FOREIGN_KEY_CHECKS_F == 0
+}
+
 // MappedTable returns the table of a table map.
 func (e *Event) MappedTable() (schema.TableID, error) {
 	c := cursor{data: e.Body}

@@ -2,6 +2,7 @@ package conditions
 
 // These are the codes of the conditions that only this source reports.
 const (
+	CascadeMissed       = "cascade-missed"
 	DefinitionDiffers   = "definition-differs"
 	GeneratedNotFetched = "generated-not-fetched"
 	InvalidDate         = "invalid-date"

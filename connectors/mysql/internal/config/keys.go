@@ -45,6 +45,9 @@ type Options struct {
 	SnapshotChunkRows int           `connect:"snapshot.chunk.size,default=0,min=0,importance=low" doc:"Rows after which a snapshot can be resumed; 0: about 8 MB."`
 	IsReadOnly        bool          `connect:"read.only,default=false,importance=low" doc:"Whether the connector must not write to the signal table. It only does on MySQL without GTIDs."`
 
+	CascadesExclude string `connect:"cascades.exclude.list,default=,importance=low,affects=rows" doc:"Regular expressions of the tables for which the rows that a foreign key changes are not sent, if the binlog lacks them."`
+	ReplicaCascades string `connect:"replica.cascades,default=compare,one_of=compare|keys,group=Replica,importance=low" doc:"Whether the rows that a foreign key changes are found in a target, or by a store of their keys. Pipelines set it."`
+
 	ReloadsTables string `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true for the class mysql if the first snapshot has the table, and false for Debezium's class names. An outbox is never sent again."`
 
 	ReadsRows            bool `connect:"snapshot.mode.configuration.based.snapshot.data,default=false,importance=low" doc:"With configuration_based: whether the first snapshot reads rows."`

@@ -27,6 +27,7 @@ type Settings struct {
 
 	Connection  server.Config
 	databases   cdc.Filter
+	cascades    cdc.Filter
 	GTIDSources cdc.Filter
 	converters  []values.Converter
 }
@@ -50,6 +51,7 @@ func New(raw map[string]string) (*Settings, error) {
 		Options:     cfg.Options,
 		Connection:  cfg.ConnectionConfig,
 		databases:   common.NewFilter("database.include.list", "database.exclude.list"),
+		cascades:    common.NewFilter("", CascadesExcludeKey),
 		GTIDSources: common.NewFilter("gtid.source.includes", "gtid.source.excludes"),
 	}
 	s.HistoryTopic = cmp.Or(s.HistoryTopic, s.Prefix+".schema-history")

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/childkeys"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
@@ -49,6 +50,7 @@ type Extension struct {
 	Fingerprint binlog.Fingerprint `json:"event,omitzero"`  // of an event before the position, in the same file
 	History     string             `json:"history,omitzero"`
 	Partial     PartialTransaction `json:"partial,omitzero"`
+	ChildKeys   childkeys.Position `json:"child_keys,omitzero"`
 
 	cdc.SnapshotState
 	relational.TableLists

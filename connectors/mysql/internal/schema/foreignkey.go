@@ -2,17 +2,43 @@ package schema
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
 // ForeignKey is a foreign key of a table.
 type ForeignKey struct {
-	Columns       []string
-	Parent        TableID
-	ParentColumns []string
+	Name          string   `json:"name,omitzero"` // empty if a statement has left it to the server
+	Columns       []string `json:"columns"`
+	Parent        TableID  `json:"parent"`
+	ParentColumns []string `json:"parent_columns"` // empty if a statement has left them to the server
 
-	OnDelete, OnUpdate string // CASCADE or SET NULL; empty if it changes no rows
-	IgnoresCase        bool   // one of its columns has texts that may be equal although their bytes differ
+	// These are Cascade or SetNull, or empty if it changes no rows.
+	OnDelete string `json:"on_delete,omitzero"`
+	OnUpdate string `json:"on_update,omitzero"`
+
+	IgnoresCase  bool `json:"-"` // one of its columns has texts that may be equal although their bytes differ
+	MayBeIgnored bool `json:"-"` // a statement has it, but the server may not have created it
+}
+
+// These are the actions of a foreign key that change rows.
+const (
+	Cascade = "CASCADE"
+	SetNull = "SET NULL"
+)
+
+// ChangesRows reports whether a change of a parent may change rows.
+func (k ForeignKey) ChangesRows() bool { return k.OnDelete != "" || k.OnUpdate != "" }
+
+// AddedForeignKeys returns the foreign keys in a CREATE TABLE or an ALTER TABLE.
+func (s *Statement) AddedForeignKeys() []ForeignKey { return s.foreignKeys }
+
+// DroppedConstraints returns the names of the foreign keys and checks that an ALTER TABLE drops.
+func (s *Statement) DroppedConstraints() (names []string) {
+	for _, drop := range s.alteration().droppedConstraints {
+		names = append(names, drop.name)
+	}
+	return names
 }
 
 // ParseForeignKeys returns those in the result of SHOW CREATE TABLE.
@@ -29,8 +55,7 @@ func (d Dialect) ParseForeignKeys(id TableID, showCreateTable string) (keys []Fo
 	p.list(func() {
 		switch isConstraint := p.accept("CONSTRAINT"); {
 		case isConstraint && p.peek(1).is("FOREIGN"):
-			p.name()
-			keys = append(keys, p.foreignKey(isText))
+			keys = append(keys, p.shownForeignKey(id, isText))
 		case !isConstraint && !p.isAtIndex():
 			name := strings.ToLower(p.next().text)
 			keepsSpaces := p.isAt("VARCHAR")
@@ -56,36 +81,70 @@ func isExact(collation string, keepsSpaces bool) bool {
 	return strings.HasSuffix(collation, "_bin") && (mindsSpaces || !keepsSpaces)
 }
 
-func (p *parser) foreignKey(isText map[string]bool) (key ForeignKey) {
-	names := func() (all []string) {
-		p.expect("(")
-		p.list(func() { all = append(all, p.name()) })
-		p.expect(")")
-		return all
-	}
-
+func (p *parser) shownForeignKey(table TableID, isText map[string]bool) ForeignKey {
+	name := p.name()
 	p.expect("FOREIGN KEY")
-	key.Columns = names()
+	columns := p.columnNames()
 	p.expect("REFERENCES")
-	key.Parent, key.ParentColumns = p.tableID(), names()
-	for _, name := range key.Columns {
+
+	key := p.reference(table)
+	key.Name, key.Columns = name, columns
+	for _, name := range columns {
 		key.IgnoresCase = key.IgnoresCase || isText[strings.ToLower(name)]
 	}
+	return key
+}
 
-	for !p.isAtClauseEnd() {
-		action := &key.OnUpdate
-		if p.accept("ON DELETE") {
-			action = &key.OnDelete
-		} else if !p.accept("ON UPDATE") {
-			p.skip()
-			continue
+func (p *parser) columnNames() (names []string) {
+	p.expect("(")
+	p.list(func() {
+		names = append(names, p.name())
+		p.skipClause() // a length or an order
+	})
+	p.expect(")")
+	return names
+}
+
+// reference reads what follows REFERENCES in a foreign key of a table.
+func (p *parser) reference(table TableID) (key ForeignKey) {
+	if p.peek(1).is(".") {
+		key.Parent = p.tableID()
+	} else { // the database of the session does not count
+		key.Parent = p.dialect.Normalize(TableID{Database: table.Database, Name: p.name()})
+	}
+	if p.isAt("(") {
+		key.ParentColumns = p.columnNames()
+	}
+
+	for p.isAt("MATCH", "ON DELETE", "ON UPDATE") {
+		var action string
+		isDelete, isUpdate := p.isAt("ON DELETE"), p.isAt("ON UPDATE")
+		p.accept("MATCH", "ON DELETE", "ON UPDATE")
+		if i := slices.IndexFunc(changingActions, func(name string) bool { return p.isAt(name) }); i >= 0 {
+			action = changingActions[i]
 		}
+		p.accept("SET", "NO")
+		p.next()
 
-		for _, name := range []string{"CASCADE", "SET NULL"} {
-			if p.accept(name) {
-				*action = name
-			}
+		if isDelete {
+			key.OnDelete = action
+		} else if isUpdate {
+			key.OnUpdate = action
 		}
 	}
 	return key
+}
+
+var changingActions = []string{Cascade, SetNull}
+
+// addForeignKey reads what follows REFERENCES, and notes the foreign key in the statement.
+func (p *parser) addForeignKey(name string, columns []string, mayBeIgnored bool) {
+	var table TableID
+	if tables := p.statement.Tables; len(tables) > 0 {
+		table = tables[0]
+	}
+
+	key := p.reference(table)
+	key.Name, key.Columns, key.MayBeIgnored = name, columns, mayBeIgnored
+	p.statement.foreignKeys = append(p.statement.foreignKeys, key)
 }

@@ -198,13 +198,10 @@ func (p *parser) acceptColumnConstraint(c *columnSpec) bool {
 
 	case p.accept("REFERENCES"):
 		c.hasReference = true
-		p.tableID()
-		if p.isAt("(") {
-			p.skip()
-		}
-		for p.accept("MATCH", "ON DELETE", "ON UPDATE") {
-			p.accept("SET", "NO")
-			p.next()
+		if p.dialect.IsMariaDB || p.dialect.isMySQLSince(90000) {
+			p.addForeignKey(c.constraint, []string{c.Name}, false)
+		} else { // the server ignores the clause
+			p.reference(TableID{})
 		}
 
 	default:

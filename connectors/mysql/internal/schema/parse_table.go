@@ -63,8 +63,9 @@ func (p *parser) isAtQuery() bool {
 // tableElement reads a column, an index, a constraint or a period.
 func (p *parser) tableElement(a *alteration) {
 	var constraint string
+	var ifNotExists bool
 	if p.accept("CONSTRAINT") {
-		p.accept("IF NOT EXISTS")
+		ifNotExists = p.accept("IF NOT EXISTS")
 		if !p.isAt("PRIMARY", "UNIQUE", "FOREIGN", "CHECK") {
 			constraint = p.name()
 		}
@@ -96,6 +97,15 @@ func (p *parser) tableElement(a *alteration) {
 
 		p.indexBody(&index)
 		a.addedIndexes = append(a.addedIndexes, index)
+
+		if p.accept("REFERENCES") {
+			var columns []string
+			for _, part := range index.Parts {
+				columns = append(columns, part.Column)
+			}
+			p.addForeignKey(constraint, columns, index.ifNotExists || ifNotExists)
+			p.skipClause()
+		}
 
 	default:
 		p.column(a, columnSpec{Column: Column{Name: p.columnName()}})
@@ -159,7 +169,7 @@ func (p *parser) indexBody(index *indexSpec) {
 	})
 	p.expect(")")
 
-	for !p.isAtClauseEnd() {
+	for !p.isAtClauseEnd() && !p.isAt("REFERENCES") {
 		index.IsHash = index.IsHash || p.isAt("USING HASH", "TYPE HASH")
 		p.skip()
 	}

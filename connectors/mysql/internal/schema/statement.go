@@ -51,6 +51,7 @@ type Statement struct {
 	dialect        Dialect
 	session        Session
 	operations     []operation
+	foreignKeys    []ForeignKey // that it adds
 	dropsDatabase  bool
 	hasOwnSettings bool             // it begins with SET STATEMENT, so it may not have run with the settings of its session
 	partitions     *partitionClause // nil if it has none

@@ -229,8 +229,10 @@ func (c *Conn) ForeignKeysOf(id schema.TableID) ([]schema.ForeignKey, error) {
 	return c.Dialect.ParseForeignKeys(id, row[1])
 }
 
-// HasCascades reports whether a CREATE or ALTER TABLE has a foreign key that changes rows.
-func HasCascades(sql string) bool {
-	_, actions, _ := strings.Cut(strings.ToUpper(sql), "REFERENCES")
-	return strings.Contains(actions, "CASCADE") || strings.Contains(actions, "SET NULL")
+// AreEqualIn reports whether two texts are equal in the collation that a column has now.
+func (c *Conn) AreEqualIn(id schema.TableID, column, charset string, a, b []byte) (bool, error) {
+	// The empty text from the subquery gives the comparison the column's collation.
+	const comparison = "CONCAT((SELECT IFNULL(MAX(%s), '') FROM %s WHERE FALSE), _%[3]s x'%[4]x') = _%[3]s x'%[5]x'"
+	result, err := c.Value(fmt.Sprintf(comparison, QuoteName(column), QuoteTable(id), charset, a, b))
+	return result == "1", err
 }

@@ -321,8 +321,8 @@ func (c *checker) checkTables() {
 			return
 		}
 
-		if sql := c.checkTable(id); !logsCascades && !c.IsReplica && server.HasCascades(sql) {
-			c.Warn("table.include.list", "table %s: %s", id, CascadeWarning)
+		if definition := c.checkTable(id); !logsCascades && !c.IsReplica {
+			c.checkCascades(definition)
 		}
 	}
 	c.Findings = append(c.Findings, c.IdlePatterns(c.columns)...)
@@ -435,8 +435,8 @@ func (c *checker) mayReadAllColumns(id schema.TableID, d server.Definition) bool
 	return !hasHiddenColumns && c.conn.Exec(selectAllQuery(id)) == nil
 }
 
-// checkTable checks a captured table, and returns its CREATE TABLE.
-func (c *checker) checkTable(id schema.TableID) (sql string) {
+// checkTable checks a captured table, and returns its definition unless it is refused.
+func (c *checker) checkTable(id schema.TableID) (none server.Definition) {
 	const key = "table.include.list"
 
 	definition, err := c.conn.DefinitionOf(id)
@@ -454,12 +454,12 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	case server.IsDenied(err):
 		c.Refuse("database.user", "the user may not read table %s. Run: %s",
 			id, c.conn.Grant("SELECT", server.QuoteTable(id)))
-		return ""
+		return none
 	case server.IsMissing(err):
-		return ""
+		return none
 	case err != nil:
 		c.Refuse(cmp.Or(connectapi.AsError(err).Key, key), "%w", err)
-		return ""
+		return none
 	}
 
 	for _, column := range definition.Table.Columns {
@@ -475,9 +475,19 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 		c.Warn("snapshot.locking.mode", "table %s has the engine %s, so changes during a snapshot may be sent twice, "+
 			"unless snapshot.locking.mode is extended", id, definition.Table.Engine)
 	}
-	return definition.SQL
+	return definition
 }
 
-// CascadeWarning is the warning for a foreign key whose effects are not logged.
-const CascadeWarning = "the server does not log the rows that it changes because of a foreign key with CASCADE or " +
-	"SET NULL, so they get no events"
+// checkCascades warns of a table into which a cascade would stop the task.
+func (c *checker) checkCascades(definition server.Definition) {
+	table := definition.Table
+	if table == nil || len(table.Key) > 0 || c.IgnoresCascadesInto(table.ID) {
+		return
+	}
+
+	keys, _ := c.conn.Dialect.ParseForeignKeys(table.ID, definition.SQL) // the task reports an error
+	if slices.ContainsFunc(keys, schema.ForeignKey.ChangesRows) {
+		c.Warn(config.CascadesExcludeKey, "the task will stop when a foreign key changes rows of table %s. %s",
+			table.ID, config.KeylessChildAdvice(table.ID))
+	}
+}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 )
 
@@ -113,40 +112,11 @@ func (r *ImageReader) afterCondition(data []byte) (string, error) {
 
 // literalOf returns a value of a row image as an SQL literal. A TIMESTAMP is in UTC.
 func (c *column) literalOf(f format, raw []byte) (string, error) {
-	switch c.family {
-	case integerFamily:
-		if c.IsUnsigned {
-			return strconv.FormatUint(littleEndian(raw), 10), nil
-		}
-		return strconv.FormatInt(signedLittleEndian(raw), 10), nil
-	case enumFamily, setFamily:
-		return strconv.FormatUint(littleEndian(raw), 10), nil
-	case bitFamily:
-		return strconv.FormatUint(bigEndian(raw), 10), nil
-	case yearFamily:
-		return strconv.Itoa(storedYear(raw)), nil
-	case floatFamily:
+	if c.family == floatFamily {
 		return strconv.FormatFloat(readFloat(raw), 'e', -1, 64), nil
-	case decimalFamily:
-		text, err := appendDecimalText(nil, raw, f.precision, f.digits)
-		return string(text), err
-	case dateFamily:
-		return fmt.Sprintf("'%s'", appendDateText(nil, f.logType, dateReaders[f.logType](raw, f.digits))), nil
-	case timeFamily:
-		return fmt.Sprintf("'%s'", appendTimeText(nil, timeReaders[f.logType](raw, f.digits))), nil
-	case textFamily:
-		return fmt.Sprintf("_%s x'%x'", c.Charset, raw), nil
-	case binaryFamily:
-		if c.Type == "binary" { // the binlog leaves out the zeros at the end
-			raw = slices.Concat(raw, make([]byte, max(c.Length-len(raw), 0)))
-		}
-		return fmt.Sprintf("x'%x'", raw), nil
-	case identifierFamily:
-		encoded, err := c.decodeIdentifier(nil, raw)
-		text := connectapi.NewReader(encoded)
-		return fmt.Sprintf("'%s'", text.Bytes()), err
 	}
-	return "", fmt.Errorf("column %s of the key has the type %s", c.Name, c.Type)
+	text, err := c.appendKeyText(nil, f, raw)
+	return c.literalOfKeyText(text), err
 }
 
 // KeyHasType reports whether a column of the key has one of some types.

@@ -89,7 +89,7 @@ type Queue struct {
 	serial    int64
 	isChanged bool // since it was stored
 
-	restUntil map[TableID]time.Time // before which a table is not scanned again
+	restUntil map[restKey]time.Time // before which a table is not scanned again
 	awaited   int64                 // the highest serial that a session has waited for
 }
 
@@ -225,8 +225,11 @@ func (c *Cascade) hasPartOf(value tablescan.Tuple) bool {
 }
 
 // NoteRepaired is for rows that a repair replaces. A cascade other than the one that is being repaired may have changed them.
+// During a verification, that includes the cascades with values that are being repaired beside it.
 func (q *Queue) NoteRepaired(tables Tables, topic string, keys []tablescan.Tuple) {
-	watched := q.watchedBy(slices.DeleteFunc(slices.Clone(q.queue), func(c *Cascade) bool { return c.taker != nil }))
+	isVerifying := slices.ContainsFunc(q.queue, (*Cascade).isBeingVerified)
+	mayBeOwn := func(c *Cascade) bool { return c.isBeingVerified() || c.taker != nil && !isVerifying }
+	watched := q.watchedBy(slices.DeleteFunc(slices.Clone(q.queue), mayBeOwn))
 	for l, o := range watched {
 		t := tables.Replicated(l.Parent)
 		if t == nil || t.Topic != topic || len(keys) == 0 {

@@ -298,15 +298,21 @@ func TestLaterCascadesDoNotOvertakeOneThatWaitsForTheirTables(t *testing.T) {
 	}
 }
 
-func TestWholeTablesAreVerifiedOneAtATime(t *testing.T) {
-	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
+func TestVerificationsRunTogetherAndDelayNoCascadeWithValues(t *testing.T) {
 	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
-	q.SetForeignKeys([]ForeignKey{deletingKey(items, orders), deletingKey(parts, orders), deletingKey(notes, orders)})
-	q.AddWhole(items, Origin{})
-	q.AddWhole(parts, Origin{})
-	q.Add(q.LinksFrom(orders)[2], Origin{}, tablescan.TupleOf([]byte("1")), false)
+	var keys []ForeignKey
+	var want []TableID
+	for i := range maxVerifications + 2 {
+		keys = append(keys, deletingKey(TableID{"shop", fmt.Sprint("child", i)}, orders))
+	}
+	q.SetForeignKeys(keys)
+	for _, key := range keys {
+		q.AddWhole(key.Table, Origin{})
+		want = append(want, key.Table)
+	}
+	q.Add(q.LinksFrom(orders)[0], Origin{}, tablescan.TupleOf([]byte("1")), false)
 
-	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []TableID{items, notes}) {
+	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, append(want[:maxVerifications:maxVerifications], want[0])) {
 		t.Errorf("the cascades into %v are taken", taken)
 	}
 }

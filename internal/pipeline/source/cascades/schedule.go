@@ -15,6 +15,9 @@ const (
 	quietTime, maxLinger = 300 * time.Millisecond, 5 * time.Second
 
 	retryPause = 5 * time.Second
+
+	// maxVerifications leaves some of the worker's sessions to the cascades with values.
+	maxVerifications = 6
 )
 
 // Taker is a session in which the worker repairs cascades, one at a time.
@@ -24,14 +27,17 @@ type Taker interface {
 
 // Due returns the cascade that the worker should take now, or nil. barrier is the last one that was sent. A cascade that reaches a
 // table which is being loaded into all its targets has to wait, since no target can be compared. So does one that reaches a table
-// which the repair of another may change, or for which an earlier one waits. Whole tables are verified one at a time.
+// which the repair of another may change, or for which an earlier one waits. But a cascade with values never waits for the
+// verification of a whole table, which may take much longer. [Queue.NoteRepaired] makes up for that.
 func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
-	reserved, isVerifying := map[TableID]bool{}, false
-	isReserved := func(l *Link) bool { return reserved[l.Table] }
+	byAny, byValues, verifications := map[TableID]bool{}, map[TableID]bool{}, 0
 	reserve := func(c *Cascade) {
 		for _, l := range q.linksReachedBy(c) {
-			reserved[l.Table] = true
+			byAny[l.Table], byValues[l.Table] = true, byValues[l.Table] || !c.IsWhole()
 		}
+	}
+	isReserved := func(c *Cascade) bool {
+		return slices.ContainsFunc(q.linksReachedBy(c), func(l *Link) bool { return byValues[l.Table] || byAny[l.Table] && c.IsWhole() })
 	}
 
 	for _, c := range q.queue {
@@ -39,18 +45,20 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
 			c.taker = nil
 		}
 		if c.taker != nil {
-			isVerifying = isVerifying || c.IsWhole()
 			reserve(c)
+		}
+		if c.isBeingVerified() {
+			verifications++
 		}
 	}
 
 	for _, c := range q.queue {
-		isRipe := now.After(q.restUntil[c.Table]) && (now.Sub(c.notedAt) >= quietTime || now.Sub(c.queuedAt) >= maxLinger)
+		isRipe := now.After(q.restUntil[c.restKey()]) && (now.Sub(c.notedAt) >= quietTime || now.Sub(c.queuedAt) >= maxLinger)
 		isAwaited := c.origin.barrier < barrier || c.origin.serial <= q.awaited
 		switch {
-		case !isRipe && !isAwaited, now.Sub(c.failedAt) < retryPause, isVerifying && c.IsWhole():
+		case !isRipe && !isAwaited, now.Sub(c.failedAt) < retryPause, c.IsWhole() && verifications >= maxVerifications:
 		case slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading):
-		case slices.ContainsFunc(q.linksReachedBy(c), isReserved):
+		case isReserved(c):
 			reserve(c)
 		default:
 			return c
@@ -58,6 +66,16 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
 	}
 	return nil
 }
+
+func (c *Cascade) isBeingVerified() bool { return c.taker != nil && c.IsWhole() }
+
+// restKey tells the pause after the verification of a table from that after a search in it.
+type restKey struct {
+	table   TableID
+	isWhole bool
+}
+
+func (c *Cascade) restKey() restKey { return restKey{c.Table, c.IsWhole()} }
 
 // Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile. It returns
 // the loads that the repair need not wait for; see [tablescan.Cascade].
@@ -95,9 +113,9 @@ func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int
 	}
 	rest = max(rest, time.Duration(o.RestMillis)*time.Millisecond)
 	if q.restUntil == nil {
-		q.restUntil = map[TableID]time.Time{}
+		q.restUntil = map[restKey]time.Time{}
 	}
-	q.restUntil[c.Table] = time.Now().Add(min(rest, 10*time.Minute))
+	q.restUntil[c.restKey()] = time.Now().Add(min(rest, 10*time.Minute))
 
 	if c.taker, c.failure = nil, o.Failure; o.Failure != "" {
 		if c.failedAt = time.Now(); len(o.Unchecked) > 0 && len(c.Loaded) == c.loadedAtTake {

@@ -3,6 +3,8 @@ package pipelines
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -215,19 +217,68 @@ func TestCascadesPassThroughWhatIsNotReplicated(t *testing.T) {
 	s.awaitIDs(copied, "leaves", 1, 3)
 }
 
-func TestAHistoryAloneIsWarnedOfCascades(t *testing.T) {
+func TestRandomCascadesAndKillsWithAHistoryAlone(t *testing.T) {
+	tier.In(t, tier.Full)
+	runCascades(t, testenv.Seed(t), 12, parquet)
+}
+
+func TestAHistoryAloneGetsCascadesWithoutALoad(t *testing.T) {
 	tier.In(t, tier.Full)
 	db := newDatabase(t, mariaDB)
-	db.exec(`CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES a (id) ON DELETE CASCADE);
-		INSERT INTO a VALUES (1); INSERT INTO b VALUES (1, 1)`)
+	db.exec(`CREATE TABLE a (id INT PRIMARY KEY); INSERT INTO a VALUES (1), (2), (3);
+		CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES a (id) ON DELETE CASCADE ON UPDATE CASCADE, n INT);
+		INSERT INTO b VALUES (1, 1, 7), (2, 2, 8), (3, 3, 9)`)
+	p := newPipeline(db, sqlite)
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {past: {url: 'TARGET0', mode: history}}}`)
+	p.once()
+
+	db.exec("DELETE FROM a WHERE id = 1; UPDATE a SET id = 4 WHERE id = 2")
+	p.once()
+	must(t, os.RemoveAll(filepath.Join(p.folder, "state", "hashes"))) // as on another worker
+	db.exec("DELETE FROM a WHERE id = 4")
+	p.once()
+
+	expectRows(t, openTarget(t, p.targets[0]), "SELECT id, _op FROM b ORDER BY _row_number", "1,r 2,r 3,r 1,d 2,u 2,d")
+}
+
+func TestAHistoryAloneIsResyncedWhereItsSourceLacksTheKeys(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE a (id INT PRIMARY KEY); INSERT INTO a VALUES (1), (2), (3);
+		CREATE TABLE keyless (a INT REFERENCES a (id) ON DELETE CASCADE); INSERT INTO keyless SELECT id FROM a;
+		CREATE TABLE late (id INT PRIMARY KEY, a INT); INSERT INTO late SELECT id, id FROM a`)
 	p := newPipeline(db, parquet)
 	p.once()
 
-	db.exec("DELETE FROM a")
+	for _, statements := range []string{
+		"ALTER TABLE late ADD FOREIGN KEY (a) REFERENCES a (id) ON DELETE CASCADE ON UPDATE SET NULL; DELETE FROM a WHERE id = 1",
+		"DELETE FROM keyless; UPDATE a SET id = 4 WHERE id = 2; ALTER TABLE late ADD n INT",
+	} {
+		db.exec(statements)
+		p.once()
+		expectEqual(db, p.targets...)
+	}
+}
 
-	p.expectFailure("cascade-missed", "a foreign key may have changed rows of table "+db.name+".b")
-	p.expectOf("acknowledge "+db.name, 0, "acknowledged")
+func TestANewForeignKeyCausesNoVerification(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE media (id INT PRIMARY KEY); INSERT INTO media VALUES (1);
+		CREATE TABLE products (id INT PRIMARY KEY, cover INT); INSERT INTO products VALUES (1, 1), (2, NULL);
+		CREATE TABLE prices (id INT PRIMARY KEY, product INT REFERENCES products (id) ON DELETE CASCADE); INSERT INTO prices VALUES (1, 1)`)
+	p := newPipeline(db, sqlite)
 	p.once()
+	copied := openTarget(t, p.targets[0])
+	_, err := copied.Exec("UPDATE prices SET product = 9") // a verification would repair that
+	must(t, err)
+
+	db.exec("ALTER TABLE products ADD FOREIGN KEY (cover) REFERENCES media (id) ON DELETE SET NULL")
+	p.once()
+	db.exec("DELETE FROM media")
+	p.once()
+
+	expectRows(t, copied, "SELECT product FROM prices", "9")
+	expectRows(t, copied, "SELECT count(cover) FROM products", "0")
 }
 
 func TestManyDeletesOfParentsCostFewScans(t *testing.T) {

@@ -34,7 +34,8 @@ func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline, server
 
 	v.runs.running.Go(func() {
 		defer v.runs.cascading.Delete(p.ID + server)
-		f := &cascadeFollower{verifier: v, server: server, slots: make(chan struct{}, maxRepairs), readers: map[string]*localPipeline{}}
+		f := &cascadeFollower{verifier: v, server: server, turn: wait.NewMutex()}
+		f.slots, f.readers = make(chan struct{}, maxRepairs), map[string]*localPipeline{}
 		defer f.closeIdleReaders(0)
 		defer f.repairs.Wait()
 
@@ -55,7 +56,7 @@ func (v *verifier) followCascades(ctx context.Context, p topics.Pipeline, server
 
 const (
 	// maxRepairs is how many cascades are repaired at once. A repair mostly waits for commits, and a barrier waits for all repairs.
-	// The source only offers cascades that reach different tables.
+	// The source decides which cascades may be repaired together.
 	maxRepairs = 8
 
 	// readerPatience is how long the processes that read the targets stay without a cascade.
@@ -69,6 +70,7 @@ type cascadeFollower struct {
 
 	slots   chan struct{} // has an element for each repair, and for the wait for the next cascade
 	repairs sync.WaitGroup
+	turn    wait.Mutex // see [verify.RepairCascade]
 
 	mu      sync.Mutex
 	readers map[string]*localPipeline // by target; repairs may read different ones at the same time
@@ -107,7 +109,7 @@ func (f *cascadeFollower) startNextRepair(ctx context.Context, p topics.Pipeline
 		defer f.countRepairs(-1)
 
 		began := time.Now()
-		err := verify.RepairCascade(ctx, repairedPipeline{f.open(p), f, p}, session, cascade)
+		err := verify.RepairCascade(ctx, repairedPipeline{f.open(p), f, p}, session, cascade, f.turn)
 		f.log.Debug("a cascade was followed", "pipeline", p.File.Name, "values", len(cascade.Values),
 			"took", time.Since(began).String(), "error", err)
 		if err != nil { // the source offers it again when the session ends

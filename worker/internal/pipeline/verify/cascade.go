@@ -9,12 +9,14 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
@@ -29,9 +31,17 @@ const (
 	cascadeReason = "a foreign key has changed rows that the binlog does not have"
 )
 
-// RepairCascade repairs a cascade that a session with the source has taken, and tells the session its outcome.
-func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade) error {
-	r := &cascadeRepair{pipeline: p, links: c.Links, loaded: c.Loaded, followed: map[linkValue]bool{}, repaired: map[string]bool{}}
+// RepairCascade repairs a cascade that a session with the source has taken, and tells the session its outcome. The repairs of one
+// source share a turn, so that they verify only one large table at a time.
+func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade, turn wait.Mutex) error {
+	r := &cascadeRepair{
+		pipeline: p,
+		turn:     turn,
+		links:    c.Links,
+		loaded:   c.Loaded,
+		followed: map[linkValue]bool{},
+		repaired: map[string]bool{},
+	}
 	if c.MayMoveRows {
 		r.distrusted, r.loading = slices.Clone(c.Loaded), c.Loading
 	}
@@ -123,6 +133,7 @@ func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
 // cascadeRepair repairs the rows of the last level first. If it is interrupted, the target still has the rows that lead to the rest.
 type cascadeRepair struct {
 	pipeline Pipeline
+	turn     wait.Mutex
 	links    []tablescan.Link
 	loaded   []string          // see tablescan.Cascade
 	loading  map[string]string // likewise
@@ -217,23 +228,7 @@ func (r *cascadeRepair) topicsFrom(index int) (topics []string) {
 // use is called for each of them. After a success it is still called for the distrusted targets, except those that are
 // loading this table. The source has them verified after that load.
 func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrusted []string, use func(*Table) error) (failure error) {
-	flow, _ := r.pipeline.Observe()
-	var names, incomplete, loaded []string
-	for _, target := range flow.Targets {
-		switch source, isListed := flow.Source.Tables[topic]; {
-		case isListed && !flow.Keeps(target, source):
-		case slices.Contains(r.loaded, target.Name):
-			loaded = append(loaded, target.Name)
-		case mayBeLoading(source, target, topic):
-			loaded, r.loaded = append(loaded, target.Name), append(r.loaded, target.Name)
-		case target.Tables[topic].LeftOutRows > 0: // it can't tell that a cascade has set a column of such a row to null
-			incomplete = append(incomplete, target.Name)
-		default:
-			names = append(names, target.Name)
-		}
-	}
-	names = slices.Concat(names, incomplete, loaded)
-
+	names := r.targetsOf(topic)
 	hasSucceeded, hasWitness := false, r.areOthersRepaired && distrusted != nil
 	for _, name := range names {
 		if hasWitness && (!slices.Contains(distrusted, name) || tablestream.NamesTarget(r.loading[topic], name)) {
@@ -268,6 +263,26 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrust
 		r.outcome.Missed = append(r.outcome.Missed, topic)
 	}
 	return failure
+}
+
+// targetsOf returns the targets of a table, in the order in which they are asked.
+func (r *cascadeRepair) targetsOf(topic string) []string {
+	flow, _ := r.pipeline.Observe()
+	var names, incomplete, loaded []string
+	for _, target := range flow.Targets {
+		switch source, isListed := flow.Source.Tables[topic]; {
+		case isListed && !flow.Keeps(target, source):
+		case slices.Contains(r.loaded, target.Name):
+			loaded = append(loaded, target.Name)
+		case mayBeLoading(source, target, topic):
+			loaded, r.loaded = append(loaded, target.Name), append(r.loaded, target.Name)
+		case target.Tables[topic].LeftOutRows > 0: // it can't tell that a cascade has set a column of such a row to null
+			incomplete = append(incomplete, target.Name)
+		default:
+			names = append(names, target.Name)
+		}
+	}
+	return slices.Concat(names, incomplete, loaded)
 }
 
 // mayBeLoading reports whether a target is loading a table, needs to, or has not said so yet.
@@ -422,8 +437,10 @@ func (r *cascadeRepair) repair(ctx context.Context, topic string, keys []tablesc
 
 // repairWhole verifies and repairs tables, each only once.
 func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error {
+	isEqual := r.findEqual(ctx, topics)
 	for _, topic := range topics {
-		if r.repaired[topic] {
+		if r.repaired[topic] || isEqual[topic] {
+			r.repaired[topic] = true
 			continue
 		}
 
@@ -431,6 +448,11 @@ func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error
 			if err := t.AwaitBarrier(ctx); err != nil { // the table may be loading
 				return err
 			}
+			if err := r.turn.Lock(ctx); err != nil {
+				return err
+			}
+			defer r.turn.Unlock()
+
 			request := api.VerifyRequest{Repairs: true, IsConfirmed: true}
 			v := verification{pipeline: r.pipeline, key: t.key, request: request, reasonForAll: cascadeReason, isForCascade: true}
 			switch report := v.run(ctx); {
@@ -448,6 +470,35 @@ func (r *cascadeRepair) repairWhole(ctx context.Context, topics ...string) error
 		r.repaired[topic] = true
 	}
 	return nil
+}
+
+// findEqual verifies the small ones of some tables together, and returns those that need no repair. It only asks a target
+// that can stand for all others.
+func (r *cascadeRepair) findEqual(ctx context.Context, topics []string) map[string]bool {
+	if len(r.distrusted) > 0 {
+		return nil
+	}
+
+	flow, _ := r.pipeline.Observe()
+	byTarget := map[string][]pipeline.Key{}
+	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		names := r.targetsOf(topic)
+		i := slices.IndexFunc(names, func(name string) bool { return targetOf(flow, name).Mode != "history" })
+		if i >= 0 && !r.repaired[topic] && !slices.Contains(r.loaded, names[i]) {
+			byTarget[names[i]] = append(byTarget[names[i]], pipeline.Key{Target: names[i], Topic: topic})
+		}
+	}
+
+	var mu sync.Mutex
+	isEqual := map[string]bool{}
+	for _, keys := range byTarget {
+		runSmall(ctx, verification{pipeline: r.pipeline, isForCascade: true}, keys, func(i int, result api.TableVerification) {
+			mu.Lock()
+			defer mu.Unlock()
+			isEqual[keys[i].Topic] = result.Verdict == api.VerdictEqual
+		})
+	}
+	return isEqual
 }
 
 // awaitAllTargets gives the other targets some time to commit the repairs. One that does not is known to be behind.

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
@@ -42,7 +43,7 @@ func (p *withLoadedTarget) repair(t *testing.T, unchecked []string) (tablescan.O
 		Unchecked:   unchecked,
 	}
 	p.opened = nil
-	if err := RepairCascade(t.Context(), p, tablescan.Client{Scanner: &session{fake: p.fake, isSource: true}}, c); err != nil {
+	if err := RepairCascade(t.Context(), p, tablescan.Client{Scanner: &session{fake: p.fake, isSource: true}}, c, wait.NewMutex()); err != nil {
 		t.Fatal(err)
 	}
 	return p.outcome, slices.Compact(p.opened)

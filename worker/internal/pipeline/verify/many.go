@@ -41,7 +41,7 @@ func RunAll(
 ) {
 	isDecided := make([]bool, len(keys))
 	if len(keys) > 1 && request.RowsPerSecond == 0 {
-		runSmall(ctx, p, keys, func(i int, result api.TableVerification) {
+		runSmall(ctx, verification{pipeline: p}, keys, func(i int, result api.TableVerification) {
 			switch result.Verdict {
 			case api.VerdictEqual, api.VerdictSkipped, api.VerdictUndecided:
 				isDecided[i] = true
@@ -64,18 +64,18 @@ func RunAll(
 	}
 }
 
-// runSmall is the concurrent pass.
-func runSmall(ctx context.Context, p Pipeline, keys []pipeline.Key, report func(int, api.TableVerification)) {
+// runSmall is the concurrent pass. Its verifications are like a given one.
+func runSmall(ctx context.Context, like verification, keys []pipeline.Key, report func(int, api.TableVerification)) {
 	var begun atomic.Int64
 	next := func() int { return int(begun.Add(1)) - 1 }
 
 	var running sync.WaitGroup
 	for range min(ConcurrentTables, len(keys)) {
 		running.Go(func() {
-			reusing := &reusingPipeline{Pipeline: p}
+			reusing := &reusingPipeline{Pipeline: like.pipeline}
 			defer reusing.closeTarget()
 
-			v := verification{pipeline: reusing, isOnlyForSmall: true}
+			v := verification{pipeline: reusing, isOnlyForSmall: true, isForCascade: like.isForCascade}
 			for i := next(); i < len(keys); i = next() {
 				v.key = keys[i]
 				result := v.run(ctx)

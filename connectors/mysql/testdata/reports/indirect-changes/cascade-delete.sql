@@ -2,7 +2,6 @@
 -- Report: https://github.com/Altinity/clickhouse-sink-connector/issues/421
 
 -- @only mariadb
--- @no-replica the log lacks the cascade
 CREATE TABLE parent (id INT PRIMARY KEY);
 CREATE TABLE line_items (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE);
 INSERT INTO parent VALUES (1);
@@ -13,4 +12,4 @@ INSERT INTO line_items VALUES (7, 1);
 
 DELETE FROM parent;
 -- @expect d parent id=1
--- @warning line_items
+-- @expect d line_items id=7 p=1

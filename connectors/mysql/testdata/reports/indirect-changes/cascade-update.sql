@@ -2,7 +2,6 @@
 -- Report: https://github.com/Shopify/ghostferry/issues/289
 
 -- @only mariadb
--- @no-replica the log lacks the cascade
 CREATE TABLE parent (id INT PRIMARY KEY);
 CREATE TABLE line_items (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES parent (id) ON UPDATE CASCADE);
 INSERT INTO parent VALUES (1);
@@ -14,4 +13,4 @@ INSERT INTO line_items VALUES (7, 1);
 UPDATE parent SET id = 2;
 -- @expect d parent id=1
 -- @expect c parent id=2
--- @warning line_items
+-- @expect u line_items id=7 p=2

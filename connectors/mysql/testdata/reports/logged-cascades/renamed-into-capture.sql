@@ -11,7 +11,7 @@ CREATE DATABASE other;
 CREATE TABLE other.u (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES shop.t (id) ON DELETE CASCADE);
 RENAME TABLE other.u TO u;
 INSERT INTO u VALUES (1);
-DELETE FROM t;
 -- @expect c u id=1
+DELETE FROM t;
 -- @expect d t id=1 v=1
--- @warning CASCADE shop.u
+-- @expect d u id=1

@@ -1,0 +1,450 @@
+package mysql
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
+	"github.com/penstockio/penstock/connectors/mysql/internal/childkeys"
+	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
+	"github.com/penstockio/penstock/connectors/mysql/internal/config"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// The changes of a cascade follow the rows event of their parents, as further rows of that event. A delete has only the columns
+// that the store keeps. An updated row is read from its table, which may be ahead of the stream. A row that has changed since
+// comes again later, so consumers end with the right values.
+
+// linkedRows reads the columns of a table map that the store keeps, or that a foreign key refers to.
+type linkedRows struct {
+	version int               // of the store
+	table   *childkeys.Table  // nil unless the store keeps the rows
+	names   []string          // those of the table's layout come first
+	reader  *values.KeyReader // nil if the rows are not needed, or can't be read
+	problem error
+
+	isParent bool
+}
+
+func (s *sender) linkedRowsOf(ctx context.Context, mapped *mappedTable) *linkedRows {
+	if mapped.linked != nil && mapped.linked.version == s.childKeys.Version() {
+		return mapped.linked
+	}
+
+	children := s.childKeys.ChildrenOf(mapped.id)
+	l := &linkedRows{version: s.childKeys.Version(), isParent: len(children) > 0}
+	if table := s.childKeys.Table(mapped.id); table != nil && table.Layout != nil {
+		l.table, l.names = table, table.Layout.Names()
+	}
+	if mapped.linked = l; l.table != nil || l.isParent {
+		l.problem = s.prepareLinkedRows(ctx, mapped, children)
+	}
+	return l
+}
+
+func (s *sender) prepareLinkedRows(ctx context.Context, mapped *mappedTable, children []childkeys.Child) error {
+	m, err := values.DecodeTableMap(mapped.raw, s.conn.Dialect.IsMariaDB)
+	if err != nil {
+		return err
+	}
+
+	charsetOf := func(collation uint64) string { return s.parser.Charsets[collation] }
+	definition := s.tables.Catalog.Table(mapped.id)
+	if definition == nil || definition.Check(m, charsetOf) != nil {
+		if definition, err = s.presentDefinition(ctx, mapped.id, s.commit.End); err != nil {
+			return err
+		}
+		if err := definition.Check(m, charsetOf); err != nil {
+			return err
+		}
+	}
+
+	l := mapped.linked
+	if l.table != nil {
+		isChanged := func(c childkeys.Column) bool { return c != keptColumn(definition, c.Name) }
+		if slices.ContainsFunc(l.table.Layout.Columns, isChanged) {
+			return errors.New("a statement that is not in the binlog has changed its columns")
+		}
+	}
+	for _, child := range children {
+		for _, name := range child.ParentColumns {
+			if c := keptColumn(definition, name); c.Type != "" && !slices.Contains(l.names, c.Name) {
+				l.names = append(l.names, c.Name)
+			}
+		}
+	}
+	if len(l.names) == 0 {
+		return errors.New("it lacks the columns that its children refer to")
+	}
+
+	columns, err := values.NewKeyColumns(definition, l.names, s.conn.Dialect.IsMariaDB)
+	if err == nil {
+		l.reader, err = columns.NewReader(m)
+	}
+	return err
+}
+
+// trackRows passes a rows event to the store of child keys, and sends what the event has caused.
+func (s *sender) trackRows(ctx context.Context, index int, e *binlog.Event) error {
+	mapped := s.tableMaps[e.TableNumber()]
+	if s.childKeys == nil || mapped == nil || s.content.IsRolledBack(index) {
+		return nil
+	}
+	l := s.linkedRowsOf(ctx, mapped)
+	if server.IsTransient(l.problem) || l.table == nil && !l.isParent {
+		return errors.Join(l.problem, ctx.Err())
+	}
+
+	rows, err := e.Rows() // its kind is known even if it is malformed
+	cascades := l.isParent && rows.Kind != values.Insert && e.ChecksForeignKeys()
+	if err = errors.Join(l.problem, err); err == nil && l.table != nil {
+		err = l.reader.Read(rows, func(before, after [][]byte) error {
+			s.childKeys.Change(l.table, l.keptPartOf(before), l.keptPartOf(after))
+			return nil
+		})
+	}
+
+	c := &cascadeSender{sender: s, ctx: ctx, event: index, row: len(rows.Data)} // the event has fewer rows than bytes
+	if err == nil && cascades {
+		var failure error
+		err = l.reader.Read(rows, func(before, after [][]byte) error {
+			if before != nil {
+				failure = s.childKeys.Cascade(childkeys.Change{Table: mapped.id, Columns: l.names, Before: before, After: cloneTexts(after)}, c)
+			}
+			return failure
+		})
+		if failure == nil {
+			failure = c.sendUpdates()
+		}
+		if failure != nil {
+			return failure
+		}
+	}
+
+	if err != nil {
+		s.status.Warn(cdc.Warning{Subject: mapped.id.String(), Message: "the keys of its changed rows can't be read"}, "error", err)
+		s.forgetChildRows(mapped.id)
+		if cascades {
+			if err := s.childKeys.Miss(mapped.id, rows.Kind == values.Delete, c); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.childKeys.Spill(); err != nil || !s.out.IsFull() {
+		return err
+	}
+	return s.out.Flush(ctx)
+}
+
+func (l *linkedRows) keptPartOf(texts [][]byte) childkeys.Row {
+	if texts == nil {
+		return nil
+	}
+	return texts[:len(l.table.Layout.Columns)]
+}
+
+func cloneTexts(texts [][]byte) [][]byte {
+	cloned := slices.Clone(texts)
+	for i, text := range texts {
+		cloned[i] = bytes.Clone(text)
+	}
+	return cloned
+}
+
+// forgetChildRows has a table read again, if the store has its rows.
+func (t *task) forgetChildRows(id schema.TableID) {
+	if table := t.childKeys.Table(id); table != nil && table.Layout != nil {
+		t.childKeys.SetLayout(table, nil)
+		t.childReads.request()
+	}
+}
+
+// forgetAllChildRows is called when changes of unknown tables are skipped.
+func (t *task) forgetAllChildRows() {
+	if t.childKeys != nil {
+		for _, table := range t.childKeys.Tables() {
+			t.forgetChildRows(table.ID)
+		}
+	}
+}
+
+// trackStatement tells the store of child keys of a TRUNCATE, or of a statement that was logged in the place of its rows.
+func (s *sender) trackStatement(ctx context.Context, index int, query binlog.Query) error {
+	if s.childKeys == nil {
+		return nil
+	}
+
+	c := &cascadeSender{sender: s, ctx: ctx, event: index}
+	for _, id := range query.Tables {
+		switch table := s.childKeys.Table(id); {
+		case query.Kind == schema.RowChange:
+			s.forgetChildRows(id)
+			if err := errors.Join(s.childKeys.Miss(id, true, c), s.childKeys.Miss(id, false, c)); err != nil {
+				return err
+			}
+		case query.Kind != schema.Truncate || table == nil:
+		case query.UsesTemporaryTable || query.HasFailed:
+			s.forgetChildRows(id)
+		default:
+			s.childKeys.Truncate(table)
+		}
+	}
+	return nil
+}
+
+// cascadeSender implements [childkeys.Effects] for one rows event.
+type cascadeSender struct {
+	*sender
+	ctx        context.Context
+	event, row int // the place of the next change
+
+	updates  []childUpdate // that wait to be read
+	isMissed map[*childkeys.Table]bool
+}
+
+// childUpdate is a row that a cascade has changed.
+type childUpdate struct {
+	table         *childkeys.Table
+	layout        *childkeys.Layout
+	before, after childkeys.Row
+	present       *cdc.Row // nil if the table no longer has the row
+}
+
+func (u *childUpdate) key() childkeys.Row { return u.after[:u.layout.KeySize] }
+
+// captureOf returns nil if the changes of a table are not sent.
+func (c *cascadeSender) captureOf(table *childkeys.Table) (*captures.Capture, error) {
+	if !c.wantsRows || !c.settings.IsCaptured(table.ID) || c.replicas != nil && !c.replicas.Wants(c.replicaName(table.ID), 0) {
+		return nil, nil
+	}
+
+	definition := c.tables.Catalog.Table(table.ID)
+	if definition == nil {
+		return nil, c.Missed(table)
+	}
+	return c.tables.CaptureOf(definition)
+}
+
+// Changed implements [childkeys.Effects].
+func (c *cascadeSender) Changed(table *childkeys.Table, before, after childkeys.Row) error {
+	const maxUpdates = 500
+	if after == nil {
+		capture, err := c.captureOf(table)
+		if err != nil {
+			return err
+		}
+		return c.send(capture, table.Layout, before, nil)
+	}
+
+	if c.updates = append(c.updates, childUpdate{table: table, layout: table.Layout, before: before, after: after}); len(c.updates) < maxUpdates {
+		return nil
+	}
+	return c.sendUpdates()
+}
+
+// send adds a change, unless capture is nil. It takes a place in either case, so that the places are the same after a restart.
+func (c *cascadeSender) send(capture *captures.Capture, layout *childkeys.Layout, before childkeys.Row, after *cdc.Row) error {
+	row := c.row
+	c.row++
+
+	if capture != nil && !c.sent.Covers(c.event, row) {
+		old, err := capture.Values.RowOfKeyTexts(layout.Names(), before)
+		if err != nil {
+			return err
+		}
+
+		c.origin.table = capture.Definition.ID
+		c.sourceData = c.source.appendFromRow(c.source.appendBeforeRow(c.sourceData[:0], &c.origin), &c.origin, row)
+		c.placeChange(c.event, row)
+		c.out.AddChange(&cdc.Change{
+			Table:           capture.Events,
+			Operation:       cdc.OperationOf(old, after),
+			Before:          old,
+			After:           after,
+			Source:          c.sourceData,
+			IsBeforePartial: true,
+		})
+		c.noteSent(c.event, c.row)
+	}
+
+	if c.out.IsFull() {
+		return c.out.Flush(c.ctx)
+	}
+	return nil
+}
+
+// sendUpdates reads and sends the rows that wait.
+func (c *cascadeSender) sendUpdates() error {
+	for len(c.updates) > 0 {
+		var ofTable, others []childUpdate
+		for _, u := range c.updates {
+			if u.layout == c.updates[0].layout {
+				ofTable = append(ofTable, u)
+			} else {
+				others = append(others, u)
+			}
+		}
+
+		c.updates = others
+		if err := c.sendUpdatesOfTable(ofTable); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *cascadeSender) sendUpdatesOfTable(updates []childUpdate) error {
+	capture, err := c.captureOf(updates[0].table)
+	if capture != nil {
+		err = c.readUpdates(capture, updates)
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, u := range updates {
+		sent := capture
+		if capture != nil && u.present == nil && !c.hasNewKey(capture.Definition, u) { // the change that has removed the row follows
+			sent = nil
+		}
+		if err := c.send(sent, u.layout, u.before, u.present); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *cascadeSender) hasNewKey(definition *schema.Table, u childUpdate) bool {
+	key := slices.Concat(definition.Key, c.keyOfEvents(definition))
+	for i, column := range u.layout.Columns {
+		isInKey := slices.ContainsFunc(key, func(name string) bool { return strings.EqualFold(name, column.Name) })
+		if isInKey && !bytes.Equal(u.before[i], u.after[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// readUpdates sets the present rows. If the table has been altered since the transaction, it is sent again instead.
+func (c *cascadeSender) readUpdates(capture *captures.Capture, updates []childUpdate) error {
+	id := capture.Definition.ID
+	present, readErr := c.selectUpdated(capture, updates)
+	if server.IsTransient(readErr) {
+		return readErr
+	}
+	effect, err := c.effectAfter(c.ctx, id, c.commit.End)
+
+	switch {
+	case err != nil:
+		return err
+	case effect == server.Changed:
+		c.resend(capture.Definition, "a foreign key has changed rows that can't be read, since the table has been altered")
+	case server.Code(readErr) != 0: // the server's text may quote the key, which may be masked
+		return fmt.Errorf("reading the rows of table %s that a foreign key has changed: the server has responded with error %d. %s",
+			id, server.Code(readErr), config.CascadesAdvice(id))
+	case readErr != nil:
+		return readErr
+	default:
+		for i := range updates {
+			updates[i].present = present[tablescan.TupleOf(updates[i].key()...)]
+		}
+	}
+	return nil
+}
+
+func (c *cascadeSender) selectUpdated(capture *captures.Capture, updates []childUpdate) (map[tablescan.Tuple]*cdc.Row, error) {
+	layout := updates[0].layout
+	key, err := values.NewKeyColumns(capture.Definition, layout.Names()[:layout.KeySize], c.conn.Dialect.IsMariaDB)
+	if err != nil {
+		return nil, err
+	}
+	lockClause, err := c.awaitCommit()
+	if err != nil {
+		return nil, err
+	}
+
+	var conditions []string
+	for _, u := range updates {
+		conditions = append(conditions, key.Condition(u.key()))
+	}
+	from := " FROM " + server.QuoteTable(capture.Definition.ID) + " WHERE " + strings.Join(conditions, " OR ") + lockClause
+
+	present := map[tablescan.Tuple]*cdc.Row{}
+	add := func(key [][]byte, row *cdc.Row) error {
+		present[tablescan.TupleOf(key...)] = &cdc.Row{Data: slices.Clone(row.Data), Ends: slices.Clone(row.Ends), Originals: slices.Clone(row.Originals)}
+		return nil
+	}
+	needs := queryNeeds{utc: key.HasType("timestamp"), invalidDates: key.HasType("date", "datetime")}
+	return present, needs.run(c.conn, capture.Values, func(columns string) error {
+		return key.Select(c.conn.Client, "SELECT "+columns+", "+key.SelectList()+from, capture.Values, add)
+	})
+}
+
+// resend has the present rows of a table sent again.
+func (c *cascadeSender) resend(definition *schema.Table, cause string) {
+	id := schema.ToCDC(definition.ID)
+	job := cdc.Job{Table: id, SignalID: schemaChangeSignal}
+	switch {
+	case c.replicas != nil:
+		c.placeChange(c.event, c.row)
+		c.replicas.Rewrite(id, 0, cause)
+	case c.settings.IsOutbox(definition.ID):
+	case c.settings.Reloads(definition.ID) && !c.settings.HasOverride(definition.ID):
+		c.offset.IncrementalJobs = c.offset.IncrementalJobs.Add(job)
+	default:
+		c.askForSnapshot(definition, cause)
+	}
+}
+
+// Missed implements [childkeys.Effects].
+func (c *cascadeSender) Missed(table *childkeys.Table) error {
+	if c.isMissed[table] {
+		return nil
+	}
+	if c.isMissed == nil {
+		c.isMissed = map[*childkeys.Table]bool{}
+	}
+	c.isMissed[table] = true
+
+	definition := c.tables.Catalog.Table(table.ID)
+	lacksKey := c.lacksUsableKey[table.ID] || definition != nil && c.layoutFor(definition, table.Links) == nil
+	if !lacksKey {
+		c.childReads.request()
+	}
+
+	id := c.replicaName(table.ID)
+	isUnread := slices.ContainsFunc(c.offset.ConsistentJobs, func(job cdc.Job) bool { return job.Table == id && job.Rows == 0 })
+	switch {
+	case !c.wantsRows:
+	case c.replicas != nil:
+		c.placeChange(c.event, c.row)
+		c.replicas.Rewrite(id, 0, "a foreign key may have changed rows that the binlog does not have")
+	case lacksKey:
+		return connectapi.ConfigErrorf(config.CascadesExcludeKey, "a foreign key may have changed rows of table %s. %s",
+			table.ID, config.KeylessChildAdvice(table.ID))
+	case c.settings.IsCaptured(table.ID) && !isUnread:
+		c.status.ShowWrongRows(conditions.CascadeMissed, id, relational.Rebuild,
+			"a foreign key may have changed its rows while the connector did not have their keys")
+	}
+	return nil
+}
+
+// AreEqual implements [childkeys.Effects].
+func (c *cascadeSender) AreEqual(table *childkeys.Table, column childkeys.Column, a, b []byte) (bool, error) {
+	areEqual, err := c.conn.AreEqualIn(table.ID, column.Name, column.Charset, a, b)
+	if err != nil && !server.IsTransient(err) {
+		return false, childkeys.ErrUnknown
+	}
+	return areEqual, err
+}
