@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -57,7 +58,7 @@ func TestAMQPCountsTheDeadLettersThatItDrops(t *testing.T) {
 			"x-message-ttl":             1,
 			"x-dead-letter-exchange":    "",
 			"x-dead-letter-routing-key": to,
-			"x-dead-letter-strategy":    "at-least-once",
+			"x-dead-letter-strategy":    "at-most-once",
 		})
 	}
 
@@ -76,6 +77,17 @@ func TestAMQPCountsTheDeadLettersThatItDrops(t *testing.T) {
 		}
 		return false
 	})
+}
+
+func TestAMQPRefusesToPromiseDeadLettersAtLeastOnce(t *testing.T) {
+	c := dialAMQP(t, startBrokerWith(t, Config{DataDir: t.TempDir(), AMQPListen: "127.0.0.1:0"}))
+
+	_, err := c.QueueDeclare("work", true, false, false, false,
+		amqp091.Table{"x-dead-letter-exchange": "", "x-dead-letter-strategy": "at-least-once"})
+
+	if refusal, isRefusal := errors.AsType[*amqp091.Error](err); !isRefusal || refusal.Code != amqp091.NotImplemented {
+		t.Errorf("got %v, want the error 540", err)
+	}
 }
 
 func TestAMQPKeepsWhatItHasConfirmedOnAFullDisk(t *testing.T) {

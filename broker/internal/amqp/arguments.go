@@ -53,6 +53,8 @@ var unimplementedArguments = map[string]string{
 	"x-delivery-limit":   "",
 	argOverflow:          "reject-publish-dlx",
 	argQueueType:         "stream",
+
+	"x-dead-letter-strategy": "at-least-once", // a dead letter without a route or without room is dropped
 }
 
 func isName(v wire.Value) bool { return v.IsString() && len(v.Text()) <= math.MaxUint8 }
