@@ -12,7 +12,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
-	"github.com/penstockio/penstock/connectors/jdbc/sink/internal/offsets"
 )
 
 const exactlyOnce = "auto.create=true delivery.guarantee=exactly_once "
@@ -44,21 +43,32 @@ func TestRecordsAreKnownByTheirOffsetAndHistory(t *testing.T) {
 	})
 }
 
-func TestNewRecordsBelowTheStoredOffsetGetAWarning(t *testing.T) {
-	db := newDatabase(t, sqldb.SQLite)
-	old, fresh := row(1, "a"), row(3, "c")
-	old.millis = time.Now().UnixMilli()
-	db.start(exactlyOnce).write(old, row(2, "b"))
-	r := db.start(exactlyOnce) // Kafka is back at a backup with the first record
-	r.write(old)
-	afterRepeat := r.activity
+func TestNewRecordsBelowTheStoredOffsetStopTheTaskUntilItsRemedyIsRun(t *testing.T) {
+	at := func(r record, millis int64) record {
+		r.millis = millis
+		return r
+	}
+	for name, c := range map[string]struct {
+		history string // in place of what the sink has stored
+		fresh   int64
+	}{
+		"made before the task starts": {"history", 3001},
+		"row of an earlier release":   {"'first'", time.Now().Add(time.Hour).UnixMilli()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			db := newDatabase(t, sqldb.SQLite)
+			kept, lost, fresh := at(row(1, "a"), 3000), at(row(2, "b"), 2000), at(row(3, "c"), c.fresh)
+			db.start(exactlyOnce).write(kept, lost)
+			db.MustExec("UPDATE penstock_offsets SET history = " + c.history)
+			db.start(exactlyOnce).write(kept, lost)
 
-	fresh.millis = time.Now().Add(time.Second).UnixMilli()
-	r.write(fresh)
+			err := db.start(exactlyOnce).try(kept, fresh) // Kafka is back at a backup with the first record
 
-	expectText(t, r.activity, offsets.CodeOffsetsReused, "below offset 2 of topic t", "If Kafka was restored")
-	if strings.Contains(afterRepeat, offsets.CodeOffsetsReused) {
-		t.Errorf("a repeated record gives the activity %q", afterRepeat)
+			expectKind(t, err, connectapi.Data, "restored from a backup")
+			db.MustExec(regexp.MustCompile(`UPDATE .* = [0-9]+`).FindString(err.Error()))
+			db.start(exactlyOnce).write(kept, fresh)
+			db.Expect(allRows, "1,a 2,b 3,c")
+		})
 	}
 }
 

@@ -2,14 +2,12 @@ package offsets
 
 import (
 	"fmt"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
-
-// CodeOffsetsReused is the code of the condition for new records that are left out as written.
-const CodeOffsetsReused = "offsets-reused"
 
 // lostTransactionsError ends the task for good, so that the user learns of the loss. The next task fills the gap.
 func lostTransactionsError(tp connectapi.TopicPartition, from, to int64) error {
@@ -44,13 +42,6 @@ func (o *Store) warnOfUnwrittenRecords(tp connectapi.TopicPartition, committed i
 		tp.Topic, committed, tp.Partition)
 }
 
-func (o *Store) warnOfReusedOffsets(tp connectapi.TopicPartition, stored int64) {
-	o.warn(CodeOffsetsReused, tp.Topic,
-		"records below offset %d of topic %s, partition %d, are left out as written, but their timestamps are later "+
-			"than that. If Kafka was restored from a backup, they are new: lower the stored offset, as "+
-			"docs/connectors/jdbc-sink.md describes", stored, tp.Topic, tp.Partition)
-}
-
 func (o *Store) warn(code, topic, format string, args ...any) {
 	o.Status.Set(connectapi.Condition{
 		Code:     code,
@@ -58,4 +49,13 @@ func (o *Store) warn(code, topic, format string, args ...any) {
 		Severity: connectapi.SeverityDataLoss,
 		Message:  fmt.Sprintf(format, args...),
 	})
+}
+
+// reusedOffsetError returns the error for a record below the stored offset that is newer than all that were written.
+func (o *Store) reusedOffsetError(record connectapi.Origin, stored int64) error {
+	return connectapi.DataError(fmt.Errorf("the record at offset %[1]d in partition %[2]d of topic %[3]s is newer than all that "+
+		"were written, but table %[4]s has the offset %[5]d already. That happens when Kafka is restored from a backup. To write "+
+		"the records from there on, run UPDATE %[4]s SET next_offset = %[1]d WHERE connector = '%[6]s' AND topic = '%[3]s' AND "+
+		"topic_partition = %[2]d, and restart the task",
+		record.Offset, record.Partition, record.Topic, o.Table, stored, strings.ReplaceAll(o.Connector, "'", "''")))
 }

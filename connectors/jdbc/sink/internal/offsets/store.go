@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"strconv"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -21,6 +23,33 @@ var ErrChanged = errors.New("the stored offsets have changed")
 type position struct {
 	next    int64  // the offset after the last record
 	history string // of that record
+	latest  int64  // the highest timestamp of the records so far, in Unix ms
+}
+
+// The column history has the history, and after this separator the latest timestamp. So a table needs no further column.
+const latestSeparator = "@"
+
+func (p position) historyColumn() string {
+	if p.latest <= 0 {
+		return p.history
+	}
+	return p.history + latestSeparator + strconv.FormatInt(p.latest, 10)
+}
+
+func (p *position) readHistoryColumn(text string) {
+	history, latest, _ := strings.Cut(text, latestSeparator)
+	p.history = history
+
+	var err error
+	if p.latest, err = strconv.ParseInt(latest, 10, 64); err != nil && p.next > 0 {
+		p.latest = time.Now().UnixMilli() // the row does not say, but its records were made before now
+	}
+}
+
+// admission is a record of the current batch.
+type admission struct {
+	connectapi.Origin
+	millis int64
 }
 
 // covers reports whether a record is before the position. One of a topic that was created again is not.
@@ -31,9 +60,8 @@ func (p position) covers(origin connectapi.Origin) bool {
 
 // claim is a task's right to write a partition.
 type claim struct {
-	epoch   int64
-	stored  position
-	knownAt time.Time // when the task has read or written stored
+	epoch  int64
+	stored position
 }
 
 // Options configure a [Store].
@@ -54,8 +82,8 @@ type Store struct {
 	Options
 
 	claims    map[connectapi.TopicPartition]claim
-	committed connectapi.Offsets                     // in Kafka, when the partitions were assigned
-	admitted  []connectapi.Origin                    // the records of the current batch
+	committed connectapi.Offsets // in Kafka, when the partitions were assigned
+	admitted  []admission
 	pending   map[connectapi.TopicPartition]position // what store has written last
 
 	isTentative bool // the last record that was admitted is not in the batch yet
@@ -169,10 +197,10 @@ func (o *Store) Admit(record *connectapi.Record) (bool, error) {
 		return false, fmt.Errorf("partition %d of topic %s is not assigned to this task", tp.Partition, tp.Topic)
 	}
 	if c.stored.covers(origin) {
-		o.Repeated++
-		if record.Time.After(c.knownAt) { // it can't have been written before it was made
-			o.warnOfReusedOffsets(tp, c.stored.next)
+		if record.Time.UnixMilli() > c.stored.latest {
+			return false, o.reusedOffsetError(origin, c.stored.next)
 		}
+		o.Repeated++
 		return false, nil
 	}
 
@@ -190,7 +218,7 @@ func (o *Store) Admit(record *connectapi.Record) (bool, error) {
 		o.Recovered++
 	}
 
-	o.admitted, o.isTentative = append(o.admitted, origin), true
+	o.admitted, o.isTentative = append(o.admitted, admission{origin, record.Time.UnixMilli()}), true
 	return true, nil
 }
 
@@ -214,11 +242,17 @@ func (o *Store) HasMoved() bool {
 // Write writes the offsets after the batch, or those before one of its records if that is not nil.
 func (o *Store) Write(ctx context.Context, tx *batches.Transaction, before *connectapi.Record) error {
 	clear(o.pending)
-	for _, origin := range o.admitted {
-		if before != nil && origin == before.Original {
+	for _, a := range o.admitted {
+		if before != nil && a.Origin == before.Original {
 			break
 		}
-		o.pending[origin.TopicPartition()] = position{origin.Offset + 1, origin.History}
+
+		tp := a.TopicPartition()
+		last, isPending := o.pending[tp]
+		if !isPending {
+			last = o.claims[tp].stored
+		}
+		o.pending[tp] = position{a.Offset + 1, a.History, max(last.latest, a.millis)}
 	}
 
 	for _, tp := range sortedPartitions(o.pending) {
@@ -226,7 +260,7 @@ func (o *Store) Write(ctx context.Context, tx *batches.Transaction, before *conn
 		statement := o.SQL("UPDATE TABLE SET next_offset = ?, history = ?" + OfPartition +
 			" AND epoch = ? AND next_offset = ?")
 		result, err := tx.ExecContext(ctx, statement,
-			to.next, to.history, o.Connector, tp.Topic, tp.Partition, c.epoch, c.stored.next)
+			to.next, to.historyColumn(), o.Connector, tp.Topic, tp.Partition, c.epoch, c.stored.next)
 		if sqldb.Classify(err) == sqldb.Missing {
 			return connectapi.DataError(fmt.Errorf("table %s with the offsets is gone, as after the database was emptied. "+
 				"%s: %w", o.Table, adviceForLoss(0), err))
@@ -244,6 +278,6 @@ func (o *Store) Write(ctx context.Context, tx *batches.Transaction, before *conn
 // Confirm is called when the batch is committed.
 func (o *Store) Confirm() {
 	for tp, to := range o.pending {
-		o.claims[tp] = claim{o.claims[tp].epoch, to, time.Now()}
+		o.claims[tp] = claim{o.claims[tp].epoch, to}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
@@ -107,11 +106,12 @@ func (o *Store) lock(ctx context.Context, tx *batches.Transaction, tp connectapi
 		return claim{}, err
 	}
 
-	c := claim{knownAt: time.Now()}
+	var c claim
 	var history sql.NullString
 	query := o.SQL("SELECT epoch, next_offset, history FROM TABLE" + OfPartition)
 	err := tx.QueryRowContext(ctx, query, o.Connector, tp.Topic, tp.Partition).Scan(&c.epoch, &c.stored.next, &history)
-	if c.stored.history = history.String; !errors.Is(err, sql.ErrNoRows) {
+	c.stored.readHistoryColumn(history.String)
+	if !errors.Is(err, sql.ErrNoRows) {
 		return c, err
 	}
 
