@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/internal/truncation"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -117,10 +118,22 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 
+	account, err := d.openAccount(stop)
+	if err != nil {
+		return nil, err
+	}
+	defer account.Close()
+
+	pipeline, err := d.rt.newPipeline(cfg, d.rights, account)
+	if err != nil {
+		return nil, err
+	}
+
 	target := deadletter.Target{
 		Restore:      d.restoreConsumed,
 		CheckTopic:   d.checkTarget,
 		CheckCompare: d.checkCompare,
+		IsTruncation: findTruncations(pipeline.ValueConverter, account),
 	}
 	if d.isSink {
 		target.HasSeveralTopics = mayReadSeveralTopics(cfg)
@@ -129,16 +142,6 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		}
 		target.Cluster = d.rt.clientsFor(cfg).OfConsumers(kafka.Overrides(cfg, "consumer"))
 	} else {
-		account, err := d.openAccount(stop)
-		if err != nil {
-			return nil, err
-		}
-		defer account.Close()
-
-		pipeline, err := d.rt.newPipeline(cfg, d.rights, account)
-		if err != nil {
-			return nil, err
-		}
 		target.Restore = restoreInTurns(pipeline, account)
 		target.Cluster = d.rt.clientsFor(cfg).OfProducers(kafka.Overrides(cfg, "producer"))
 	}
@@ -179,7 +182,7 @@ func mayReadSeveralTopics(sink map[string]string) bool {
 	return len(kafka.SplitList(sink["topics"])) != 1
 }
 
-// openAccount charges the replay of a source to the owner of the connector, as if it were one more task.
+// openAccount charges a replay to the owner of the connector, as if it were one more task.
 func (d *DeadLetters) openAccount(stop func(error)) (*budget.Account, error) {
 	account, err := d.rt.budgets.OpenTask(d.owner, taskSize+transform.MemorySize(d.config.Values), stop)
 	if err != nil {
@@ -199,6 +202,26 @@ func restoreInTurns(
 		defer account.EndTurn()
 
 		return pipeline.Restore(ctx, letter)
+	}
+}
+
+// findTruncations returns a function for [deadletter.Target.IsTruncation] that takes turns with the tasks of the owner.
+func findTruncations(values convert.Converter, account *budget.Account) func(context.Context, *kgo.Record) (bool, error) {
+	var events truncation.Finder
+	return func(ctx context.Context, record *kgo.Record) (bool, error) {
+		if record.Value == nil {
+			return slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == truncation.Header }), nil
+		}
+		if err := account.TakeTurn(ctx); err != nil {
+			return false, err
+		}
+		defer account.EndTurn()
+
+		value, err := values.Decode(ctx, record, record.Value)
+		if convert.IsRegistryUnavailable(err) {
+			return false, err
+		}
+		return err == nil && events.Is(value, truncation.OpTruncate), nil
 	}
 }
 
@@ -223,7 +246,7 @@ func (d *DeadLetters) checkCompare(ctx context.Context, topic string) error {
 	return nil
 }
 
-// newPipeline returns the transforms and converters of a source.
+// newPipeline returns the transforms and converters of a connector.
 func (o *deadLetterOpener) newPipeline(
 	cfg map[string]string, rights *connectorRights, account *budget.Account,
 ) (source.Pipeline, error) {

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/internal/removal"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -35,7 +36,7 @@ func FrameworkKeys(isSink bool) []connectapi.ConfigKey {
 	keys = append(keys, transformKeys()...)
 	keys = append(keys, policy.Keys()...)
 	if isSink {
-		keys = append(keys, policy.SkipKey())
+		keys = append(keys, policy.SkipKey(), removal.Key())
 	}
 	keys = append(keys, weightKey)
 	keys = append(keys, RestartKeys()...)

@@ -233,7 +233,6 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		declaredMetrics: t.class.Metrics,
 		ownConditions: []func() []connectapi.Condition{
 			builder.errorPolicy.Conditions, builder.transforms.Conditions, builder.topicGroups.conditions,
-			builder.converters.conditions,
 		},
 		keeper: conditionKeeper{
 			store:   func(c connectapi.Condition) { r.schedule(func() { r.callbacks.store(r.name, t.id, c) }) },

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -306,6 +304,9 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		Preparer: b.rt.preparerFor(b.connector, b.connectorConfig),
 		Screen:   screen,
 
+		Removals:    removalPolicy(b.task.class, b.connectorConfig, b.transforms.Shape()),
+		KnownTopics: b.knownTopics,
+
 		Transforms:      b.transforms,
 		KeyConverter:    b.converters.key,
 		ValueConverter:  b.converters.value,
@@ -342,49 +343,6 @@ type converters struct {
 	key    convert.Converter
 	value  convert.Converter
 	header convert.HeaderConverter
-
-	inherited map[string]map[string]string // the worker's settings for the converters that the connector does not name
-}
-
-// conditions returns what the converters have found in records. It is safe for concurrent use.
-func (c converters) conditions() []connectapi.Condition {
-	return slices.Concat(c.conditionsOf(c.key, "key.converter"), c.conditionsOf(c.value, "value.converter"))
-}
-
-// conditionsOf completes the remedies of a converter: its settings only count where its class is named.
-func (c converters) conditionsOf(converter convert.Converter, key string) []connectapi.Condition {
-	conditions := convert.Conditions(converter, key)
-	inherited, isInherited := c.inherited[key]
-	if !isInherited {
-		return conditions
-	}
-
-	for i := range conditions {
-		settings := maps.Clone(inherited)
-		maps.Copy(settings, conditions[i].Remedy.Settings)
-		conditions[i].Remedy.Settings = settings
-		conditions[i].Message += ". Set it in the worker, or name " + key + " in the connector too"
-	}
-	return conditions
-}
-
-// inheritedSettings returns the worker's settings for each converter of keys or values that a connector does not name.
-func inheritedSettings(connector, worker map[string]string) map[string]map[string]string {
-	inherited := map[string]map[string]string{}
-	for _, key := range []string{"key.converter", "value.converter"} {
-		definition, err := convert.DefinitionIn(worker, key)
-		if connector[key] != "" || err != nil {
-			continue
-		}
-
-		inherited[key] = map[string]string{key: worker[key]}
-		for name, value := range keysUnder(worker, key+".") {
-			if _, isUsed := definition.Key(name); isUsed { // one that is left from another class may be a secret
-				inherited[key][key+"."+name] = value
-			}
-		}
-	}
-	return inherited
 }
 
 // after returns the pipeline of a source, in which the converters follow transforms.
@@ -440,8 +398,7 @@ func newConverters(connector, worker map[string]string, options convert.Options)
 	header, err := convert.NewHeader(class, optionsOf("header.converter"), config)
 	addProblem("header.converter", err)
 
-	inherited := inheritedSettings(connector, worker)
-	return converters{key: key, value: value, header: header, inherited: inherited}, errors.Join(problems...)
+	return converters{key: key, value: value, header: header}, errors.Join(problems...)
 }
 
 // unpacksPayload reports whether a transform names the member "payload". Its user then means to read JsonConverter's

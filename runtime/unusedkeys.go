@@ -79,7 +79,7 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
 		isOfFollower := name == eventspec.FollowerKey || name == tablestream.HidingKey && followsEvents(cfg)
-		if IsWorkersReloadKey(name) || name == OwnerKey || isOfFollower || name == settingname.Key {
+		if IsWorkersReloadKey(name) || name == OwnerKey || name == StampKey || isOfFollower || name == settingname.Key {
 			continue
 		}
 

@@ -158,6 +158,7 @@ func (val *validator) Validate(ctx context.Context, cfg map[string]string) (*Val
 		}
 	}
 	v.addUnresolved(resolveErr)
+	v.warnOfRemovals(ctx, resolved.Values)
 	for _, key := range secretLists {
 		v.addError(key, fmt.Sprintf("configuration %s must hold the names themselves and no reference: "+
 			"they become parts of other settings, which are shown", key))

@@ -37,8 +37,9 @@ type formatState struct {
 	plans         map[*connectapi.Schema]*structPlan
 	plannedSize   int // of the schemas in plans
 	isLikeJackson bool
-	maxSize       int                    // 0: the constant maxSize
-	onDefault     func(connectapi.Field) // may be nil
+	maxSize       int // 0: the constant maxSize
+
+	meansDefault func(*connectapi.Schema) bool // may be nil
 }
 
 // Remembering returns the same format with a memory for its plans of structs. The result is for writing or for reading, and not
@@ -56,12 +57,16 @@ func (f Format) LikeJackson() Format {
 	return f
 }
 
-// ReportingDefaults is like [Format.Remembering], but the result calls report with each optional field whose null it
-// replaces because of NullsToDefaults. It may leave out the call for a struct that repeats an earlier one.
-func (f Format) ReportingDefaults(report func(connectapi.Field)) Format {
+// WritingDefaults is like [Format.Remembering], but the result also writes the default for a null if meansDefault reports true for
+// its schema, which has a default.
+func (f Format) WritingDefaults(meansDefault func(*connectapi.Schema) bool) Format {
 	f = f.Remembering()
-	f.state.onDefault = report
+	f.state.meansDefault = meansDefault
 	return f
+}
+
+func (f Format) writesDefault(s *connectapi.Schema) bool {
+	return f.NullsToDefaults || f.state != nil && f.state.meansDefault != nil && f.state.meansDefault(s)
 }
 
 // minMaxSize is the lowest limit that Limited can set.
@@ -119,7 +124,7 @@ func (f Format) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 
 // appendNull appends what stands for a null: null, or the default of the schema.
 func (f Format) appendNull(dst []byte, s *connectapi.Schema) ([]byte, error) {
-	if f.NullsToDefaults && s != nil && s.HasDefault() {
+	if s != nil && s.HasDefault() && f.writesDefault(s) {
 		return f.Append(dst, connectapi.NewValue(s, s.EncodedDefault()))
 	}
 	return append(dst, "null"...), nil
@@ -175,9 +180,6 @@ func (f Format) appendStruct(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 
 	fields, remembers := s.Fields(), f.state != nil && plan.lastWritten.IsWorthIt()
 	for i := repeatedFields; i < len(fields); i++ {
-		if plan.reportsDefaults && isNullableWithDefault(fields[i]) && isNullNext(*r) {
-			f.state.onDefault(fields[i])
-		}
 		if dst, err = f.appendPart(append(dst, plan.prefixes[i]...), fields[i].Schema, r); err != nil {
 			return dst, fmt.Errorf("field %s: %w", fields[i].Name, err)
 		}
@@ -191,9 +193,6 @@ func (f Format) appendStruct(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 	}
 	return append(dst, '}'), r.Err()
 }
-
-// isNullNext reports whether the optional value that a reader has next is null.
-func isNullNext(r connectapi.Reader) bool { return !r.Union() }
 
 func (f Format) appendArray(dst []byte, s *connectapi.Schema, r *connectapi.Reader) ([]byte, error) {
 	dst = append(dst, '[')

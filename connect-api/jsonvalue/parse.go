@@ -15,6 +15,9 @@ import (
 type Parser struct {
 	Format Format
 
+	// RefusesUndeclared makes a member that is no field of its struct an [UndeclaredError], unless it is null. Otherwise it is ignored.
+	RefusesUndeclared bool
+
 	src          []byte
 	pos          int  // in src
 	isKnownValid bool // src was checked as a whole, so that values can be skipped without looking at them closely
@@ -25,6 +28,13 @@ type Parser struct {
 	binary      []byte // decoded base64, or a decimal
 
 	entries map[*connectapi.Schema]*connectapi.Schema // the structs that entries of a map look like, by the map's schema
+}
+
+// UndeclaredError is the error for a member that a schema does not have.
+type UndeclaredError struct{ Name string }
+
+func (e *UndeclaredError) Error() string {
+	return fmt.Sprintf("the schema does not declare the member %.100q", e.Name)
 }
 
 // Parse appends the encoded value for a JSON text to dst, and returns the extended slice. It returns nil for null.
@@ -167,9 +177,6 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 			p.pos = start
 			return p.unorderedStruct(dst[:encodedStart], s)
 		}
-		if plan.reportsDefaults {
-			p.reportDefault(fields[i])
-		}
 		if dst, err = p.part(dst, fields[i].Schema); err != nil {
 			return dst, fmt.Errorf("field %s: %w", fields[i].Name, err)
 		}
@@ -183,15 +190,7 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 	return dst, nil
 }
 
-// reportDefault reports a field whose value comes next, if that is a null which its default will replace.
-func (p *Parser) reportDefault(f connectapi.Field) {
-	if p.skipSpace(); isNullableWithDefault(f) && bytes.HasPrefix(p.src[p.pos:], []byte("null")) {
-		p.Format.state.onDefault(f)
-	}
-}
-
-// unorderedStruct reads a struct whose members are in any order. It ignores members that are no fields. Fields without a
-// member are null.
+// unorderedStruct reads a struct whose members are in any order. Fields without a member are null.
 func (p *Parser) unorderedStruct(dst []byte, s *connectapi.Schema) (_ []byte, err error) {
 	if !p.isKnownValid && !json.Valid(p.src) {
 		return dst, p.syntaxError()
@@ -215,20 +214,18 @@ func (p *Parser) unorderedStruct(dst []byte, s *connectapi.Schema) (_ []byte, er
 		p.symbol(':')
 		if i := s.FieldIndex(string(name)); i >= 0 {
 			p.valueStarts[first+i] = p.pos // the last one counts if a name comes twice
+		} else if p.RefusesUndeclared && !p.isNullNext() {
+			return dst, &UndeclaredError{string(name)}
 		}
 		p.skipValue()
 	}
 	end := p.pos
 
-	reportsDefaults := p.Format.state != nil && p.Format.plan(s).reportsDefaults
 	for i := range fields {
 		p.pos = p.valueStarts[first+i]
 		if p.pos < 0 {
 			dst, err = p.null(dst, fields[i].Schema)
 		} else {
-			if reportsDefaults {
-				p.reportDefault(fields[i])
-			}
 			dst, err = p.part(dst, fields[i].Schema)
 		}
 		if err != nil {
@@ -237,6 +234,11 @@ func (p *Parser) unorderedStruct(dst []byte, s *connectapi.Schema) (_ []byte, er
 	}
 	p.pos = end
 	return dst, nil
+}
+
+func (p *Parser) isNullNext() bool {
+	p.skipSpace()
+	return bytes.HasPrefix(p.src[p.pos:], []byte("null"))
 }
 
 // list reads an array or a map. read reads one element.

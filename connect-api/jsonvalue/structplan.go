@@ -1,8 +1,6 @@
 package jsonvalue
 
 import (
-	"slices"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/repeated"
 )
@@ -12,8 +10,6 @@ type structPlan struct {
 	prefixes    []string // what comes before the value of each field: `"first":`, and then `,"next":`
 	lastRead    repeated.Struct
 	lastWritten repeated.Fields
-
-	reportsDefaults bool // see [Format.ReportingDefaults]; false if no field can need it
 }
 
 // maxPlans bounds the plans that a format keeps.
@@ -41,18 +37,10 @@ func (f Format) plan(s *connectapi.Schema) *structPlan {
 
 func (f Format) newPlan(s *connectapi.Schema) *structPlan {
 	plan := &structPlan{}
-	if f.NullsToDefaults && f.state != nil && f.state.onDefault != nil {
-		plan.reportsDefaults = slices.ContainsFunc(s.Fields(), isNullableWithDefault)
-	}
-
 	separator := ""
 	for _, field := range s.Fields() {
 		plan.prefixes = append(plan.prefixes, separator+string(f.AppendString(nil, field.Name))+":")
 		separator = ","
 	}
 	return plan
-}
-
-func isNullableWithDefault(f connectapi.Field) bool {
-	return f.Schema.Optional() && f.Schema.HasDefault()
 }

@@ -41,6 +41,14 @@ var capabilities = &connectapi.Capabilities{
 	AppendsOnly:    "debeziumCDCEnabled!=true and replica.enabled!=true",
 	NeedsOrder:     connectapi.Always,
 	CopySettings:   map[string]string{"debeziumCDCEnabled": "true", "auto.create": "true", "auto.evolve": "true"},
+
+	Removals: &connectapi.Removals{
+		AppliesDeletes: "debeziumCDCEnabled=true",
+		CanTruncate:    "debeziumCDCEnabled=true",
+		TruncateAdvice: "Set debeziumCDCEnabled=true for a table that follows its source",
+		StoresEvents:   "debeziumCDCEnabled!=true",
+		TableMap:       connectapi.Derived{"{topic2TableMap}"},
+	},
 }
 
 // endpoint returns how a pipeline configures the sink for the URLs with a protocol.

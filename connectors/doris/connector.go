@@ -16,7 +16,7 @@ import (
 // Common has the settings of both sinks.
 type Common struct {
 	Mode           string `connect:"converter.mode,default=normal,one_of=normal|debezium_ingestion,affects=rows" doc:"Whether each value is a row, or a change event of Debezium."`
-	AppliesDeletes bool   `connect:"enable.delete,default=false,affects=rows" doc:"Whether the delete events and tombstones of debezium_ingestion delete rows."`
+	AppliesDeletes bool   `connect:"enable.delete,affects=rows" doc:"Whether the delete events and tombstones of debezium_ingestion delete rows. Without this setting, the sink stops at the first."`
 	LabelPrefix    string `connect:"label.prefix,default=penstock,importance=low" doc:"Begins the label of each load."`
 	TimeZone       string `connect:"database.time_zone,default=UTC,importance=low,affects=values" doc:"Zone in which points in time are written."`
 
@@ -89,6 +89,14 @@ func sinkOf[C interface{ settings() (*settings, error) }](info connectapi.Info) 
 		NeedsOrder:   connectapi.Always,
 		AppendsOnly:  "converter.mode!=debezium_ingestion",
 		CopySettings: map[string]string{"converter.mode": "debezium_ingestion", "enable.delete": "true"},
+
+		Removals: &connectapi.Removals{
+			AppliesDeletes:     "enable.delete=true and converter.mode=debezium_ingestion",
+			LacksDeleteSetting: "enable.delete= and converter.mode=debezium_ingestion",
+			DeleteChoices:      "Set enable.delete=true to delete rows, or enable.delete=false to keep them",
+			TruncateAdvice:     "A load can't truncate a table, so run TRUNCATE TABLE yourself and skip the record",
+			StoresEvents:       "converter.mode!=debezium_ingestion",
+		},
 	}
 
 	return connectapi.Sink[C]{

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/indices"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/taskenv"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/versions"
+	"github.com/penstockio/penstock/connectors/internal/truncations"
 )
 
 // task is a table.Writer. The SDK calls its methods from one goroutine, and each lane has a goroutine of its own.
@@ -40,6 +41,8 @@ type intake struct {
 	transcoder *action.Transcoder
 	indices    *indices.Manager
 	histories  *versions.Histories
+
+	truncations *truncations.Filter
 
 	batchCtx    context.Context // of the current batch of records; it also ends with the task
 	cancelBatch func()
@@ -115,6 +118,7 @@ func newIntake(env *taskenv.Env, lock sync.Locker) intake {
 		transcoder:  transcoder,
 		indices:     indices.New(env, parts),
 		histories:   parts.Histories,
+		truncations: truncations.NewFilter(env.Set.Raw),
 		assigned:    map[connectapi.TopicPartition]bool{},
 		assignedAt:  time.Now(),
 		resumed:     map[connectapi.TopicPartition]bool{},
@@ -166,6 +170,10 @@ func (t *task) Write(_ context.Context, c *table.Change) error {
 
 func (t *task) write(ctx context.Context, c *table.Change) error {
 	r := c.Record
+	if t.truncations.Is(r) {
+		return t.truncate(ctx, c)
+	}
+
 	var a action.Action
 	if err := t.transcoder.Begin(&a, r); err != nil {
 		return t.sender.Invalid(r, err)

@@ -8,13 +8,30 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/buckets"
 )
 
+// appends holds for a sink that only adds rows. With the name of Apache's class that is the default, as it is there.
+const appends = "iceberg.tables.write-mode=append or connector.class=*IcebergSinkConnector and " +
+	"iceberg.tables.write-mode= and iceberg.tables.upsert-mode-enabled!=true and iceberg.tables.cdc-field="
+
+// truncates holds for a sink that does not append, and that finds its operations and tables in change events.
+const (
+	readsEvents = " and iceberg.tables.cdc-field= and iceberg.tables.route-field=|after.*|source.*"
+	truncates   = "iceberg.tables.write-mode=auto|upsert" + readsEvents +
+		" or iceberg.tables.write-mode= and connector.class!=*IcebergSinkConnector" + readsEvents +
+		" or iceberg.tables.write-mode= and iceberg.tables.upsert-mode-enabled=true" + readsEvents
+)
+
 var capabilities = &connectapi.Capabilities{
 	URLSchemes: schemesOf(endpoints()),
 	Endpoints:  endpoints(),
 
-	// With the name of Apache's class, the sink appends by default, as that does.
-	AppendsOnly: "iceberg.tables.write-mode=append or connector.class=*IcebergSinkConnector and " +
-		"iceberg.tables.write-mode= and iceberg.tables.upsert-mode-enabled!=true and iceberg.tables.cdc-field=",
+	Removals: &connectapi.Removals{
+		AppliesDeletes: truncates,
+		CanTruncate:    truncates,
+		StoresEvents:   appends,
+		TableName:      connectapi.Derived{"{iceberg.tables}"},
+	},
+
+	AppendsOnly:    appends,
 	StoresOffsets:  connectapi.Always,
 	LoadsRanges:    true,
 	RemovesRows:    true,

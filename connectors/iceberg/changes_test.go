@@ -404,3 +404,21 @@ func TestArraysAndMapsThatAreLeftOutAreKept(t *testing.T) {
 
 	l.wantRows("1|[a]|[]|[7]|[]")
 }
+
+// The worker sends such an event in place of one that a transform has unwrapped.
+func TestTruncationWithoutATableEmptiesATableOfFlattenedRows(t *testing.T) {
+	l := newLake(t, nil)
+	schema := structOf("fruit.Value", "id", integer, "name", text)
+	flat := func(id int, name string) record {
+		return record{key: valueOf(fruit.key, id), value: valueOf(schema, id, name)}
+	}
+	noRow := structOf("", "unused", text).AsOptional()
+	event := structOf("Envelope", "before", noRow, "after", noRow, "source", structOf("", "name", text), "op", text)
+	truncation := record{value: valueOf(event, nil, nil, map[string]any{"name": "p.shop.fruit"}, "t")}
+	task := l.start()
+	task.commit(numbered(0, truncation, flat(1, "kiwi"), flat(2, "plum"))...)
+
+	task.commit(numbered(3, flat(3, "fig"), truncation, fruit.tombstone(1), flat(2, "lime"), flat(4, "date"), fruit.tombstone(4))...)
+
+	l.wantRows("2|lime")
+}

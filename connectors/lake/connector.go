@@ -14,8 +14,10 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
+	"github.com/penstockio/penstock/connectors/lake/internal/rows"
 	"github.com/penstockio/penstock/connectors/lake/internal/sftp"
 	"github.com/penstockio/penstock/connectors/lake/internal/store"
+	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 
 // Sink is the connector lake.
@@ -41,6 +43,11 @@ var Sink = connectapi.Sink[Config]{
 	OpenScanner: openSession,
 }
 
+var removals = &connectapi.Removals{
+	StoresEvents:   connectapi.Always,
+	TruncateAdvice: "Files keep a truncation only as a change event, so leave ExtractNewRecordState out",
+}
+
 var capabilities = &connectapi.Capabilities{
 	URLSchemes: []string{"parquet", "parquet+s3", "parquet+gs", "parquet+azure"},
 	Endpoints: append([]connectapi.Endpoint{{
@@ -62,6 +69,7 @@ var capabilities = &connectapi.Capabilities{
 	}}, buckets.URLs{SchemePrefix: "parquet+", LocationKey: "location"}.Endpoints()...),
 
 	AppendsOnly:    connectapi.Always,
+	Removals:       removals,
 	StoresOffsets:  "replica.enabled=true",
 	LoadsRanges:    true,
 	KnowsOriginals: true,
@@ -100,7 +108,8 @@ func validate(ctx context.Context, cfg Config) error {
 	c := config.Of(cfg)
 	s, err := newSetup(c, time.Now)
 	if err == nil {
-		err = warnOfIdleKeys(c, s.formats, connectapi.ShapeOf(ctx))
+		shape := connectapi.ShapeOf(ctx)
+		err = errors.Join(warnOfIdleKeys(c, s.formats, shape), warnOfDeletes(c, shape))
 	}
 	if s.store == nil {
 		return err
@@ -112,6 +121,16 @@ func validate(ctx context.Context, cfg Config) error {
 
 	needsLabels := len(s.formats) > 0 && s.formats[0].Name != formats.Parquet
 	return errors.Join(err, s.store.Check(ctx, store.CheckOptions{NeedsLabels: needsLabels}))
+}
+
+// warnOfDeletes says beforehand that the sink will stop at a delete of which its transforms leave no value.
+func warnOfDeletes(c *config.Settings, shape connectapi.RecordShape) error {
+	const key = "behavior.on.null.values"
+	leavesOnlyTombstones := shape.Markers != nil && shape.Markers.Deleted == "" && shape.TombstonesDroppedBy.Transform == ""
+	if !leavesOnlyTombstones || c.IsSet(key) || c.IsAiven() || c.IsSet(eventspec.FollowerKey) {
+		return nil
+	}
+	return &connectapi.ConfigWarning{Key: key, Text: "the sink will stop at the first delete, since deletes have no value. " + rows.DeleteChoices}
 }
 
 func openStore(c *config.Settings) (store.Store, error) {

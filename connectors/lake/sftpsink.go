@@ -90,7 +90,7 @@ var sftpSinkInfo = connectapi.Info{
 	Version:      Version,
 	Doc:          "Writes records into files of Parquet, Avro, JSON, CSV or bytes on an SFTP server, with one folder for each topic.",
 	Aliases:      []string{"io.confluent.connect.sftp.SftpSinkConnector", "SftpSinkConnector"},
-	Capabilities: &connectapi.Capabilities{AppendsOnly: connectapi.Always, YieldsToJar: true},
+	Capabilities: &connectapi.Capabilities{AppendsOnly: connectapi.Always, Removals: removals, YieldsToJar: true},
 	Metrics:      declaredMetrics,
 	OtherKeys: slices.Concat(sftpclient.OtherKeys, []connectapi.OtherKey{
 		{Pattern: `(storage|schema\.generator)\.class`, Ignored: "it names a part of the Java connector"},

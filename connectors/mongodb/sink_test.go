@@ -236,3 +236,26 @@ func TestConnectorsOutlastAServerThatIsAwayOrComesBackEmpty(t *testing.T) {
 	w.awaitStatus("out", "target-lost")
 	w.awaitStatus("in", "log-lost")
 }
+
+//tier:long It runs a hand-written connector with real servers.
+func TestNewSinkAppliesATruncation(t *testing.T) {
+	tier.In(t, tier.Full)
+	const topic, source = "p.shop.t", `"source":{"connector":"mysql","name":"p","db":"shop","table":"t","ts_ms":1}`
+	insert := func(id int) string {
+		return fmt.Sprintf(`{"id":%d}={"op":"c","before":null,"after":{"id":%[1]d,"n":%[1]d},%s}`, id, source)
+	}
+	w := startWorker(t)
+	w.produce(topic, insert(1))
+	w.createSink("copy", "topics", topic, "collection", "t", "change.data.capture.handler", "RdbmsHandler")
+	w.await("t", `"n":1}`)
+
+	w.produce(topic, insert(2))
+	truncation := &kgo.Record{Topic: topic, Value: []byte(`{"op":"t","before":null,"after":null,` + source + `}`)}
+	must(t, w.kafka.ProduceSync(t.Context(), truncation).FirstErr())
+	w.produce(topic, insert(3))
+
+	w.await("t", `"n":3}`)
+	if documents := documentsOf(t, w.server.Client.Database("copy").Collection("t")); len(documents) != 1 {
+		t.Errorf("the collection has %v", documents)
+	}
+}

@@ -269,3 +269,32 @@ func runReplicaModel(t *testing.T, s *server) {
 		}
 	}
 }
+
+//tier:long It runs a hand-written connector with real servers.
+func TestTruncationRemovesTheKeysOfItsKeyspace(t *testing.T) {
+	tier.In(t, tier.Full)
+	truncation := sinktest.Record{Value: sinktest.JSON(`{"source":{"connector":"c","db":"d","ts_ms":1},"op":"t"}`)}
+	row := func(id any) sinktest.Record {
+		return sinktest.Record{Key: text(fmt.Sprint(id)), Value: sinktest.JSON(`{"n":1}`)}
+	}
+	var records []sinktest.Record
+	for id := range 3 * aheadCommands {
+		records = append(records, row(id))
+	}
+	records = append(records, truncation, row("new"))
+
+	for keyType, want := range map[string]string{"HASH": "t2:1 t:count t:new", "SET": "t t2:1 t:count"} {
+		s := startServer(t, "redis")
+		must(t, s.client.Set(t.Context(), "t:count", 1, 0).Err())
+		must(t, s.client.HSet(t.Context(), "t2:1", "n", 1).Err())
+		k := sinktest.Start(t, "connectors/cmd/penstock-connector-redis", "redis-sink", "t", s.config("redis.type", keyType, "truncate.enabled", "true"))
+
+		k.Write(records...)
+
+		k.Expect(int64(len(records)))
+		keys := s.client.Keys(t.Context(), "t*").Val()
+		if slices.Sort(keys); fmt.Sprint(keys) != "["+want+"]" || s.client.SCard(t.Context(), "t").Val() > 1 {
+			t.Errorf("%s: the keys are %.200v", keyType, keys)
+		}
+	}
+}

@@ -67,6 +67,13 @@ var Sink = connectapi.Sink[SinkConfig]{
 			AppendsOnly:    "redis.type=|stream and replica.enabled!=true",
 			NeedsOrder:     connectapi.Always,
 			CopySettings:   map[string]string{"redis.type": typeHash},
+
+			Removals: &connectapi.Removals{
+				AppliesDeletes: "redis.type!=|stream and redis.keyspace=|*${topic}*", // other keys may share a fixed prefix
+				CanTruncate:    "redis.type=list|set|zset or redis.type=hash|string|json and redis.separator=|:",
+				StoresEvents:   "redis.type=|stream",
+				TableName:      connectapi.Derived{"{redis.keyspace}"},
+			},
 		},
 	},
 	Validate: func(ctx context.Context, cfg SinkConfig) error {

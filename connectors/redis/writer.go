@@ -16,6 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/targetloss"
+	"github.com/penstockio/penstock/connectors/internal/truncations"
 )
 
 const commandsMetric = "commands"
@@ -86,9 +87,13 @@ func (w *writer) Close(context.Context) error { return w.client.Close() }
 func (w *writer) BeginBatch(context.Context, *connectapi.Records) error {
 	clear(w.rows)
 	clear(w.keyspaces)
+	w.forgetCommands()
+	return nil
+}
+
+func (w *writer) forgetCommands() {
 	clear(w.commands)
 	w.commands, w.ahead.count, w.ahead.results, w.ahead.err = w.commands[:0], 0, nil, nil
-	return nil
 }
 
 // Write implements [table.Writer].
@@ -97,6 +102,10 @@ func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	if !isKnown {
 		keyspace = strings.ReplaceAll(w.cfg.Keyspace, "${topic}", c.Record.Topic)
 		w.keyspaces[c.Record.Topic] = keyspace
+	}
+
+	if c.Op == table.Truncate && truncations.AreApplied(w.cfg.Raw) {
+		return w.truncate(ctx, c, keyspace)
 	}
 
 	before := len(w.commands)

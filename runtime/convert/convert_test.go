@@ -123,9 +123,9 @@ func TestJSONStructsDefaultsAndNulls(t *testing.T) {
 		Field("tag", connectapi.OptionalStringSchema).MustBuild()
 	v := value(t, s, map[string]any{"id": int32(1), "note": nil, "price": connectapi.Decimal{Unscaled: big.NewInt(10000), Scale: 2}, "tag": nil})
 	for cfg, want := range map[string]string{
-		"":                                `{"id":1,"note":"none","price":"JxA=","tag":null}`,
-		"replace.null.with.default=false": `{"id":1,"note":null,"price":"JxA=","tag":null}`,
-		"decimal.format=Numeric":          `{"id":1,"note":"none","price":100.00,"tag":null}`,
+		"":                               `{"id":1,"note":null,"price":"JxA=","tag":null}`,
+		"replace.null.with.default=true": `{"id":1,"note":"none","price":"JxA=","tag":null}`,
+		"decimal.format=Numeric":         `{"id":1,"note":null,"price":100.00,"tag":null}`,
 	} {
 		m := map[string]string{"schemas.enable": "false"}
 		if k, val, ok := strings.Cut(cfg, "="); ok {

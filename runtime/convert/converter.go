@@ -62,6 +62,8 @@ type Options struct {
 	Account *budget.Account
 
 	maxDecodedSize int // lowers the limit for a value that is decoded from Avro or Protobuf; 0 does not
+
+	isLenient bool // it leaves out what a schema does not hold, whatever its settings are
 }
 
 // Of returns the same options for a kind.

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/internal/nulls"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -23,7 +22,8 @@ type Detector struct {
 
 // NewDetector returns a detector. cfg has the settings of the schema registry, as for AvroConverter.
 func NewDetector(options Options, cfg map[string]string) (*Detector, error) {
-	json, err := New("JsonConverter", options, map[string]string{nulls.Setting: "false", "envelopes.pass": "true"})
+	options.isLenient = true
+	json, err := New("JsonConverter", options, map[string]string{"envelopes.pass": "true"})
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (d *Detector) IsRegistered(record *kgo.Record, data []byte) bool {
 func (d *Detector) Decode(ctx context.Context, record *kgo.Record, data []byte) (connectapi.Value, error) {
 	id, _, err := d.lookup.headers.find(record, data)
 	if err != nil || data == nil {
-		return d.decodeJSON(record, bytes.TrimPrefix(data, []byte("\uFEFF")))
+		return d.decodeJSON(ctx, record, bytes.TrimPrefix(data, []byte("\uFEFF")))
 	}
 
 	use := schemaUse{id, record.Topic, d.lookup.kind}
@@ -73,9 +73,9 @@ func (d *Detector) Decode(ctx context.Context, record *kgo.Record, data []byte) 
 	return c.Decode(ctx, record, data)
 }
 
-func (d *Detector) decodeJSON(record *kgo.Record, data []byte) (connectapi.Value, error) {
+func (d *Detector) decodeJSON(ctx context.Context, record *kgo.Record, data []byte) (connectapi.Value, error) {
 	if known, _ := d.json.envelopes.find(data); known != nil || d.hasSchema(data) {
-		return d.json.decode(record, data)
+		return d.json.Decode(ctx, record, data)
 	}
 	return d.json.decodePlain(record.Topic, data)
 }

@@ -59,7 +59,7 @@ func (simpleHeaderConverter) Encode(_ context.Context, _ *kgo.Record, v connecta
 	case s.Type().Primitive():
 		return javatext.Append([]byte{}, v)
 	}
-	return jsonvalue.Format{NumericDecimals: true, NullsToDefaults: true}.Append([]byte{}, v)
+	return jsonvalue.Format{NumericDecimals: true}.Append([]byte{}, v)
 }
 
 func (simpleHeaderConverter) Decode(_ context.Context, _ *kgo.Record, data []byte) connectapi.Value {

@@ -85,7 +85,7 @@ func TestValuesThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 }
 
 func TestAHeaderThatWouldGrowMuchStaysBytes(t *testing.T) {
-	c, err := NewHeader(jsonClass, Options{}, nil)
+	c, err := NewHeader(jsonClass, Options{}, map[string]string{replacesNullsKey: "true"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
-	"github.com/penstockio/penstock/runtime/internal/nulls"
 )
 
 var decimalFormatKey = connectapi.ConfigKey{
@@ -67,16 +66,19 @@ var jsonDefinition = mustDefine(
 		Doc:        "With schemas.enable=false: whether a value with schema and payload is read as plain JSON, instead of failing.",
 	},
 	decimalFormatKey,
+	undeclaredKey,
 	connectapi.ConfigKey{
-		Name:       nulls.Setting,
+		Name:       replacesNullsKey,
 		Type:       connectapi.BooleanConfig,
-		Default:    new("true"),
 		Importance: connectapi.Low,
 		Group:      "Schemas",
 		Display:    "Replace null with default",
-		Doc:        "Whether a null field that has a default is written as the default. False writes the null.",
+		Doc: "Whether a null field that has a default is written and read as the default. Without this setting it stays " +
+			"null, except for source.snapshot of a change event.",
 	},
 )
+
+const replacesNullsKey = "replace.null.with.default"
 
 // A converter keeps its buffers for the next value up to these sizes. They are not charged, so the second one is for
 // converters with an account.
@@ -102,7 +104,6 @@ type jsonConverter struct {
 	hasSchemas bool
 	content    *connectapi.Schema // of schema.content, or nil
 	format     jsonvalue.Format
-	nulls      nulls.Watch
 
 	passesEnvelopes bool // as plain JSON, if hasSchemas is false
 	maxKept         int  // see keptBufferSize
@@ -122,18 +123,6 @@ func RepeatsSchemas(c Converter) bool {
 	return ok && j.hasSchemas
 }
 
-// Conditions returns what a converter has found in records. key is the setting that names its class, such as value.converter.
-// It is safe for concurrent use.
-func Conditions(c Converter, key string) []connectapi.Condition {
-	switch c := c.(type) {
-	case *jsonConverter:
-		return c.nulls.Conditions(key)
-	case binaryDataConverter:
-		return Conditions(c.delegate, key+"."+delegateKey)
-	}
-	return nil
-}
-
 // IsPlainJSON reports whether the converter that [New] makes of a class and its keys handles JSON without schemas.
 func IsPlainJSON(class string, cfg map[string]string) bool {
 	fullName, _ := Resolve(class)
@@ -145,10 +134,13 @@ func IsPlainJSON(class string, cfg map[string]string) bool {
 const maxPlannedSchemas = 10_000
 
 func newJSON(options Options, cfg map[string]any) (Converter, error) {
+	replacesNulls, isToldOfNulls := cfg[replacesNullsKey].(bool)
 	format := jsonvalue.Format{
 		NumericDecimals: strings.EqualFold(cfg["decimal.format"].(string), "NUMERIC"),
-		NullsToDefaults: cfg[nulls.Setting].(bool),
+		NullsToDefaults: replacesNulls,
 	}
+	meansDefault := func(s *connectapi.Schema) bool { return !isToldOfNulls && isSnapshotMark(s) }
+
 	content, err := schemaContent(cfg)
 	if err != nil {
 		return nil, err
@@ -169,12 +161,24 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 		c.prefixes.limit = maxPlannedSchemas
 	}
 
-	resetWriter := func() { c.format = format.LikeJackson().ReportingDefaults(c.nulls.Note) }
-	resetParser := func() { c.envelopes, c.parser = nil, jsonvalue.Parser{Format: format.ReportingDefaults(c.nulls.Note)} }
+	resetWriter := func() { c.format = format.LikeJackson().WritingDefaults(meansDefault) }
+	resetParser := func() {
+		c.envelopes = nil
+		c.parser = jsonvalue.Parser{Format: format.Remembering(), RefusesUndeclared: refusesUndeclared(options, cfg)}
+	}
 	resetWriter()
 	resetParser()
 	c.prefixes.onEmpty, c.schemas.onEmpty = resetWriter, resetParser
 	return c, nil
+}
+
+// isSnapshotMark reports whether a schema is that of source.snapshot in a change event. Debezium leaves it null to say "false".
+func isSnapshotMark(s *connectapi.Schema) bool {
+	if s.Name() != "io.debezium.data.Enum" || string(s.EncodedDefault()) != "false" {
+		return false
+	}
+	allowed, _ := s.Parameter("allowed")
+	return strings.HasPrefix(allowed, "true,") && strings.Contains(allowed, ",last,false")
 }
 
 func checkSchemaContent(value any) (err error) {
@@ -196,7 +200,7 @@ func schemaContent(cfg map[string]any) (*connectapi.Schema, error) {
 	return parseSchema([]byte(text))
 }
 
-func (c *jsonConverter) Encode(_ context.Context, record *kgo.Record, v connectapi.Value) ([]byte, error) {
+func (c *jsonConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Value) ([]byte, error) {
 	if v.IsNull() && v.Schema() == nil {
 		return nil, nil // a tombstone
 	}
@@ -214,12 +218,6 @@ func (c *jsonConverter) Encode(_ context.Context, record *kgo.Record, v connecta
 	encoded, err := c.appendPayload(encoded, v)
 	if err != nil {
 		return nil, fmt.Errorf("writing a value as JSON: %w", err)
-	}
-	if v.IsNull() && c.format.NullsToDefaults && v.Schema().HasDefault() {
-		c.nulls.Note(connectapi.Field{Schema: v.Schema()})
-	}
-	if record != nil {
-		c.nulls.EndRecord(record.Topic)
 	}
 	if c.hasSchemas {
 		encoded = append(encoded, '}')
@@ -261,14 +259,6 @@ func (c *jsonConverter) prefix(s *connectapi.Schema) ([]byte, error) {
 }
 
 func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byte) (connectapi.Value, error) {
-	v, err := c.decode(record, data)
-	if record != nil {
-		c.nulls.EndRecord(record.Topic)
-	}
-	return v, err
-}
-
-func (c *jsonConverter) decode(record *kgo.Record, data []byte) (connectapi.Value, error) {
 	if data == nil {
 		return connectapi.Value{}, nil
 	}
@@ -389,13 +379,10 @@ func (c *jsonConverter) decodePayload(s *connectapi.Schema, payload []byte) (con
 	}
 	decoded, err := c.parser.Parse(c.decoded[:0], s, payload)
 	if err != nil {
-		return connectapi.Value{}, err
+		return connectapi.Value{}, explainLoss(err)
 	}
 	if decoded != nil {
 		c.decoded = reusable(decoded, c.maxKept)
-		if s.HasDefault() && s.Optional() && isNull(payload) {
-			c.nulls.Note(connectapi.Field{Schema: s})
-		}
 	}
 	return connectapi.NewValue(s, decoded), nil
 }

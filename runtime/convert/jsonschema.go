@@ -14,6 +14,7 @@ import (
 
 var jsonSchemaDefinition = mustDefine(append(registryKeys(),
 	decimalFormatKey,
+	undeclaredKey,
 	connectapi.ConfigKey{
 		Name:       "object.additional.properties",
 		Type:       connectapi.BooleanConfig,
@@ -25,7 +26,10 @@ var jsonSchemaDefinition = mustDefine(append(registryKeys(),
 )...)
 
 // jsonSchemaFormat is the format of io.confluent.connect.json.JsonSchemaConverter.
-type jsonSchemaFormat struct{ options jsonrow.Options }
+type jsonSchemaFormat struct {
+	options           jsonrow.Options
+	refusesUndeclared bool
+}
 
 func newJSONSchema(options Options, cfg map[string]any) (Converter, error) {
 	format := jsonvalue.Format{
@@ -33,10 +37,10 @@ func newJSONSchema(options Options, cfg map[string]any) (Converter, error) {
 		NullsToDefaults: false,
 		IsJSONSchema:    true,
 	}
-	return newRegistered(options, cfg, jsonSchemaFormat{jsonrow.Options{
-		Format:                format,
-		AllowsOtherProperties: cfg["object.additional.properties"].(bool),
-	}})
+	return newRegistered(options, cfg, jsonSchemaFormat{
+		options:           jsonrow.Options{Format: format, AllowsOtherProperties: cfg["object.additional.properties"].(bool)},
+		refusesUndeclared: refusesUndeclared(options, cfg),
+	})
 }
 
 func (jsonSchemaFormat) idSuffix() []byte { return nil }
@@ -113,7 +117,8 @@ func (f jsonSchemaFormat) newDecoder(text string, dependencies []schemas.Depende
 	if err != nil {
 		return nil, err
 	}
-	return &jsonDecoder{schema: schema, parser: jsonvalue.Parser{Format: f.options.Format.Remembering()}}, nil
+	parser := jsonvalue.Parser{Format: f.options.Format.Remembering(), RefusesUndeclared: f.refusesUndeclared}
+	return &jsonDecoder{schema: schema, parser: parser}, nil
 }
 
 // jsonDecoder reads JSON that has a schema.
@@ -132,5 +137,5 @@ func (d *jsonDecoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 	if decoded != nil {
 		*buffer = decoded
 	}
-	return decoded, err
+	return decoded, explainLoss(err)
 }

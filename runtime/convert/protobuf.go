@@ -15,13 +15,17 @@ var protobufDefinition = mustDefine(append(registryKeys(),
 		Importance: connectapi.Medium,
 		Doc:        "Whether characters that Protobuf does not allow in names are replaced by _. Otherwise such a name is an error.",
 	},
+	timePrecisionKey,
 )...)
 
 // protobufFormat is the format of io.confluent.connect.protobuf.ProtobufConverter.
-type protobufFormat struct{ options protorow.Options }
+type protobufFormat struct {
+	options protorow.Options
+	times   protorow.Times
+}
 
 func newProtobuf(options Options, cfg map[string]any) (Converter, error) {
-	format := protobufFormat{protorow.Options{ScrubNames: cfg["scrub.invalid.names"].(bool)}}
+	format := protobufFormat{protorow.Options{ScrubNames: cfg["scrub.invalid.names"].(bool)}, timesOf(options, cfg)}
 	return newRegistered(options, cfg, format)
 }
 
@@ -67,10 +71,12 @@ func (protobufFormat) newTranslator(from string, to schemas.Schema, dependencies
 	return protorow.NewTranslator(reader, writer)
 }
 
-func (protobufFormat) newDecoder(text string, dependencies []schemas.Dependency) (decoder, error) {
+func (f protobufFormat) newDecoder(text string, dependencies []schemas.Dependency) (decoder, error) {
 	parsed, err := protobuf.Parse(text, dependencies)
 	if err != nil {
 		return nil, err
 	}
-	return protorow.NewDecoder(parsed), nil
+	decoder := protorow.NewDecoder(parsed)
+	decoder.Times = f.times
+	return decoder, nil
 }

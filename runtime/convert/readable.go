@@ -155,7 +155,8 @@ func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, 
 // decode returns the JSON of Avro or Protobuf.
 func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, data []byte) (_ []byte, err error) {
 	if r.converters[key] == nil {
-		r.converters[key], err = New(key.class, Options{Kind: key.kind, Registry: r.registry, maxDecodedSize: r.MaxSize}, nil)
+		options := Options{Kind: key.kind, Registry: r.registry, maxDecodedSize: r.MaxSize, isLenient: true}
+		r.converters[key], err = New(key.class, options, nil)
 		if err != nil {
 			return nil, err
 		}

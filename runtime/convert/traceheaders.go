@@ -6,13 +6,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/internal/truncation"
 )
 
 // ForHeader returns the converter of the header with a name. That is the configured one, except for the headers of W3C
-// Trace Context and Baggage. Other programs read those as they are, and a converter might quote them.
+// Trace Context and Baggage. Other programs read those as they are, and a converter might quote them. The header of a
+// truncation must also pass a converter that takes no strings.
 func ForHeader(name string, configured HeaderConverter) HeaderConverter {
 	switch name {
-	case "traceparent", "tracestate", "baggage":
+	case "traceparent", "tracestate", "baggage", truncation.Header:
 		return traceHeaderConverter{}
 	}
 	return configured

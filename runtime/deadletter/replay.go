@@ -49,6 +49,9 @@ type Target struct {
 	// and values it has, and whoever can write to the queue can make up dead letters.
 	CheckCompare func(ctx context.Context, topic string) error
 
+	// IsTruncation reports whether a record without a key says that its table was truncated. It may be nil.
+	IsTruncation func(ctx context.Context, record *kgo.Record) (bool, error)
+
 	// HasSeveralTopics is set if dead letters that do not name their topic may be from different ones.
 	HasSeveralTopics bool
 
@@ -67,7 +70,7 @@ const (
 	Replayed       Result = "replayed"
 	WouldReplay    Result = "would be replayed"
 	ReplayedBefore Result = "replayed before"
-	Superseded     Result = "superseded" // by a later record with the same key
+	Superseded     Result = "superseded" // by a later record with the same key, or a truncation
 	Dropped        Result = "dropped by a transform"
 	Failed         Result = "failed"
 )

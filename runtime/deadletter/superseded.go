@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -22,6 +23,9 @@ import (
 //
 // The tombstone that follows a delete event does not supersede that, since many sinks drop tombstones. The event is replayed, and
 // the tombstone after it again. The value may be unreadable, so such a pair is known by its times.
+//
+// A truncation supersedes all earlier dead letters of its topic, also those without a key. One that is itself a dead letter is only
+// replayed if nothing has followed it.
 
 type digest = [sha256.Size]byte
 
@@ -32,7 +36,7 @@ const (
 	SequenceHeader = "sequence" // after HeaderPrefix
 )
 
-// candidate is a dead letter with a key that is to go back to its topic.
+// candidate is a dead letter that is to go back to its topic.
 type candidate struct {
 	id       ID
 	origin   connectapi.Origin
@@ -40,6 +44,10 @@ type candidate struct {
 	sequence int64 // 0 for that of a sink
 	value    digest
 
+	isTruncation bool
+	hasKey       bool
+
+	isOvertaken  bool // by a truncation or, if it is one, by any record
 	isFound      bool // the record that failed in a sink was read
 	isSuperseded bool // by the records that were read so far
 	hasTombstone bool // one has followed at once
@@ -68,24 +76,30 @@ type candidates map[digest][]*candidate
 var errOriginGone = errors.New("the record that failed is not in its topic any more, so later changes of its key may " +
 	"be gone too, and a replay could undo them. Use the option force if it should come back")
 
+var errLaterRows = errors.New("it is a truncation, and a replay would also remove the rows that have followed it. " +
+	"Use the option force if it should, and then resync the table")
+
 // withheld returns the outcome for a candidate that must not be replayed, after all later records were compared with it.
 func (c *candidate) withheld() (_ Outcome, isWithheld bool) {
 	isOfSink := c.sequence == 0 && c.origin.Offset >= 0
 	switch {
-	case c.isSuperseded:
+	case c.isOvertaken && c.isTruncation:
+		return Outcome{Result: Failed, Err: errLaterRows}, true
+	case c.isSuperseded, c.isOvertaken:
 		return Outcome{Result: Superseded}, true
-	case isOfSink && !c.isFound:
+	case isOfSink && c.hasKey && !c.isFound:
 		return Outcome{Result: Failed, Err: errOriginGone}, true
 	}
 	return Outcome{}, false
 }
 
-// judge finds the dead letters of a request whose topics have a later record with the same key, or may have had one.
+// judge finds the dead letters of a request whose topics have a later record with the same key or a later truncation, or may
+// have had one.
 func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target) (verdicts, error) {
 	byTopic := map[string]candidates{}
 	err := q.scanIDs(ctx, request.IDs, func(letter Letter, stored *kgo.Record) {
 		record, _ := target.Restore(ctx, stored) // the replay itself reports errors
-		if record == nil || record.Key == nil || request.isRedirected(record) {
+		if record == nil || request.isRedirected(record) {
 			return
 		}
 
@@ -94,7 +108,9 @@ func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target)
 			origin: letter.Failure.Origin,
 			millis: letter.Timestamp.UnixMilli(),
 			value:  valueDigest(record),
+			hasKey: record.Key != nil,
 		}
+		c.isTruncation, _ = target.isTruncation(ctx, record) // the same error ends the reading of its topic
 		c.sequence, _ = strconv.ParseInt(Header(stored, SequenceHeader), 10, 64)
 		if !record.Timestamp.IsZero() {
 			c.millis = record.Timestamp.UnixMilli()
@@ -117,13 +133,7 @@ func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target)
 			continue
 		}
 
-		err := byKey.readLaterRecords(ctx, target.Cluster, topic, func(record *kgo.Record) error {
-			for _, c := range byKey[sha256.Sum256(record.Key)] {
-				q.compare(c, record)
-			}
-			return nil
-		})
-		if err != nil {
+		if err := byKey.readLaterRecords(ctx, target.Cluster, topic, q.comparer(ctx, byKey, target)); err != nil {
 			return verdicts{}, fmt.Errorf("nothing was replayed: looking for later records with the same keys in topic %s, "+
 				"which the option force leaves out: %w", topic, err)
 		}
@@ -140,12 +150,58 @@ func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target)
 	return found, nil
 }
 
+// withholdAll withholds the candidates with a key. The others can be replayed without the right to read their topic.
 func (byKey candidates) withholdAll(withheld map[ID]Outcome, outcome Outcome) {
 	for _, sameKey := range byKey {
 		for _, c := range sameKey {
-			withheld[c.id] = outcome
+			if c.hasKey {
+				withheld[c.id] = outcome
+			}
 		}
 	}
+}
+
+// comparer returns a function that updates the candidates of a topic with its next record.
+func (q *Queue) comparer(ctx context.Context, byKey candidates, target Target) func(*kgo.Record) error {
+	all := slices.Concat(slices.Collect(maps.Values(byKey))...)
+	truncations := slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool { return !c.isTruncation })
+
+	return func(record *kgo.Record) error {
+		if record.Key != nil {
+			for _, c := range byKey[sha256.Sum256(record.Key)] {
+				if c.hasKey {
+					q.compare(c, record)
+				}
+			}
+		}
+
+		isTruncation, err := target.isTruncation(ctx, record)
+		overtaken := truncations
+		if isTruncation {
+			overtaken = all
+		}
+		for _, c := range overtaken {
+			c.isOvertaken = c.isOvertaken || c.precedes(record)
+		}
+		return err
+	}
+}
+
+// precedes reports whether a candidate may have come before a record. Only offsets tell that within one millisecond.
+func (c *candidate) precedes(record *kgo.Record) bool {
+	delay := record.Timestamp.UnixMilli() - c.millis
+	if c.origin.Offset >= 0 && c.origin.Partition == record.Partition {
+		return record.Offset > c.origin.Offset || delay > 0 // the topic may have been created again
+	}
+	return delay >= 0
+}
+
+// isTruncation reports whether a record truncates a table. Such a record has no key.
+func (t Target) isTruncation(ctx context.Context, record *kgo.Record) (bool, error) {
+	if record.Key != nil || t.IsTruncation == nil {
+		return false, nil
+	}
+	return t.IsTruncation(ctx, record)
 }
 
 // readLaterRecords reads a topic from where the first candidate belongs.

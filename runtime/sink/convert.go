@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/internal/removal"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/transform"
@@ -140,11 +142,14 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 		}
 	}
 
-	keep, err := t.cfg.Transforms.Apply(ctx, record)
+	keep, err := t.gate.Apply(ctx, record)
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err() // the next task gets the record again
 	}
 	if err != nil {
+		if _, isUndecided := errors.AsType[*removal.StopError](err); isUndecided {
+			return &policy.RecordError{Record: policy.IDOf(r), Err: connectapi.DataError(err)}
+		}
 		return t.handleUnconverted(policy.Transformation, r, err)
 	}
 	if !keep {

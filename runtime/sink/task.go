@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/internal/removal"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -57,6 +58,11 @@ type Config struct {
 
 	Preparer Preparer // may be nil
 	Screen   Screen   // may be nil
+
+	// Removals says which deletes and truncations the plugin gets. KnownTopics is then needed too, and returns the topics that the
+	// sink has read so far.
+	Removals    *removal.Policy // may be nil
+	KnownTopics func() []string
 
 	Transforms      *transform.Chain
 	KeyConverter    convert.Converter
@@ -136,6 +142,7 @@ type Task struct {
 
 	// Only fetchLoop uses these:
 	converter      *recordConverter
+	gate           *removal.Gate
 	chargedSchemas int // bytes
 }
 
@@ -150,12 +157,18 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		converter:       newRecordConverter(cfg.Account),
 	}
 	t.work, t.endWork = context.WithCancelCause(waiting.NewContext(context.Background(), &t.waits))
+	t.gate = removal.NewGate(cfg.Removals, cfg.Transforms, inputs{t})
+
+	pluginConfig := cfg.TaskConfig
+	if cfg.Removals != nil {
+		pluginConfig = cfg.Removals.TaskConfig(pluginConfig)
+	}
 
 	var err error
 	t.stream, err = cfg.Process.OpenSink(ctx, host.SinkOptions{
 		Connector: cfg.Class,
 		Task:      cfg.Task,
-		Config:    cfg.TaskConfig,
+		Config:    pluginConfig,
 
 		RetryTimeout:  cfg.ErrorPolicy.Retry.Timeout,
 		RetryMaxDelay: cfg.ErrorPolicy.Retry.MaxDelay,

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -146,12 +147,37 @@ func describeBytes(data []byte) string {
 	return fmt.Sprintf("%#q", data)
 }
 
-// run returns our result, and the error if it is refused or failed.
+// withJavasDefaults adds the settings in which our defaults differ from those of Java, unless a configuration has them. prefixes
+// are those of its transforms, or "" for a converter.
+func withJavasDefaults(cfg map[string]string, prefixes ...string) map[string]string {
+	complete := map[string]string{}
+	for _, prefix := range prefixes {
+		complete[prefix+"replace.null.with.default"], complete[prefix+"undeclared.members"] = "true", "drop"
+	}
+	maps.Copy(complete, cfg)
+	return complete
+}
+
+// newChain returns the chain of a case. Like Java's, it replaces nulls and drops truncations.
+func (c testCase) newChain() (*Chain, error) {
+	var prefixes []string
+	for i := range strings.Count(c.setup, " >> ") + 1 {
+		prefixes = append(prefixes, fmt.Sprintf("transforms.t%d.", i))
+	}
+
+	chain, err := New(withJavasDefaults(configOf(c.setup), prefixes...))
+	if err == nil {
+		chain.DropTruncations()
+	}
+	return chain, err
+}
+
+// run returns our result with the defaults of Java, and the error if it is refused or failed.
 func (c testCase) run(t testing.TB) (string, error) {
 	if converter := c.converter(); converter != nil {
 		return converter.run(t.Context(), c.input)
 	}
-	chain, err := New(configOf(c.setup))
+	chain, err := c.newChain()
 	if err != nil {
 		return refused, err
 	}
@@ -178,11 +204,12 @@ func (c testCase) run(t testing.TB) (string, error) {
 
 func (c *converterCase) run(ctx context.Context, input string) (string, error) {
 	options, record := convert.Options{Kind: convert.Value}, &kgo.Record{Topic: "shop.orders"}
-	forHeaders, err := convert.NewHeader(c.Class, options, c.Config)
+	cfg := withJavasDefaults(c.Config, "")
+	forHeaders, err := convert.NewHeader(c.Class, options, cfg)
 	if err != nil {
 		return refused, err
 	}
-	forValues, _ := convert.New(c.Class, options, c.Config) // it only fails for the class that is only for headers
+	forValues, _ := convert.New(c.Class, options, cfg) // it only fails for the class that is only for headers
 
 	var data []byte
 	var v connectapi.Value

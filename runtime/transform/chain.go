@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/legacy"
-	"github.com/penstockio/penstock/runtime/internal/nulls"
+	"github.com/penstockio/penstock/runtime/internal/truncation"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -28,6 +28,9 @@ const largeRecord = 64 << 10
 type Chain struct {
 	steps []step
 	keys  *keyWatch // may be nil
+
+	events           truncation.Finder
+	dropsTruncations bool
 }
 
 type step struct {
@@ -38,7 +41,8 @@ type step struct {
 	selection selection
 	bypassed  func(*Record) // is told of the records that the predicate keeps away; may be nil
 	watches   []*topicWatch
-	nulls     *nulls.Watch
+
+	truncations truncationRole
 }
 
 // Empty reports whether the chain has no transforms.
@@ -79,7 +83,6 @@ func (c *Chain) Conditions() []connectapi.Condition {
 			found.Message = "transforms." + s.alias + "." + found.Message
 			add("transforms."+s.alias, found)
 		}
-		conditions = append(conditions, s.nulls.Conditions("transforms."+s.alias)...)
 	}
 	return conditions
 }
@@ -92,6 +95,9 @@ func (c *Chain) Warning() string { return legacy.Lines(c.Conditions()) }
 // Apply changes a record. keep is false if a transform has dropped it. If ctx ends between two transforms, Apply returns its
 // error, which is not the record's fault: a long chain of slow patterns can take hours.
 func (c *Chain) Apply(ctx context.Context, r *Record) (keep bool, err error) {
+	if _, isMarker := truncation.MarkerTable(r.Key, r.Value, r.Headers); isMarker {
+		return c.routeMarker(c.steps, r)
+	}
 	if c.Empty() {
 		return true, nil
 	}
@@ -121,9 +127,13 @@ func (c *Chain) Apply(ctx context.Context, r *Record) (keep bool, err error) {
 			}
 		}
 
-		topic, oldHeaders := r.Topic, len(r.Headers)
+		if s.truncations.takesRows && c.events.Is(r.Value, truncation.OpTruncate) {
+			c.markTruncation(r)
+			return c.routeMarker(c.steps[i:], r)
+		}
+
+		oldHeaders := len(r.Headers)
 		keep, err := s.transform.Apply(r)
-		s.nulls.EndRecord(topic)
 		if err == nil {
 			err = checkSize(r, firstSize)
 		}

@@ -11,7 +11,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
-	"github.com/penstockio/penstock/runtime/internal/nulls"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -63,7 +62,7 @@ func readChain(ctx context.Context, cfg map[string]string, account *budget.Accou
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("predicate %s was not checked: %w", alias, context.Cause(ctx))
 		}
-		r.predicates[alias] = configure(r, predicates(), alias, nil)
+		r.predicates[alias] = configure(r, predicates(), alias)
 	}
 
 	chain := &Chain{}
@@ -71,8 +70,8 @@ func readChain(ctx context.Context, cfg map[string]string, account *budget.Accou
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("transform %s was not checked: %w", alias, context.Cause(ctx))
 		}
-		s := step{alias: alias, nulls: &nulls.Watch{}}
-		s.transform, s.watches = configure(r, transforms(), alias, s.nulls), r.topicWatches(alias)
+		s := step{alias: alias}
+		s.transform, s.watches = configure(r, transforms(), alias), r.topicWatches(alias)
 		s.predicate, s.isNegated = r.predicateOf(alias)
 		s.selection = r.selectionOf(alias, s.isNegated)
 		if t, isInterested := s.transform.(interface{ Bypassed(*Record) }); isInterested {
@@ -83,6 +82,9 @@ func readChain(ctx context.Context, cfg map[string]string, account *budget.Accou
 
 	if len(r.problems) > 0 {
 		return nil, errors.Join(r.problems...)
+	}
+	for i := range chain.steps {
+		chain.steps[i].truncations = chain.steps[i].roleForTruncations()
 	}
 	chain.keys = r.keyWatch(chain.steps)
 	return chain, nil
@@ -127,7 +129,7 @@ func (r *configReader) aliases(key string) []string {
 }
 
 // configure returns the transform or the predicate with an alias, or notes what is wrong with it.
-func configure[T any](r *configReader, c catalog[T], alias string, watch *nulls.Watch) (instance T) {
+func configure[T any](r *configReader, c catalog[T], alias string) (instance T) {
 	prefix := c.listKey + "." + alias + "."
 	if r.value(prefix+"plugin.version") != "" {
 		r.refuse(prefix+"plugin.version", c.listKey+" are built in and have no versions to choose from; remove this setting")
@@ -148,7 +150,7 @@ func configure[T any](r *configReader, c catalog[T], alias string, watch *nulls.
 		}
 	}
 
-	instance, err := class.New(keys, smt.Task{Account: r.account, Nulls: watch})
+	instance, err := class.New(keys, smt.Task{Account: r.account})
 	findings, otherErr := connectapi.FindingsOf(err)
 	for _, finding := range findings {
 		for _, text := range finding.Errors {

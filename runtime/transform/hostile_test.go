@@ -211,7 +211,7 @@ func TestWhatIsTooLargeIsAnErrorThatSaysSo(t *testing.T) {
 	records := hostileRecords(3 << 20)
 	for _, c := range []struct{ setup, record, want string }{
 		{"InsertField$Value; static.field=a; static.value=b", "JSON members", "more than 500000 members"},
-		{"ValueToKey; fields=" + numbered("a#", 1000), "defaults", "has grown to"},
+		{"ValueToKey; replace.null.with.default=true; fields=" + numbered("a#", 1000), "defaults", "has grown to"},
 		{"EventRouter; table.fields.additional.placement=" + numbered("payload:envelope:a#", 10), "event", "has grown to"},
 		{filter + "size([value.a]) == 1", "JSON array", "limit of 500000 elements"},
 		{filter + "value.split('')[0] == ''", "text", "limit"},

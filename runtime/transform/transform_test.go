@@ -166,18 +166,6 @@ func TestAWarningIsNotRepeatedForEachRecord(t *testing.T) {
 	}
 }
 
-func TestDroppedTruncateIsLogged(t *testing.T) {
-	var log bytes.Buffer
-	chain := newChain(t, "ExtractNewRecordState")
-	chain.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
-
-	keep, err := chain.Apply(t.Context(), inputRecord("truncate"))
-
-	if keep || err != nil || !strings.Contains(log.String(), "TRUNCATE") {
-		t.Errorf("keep is %v, the error %v, and the log %q", keep, err, &log)
-	}
-}
-
 func TestResultsDoNotDependOnEarlierRecords(t *testing.T) {
 	chains := map[string]*Chain{}
 	for _, c := range slices.Concat(readCases(t, "kafka"), readCases(t, "debezium")) {
@@ -186,7 +174,7 @@ func TestResultsDoNotDependOnEarlierRecords(t *testing.T) {
 			continue
 		}
 		if chains[c.setup] == nil || c.input == "tombstone" { // which may get the headers of a delete
-			chains[c.setup] = newChain(t, c.setup)
+			chains[c.setup], _ = c.newChain() // it was not refused
 		}
 		r := inputRecord(c.input)
 

@@ -48,7 +48,7 @@ func (c *catalog) shownConfig(name string, stored map[string]string) map[string]
 
 func (c *catalog) maskedConfig(name string, stored map[string]string) map[string]string {
 	masked := maps.Clone(c.factsOf(name, stored).masked())
-	delete(masked, runtime.OwnerKey)
+	removeOwnKeys(masked)
 	return masked
 }
 
@@ -57,8 +57,15 @@ func (c *catalog) plainConfig(name string, stored map[string]string) map[string]
 	if err != nil { // the connector's status says why
 		return c.maskedConfig(name, stored)
 	}
-	delete(plain, runtime.OwnerKey)
+	removeOwnKeys(plain)
 	return plain
+}
+
+// removeOwnKeys removes what the worker has added to a configuration. Tools that reconcile connectors compare what they read with
+// what they have sent.
+func removeOwnKeys(config map[string]string) {
+	delete(config, runtime.OwnerKey)
+	delete(config, runtime.StampKey)
 }
 
 // shownTaskConfig returns the configuration of a task as users see it. connector is the one from which it was made.
@@ -67,7 +74,7 @@ func (c *catalog) shownTaskConfig(name string, task, connector map[string]string
 		return c.plainConfig(name, task)
 	}
 	masked := providers.MaskTask(task, connector, c.runtime.KeysOf(connector))
-	delete(masked, runtime.OwnerKey)
+	removeOwnKeys(masked)
 	return masked
 }
 

@@ -54,6 +54,7 @@ func (c *configurator) configToStore(ctx context.Context, given, stored map[stri
 		return nil, errs.Errorf(errs.Invalid, "%v", err)
 	}
 	config = c.keyring().Seal(name, config, class.Config)
+	runtime.Stamp(config, stored, class)
 	delete(config, runtime.OwnerKey)
 	if owner, hasOwner := stored[runtime.OwnerKey]; hasOwner && !removesOwner {
 		config[runtime.OwnerKey] = owner

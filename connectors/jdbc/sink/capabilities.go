@@ -30,6 +30,16 @@ var capabilities = &connectapi.Capabilities{
 	NeedsOrder:    connectapi.Always,
 	StoresOffsets: "delivery.guarantee=exactly_once or replica.enabled=true",
 
+	Removals: &connectapi.Removals{
+		AppliesDeletes: "delete.enabled=true",
+		LacksDeleteSetting: "delete.enabled= and pk.mode=record_key|record_value|record_header or " +
+			"delete.enabled= and primary.key.mode=record_key|record_value|record_header",
+		DeleteChoices: "Set delete.enabled=true to delete rows, which needs pk.mode=record_key, or delete.enabled=false to keep them",
+		CanTruncate:   connectapi.Always,
+		TableMap:      connectapi.Derived{"{topics.to.tables.mapping}"},
+		TableName:     connectapi.Derived{"{table.name.format|collection.name.format}"},
+	},
+
 	CopySettings: map[string]string{
 		"insert.mode":    "upsert",
 		"pk.mode":        "record_key",

@@ -40,9 +40,8 @@ type settings struct {
 	timestampUnit time.Duration
 
 	// These depend on the class name.
-	isDebezium             bool
-	isJulian               bool // see date.calendar.system
-	replacesNullsUnwrapped bool // nulls become defaults in rows without an envelope
+	isDebezium bool
+	isJulian   bool // see date.calendar.system
 }
 
 // newSettings returns the settings of a configuration, and everything that is wrong with it.
@@ -86,7 +85,6 @@ func (s *settings) applyClass() {
 	}
 
 	s.isJulian = s.Calendar == "LEGACY" || isLikeConfluent && !s.isSet("date.calendar.system")
-	s.replacesNullsUnwrapped = s.ReplacesNulls || isLikeConfluent && !s.isSet("replace.null.with.default")
 }
 
 // isSet reports whether the user has written one of the keys.

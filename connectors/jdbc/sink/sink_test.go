@@ -579,12 +579,12 @@ func TestKeysOfTheJavaConnectors(t *testing.T) {
 		},
 		{debezium + "field.include.list=Shop.Fruit:w,other:id", r, `SELECT * FROM shop_fruit`, "1500000"},
 		{debezium + "field.exclude.list=V", r, `SELECT * FROM shop_fruit`, "1,1500000"},
-		{confluent + "table.name.format=t", r, `SELECT "V" FROM t`, "default"},
+		{confluent + "table.name.format=t", r, `SELECT "V" FROM t`, "NULL"},
 		{confluent + "table.name.format=t", inEnvelope("c", r), `SELECT "V" FROM t`, "NULL"},
-		{confluent + "table.name.format=t replace.null.with.default=false", r, `SELECT "V" FROM t`, "NULL"},
+		{confluent + "table.name.format=t replace.null.with.default=true", r, `SELECT "V" FROM t`, "default"},
 		{
 			confluent + "table.name.normalize=true quote.sql.identifiers=never", r, `SELECT v FROM shop_fruit`,
-			"default",
+			"NULL",
 		},
 		{
 			"topics.to.tables.mapping=Shop.Fruit:t fields.whitelist=w pk.mode=kafka", r, `SELECT * FROM t`,

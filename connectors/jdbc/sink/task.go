@@ -321,7 +321,7 @@ func (t *task) fill(ctx context.Context, c *batches.Change, e event) error {
 	if err := t.allowNulls(ctx, target, l, &e); err != nil {
 		return err
 	}
-	if s := t.settings; s.ReplacesNulls || s.replacesNullsUnwrapped && e.Source.IsNull() {
+	if t.settings.ReplacesNulls {
 		t.replaceNulls(l)
 	}
 	return table.Reject(t.batch.Encode(c, &l.Layout, t.values, e.Unavailable))

@@ -40,7 +40,7 @@ type Config struct {
 
 	WriteModel   string `connect:"writemodel.strategy,default=DefaultWriteModelStrategy" doc:"How a document is written: the class DefaultWriteModelStrategy, ReplaceOneDefaultStrategy, InsertOneDefaultStrategy, UpdateOneDefaultStrategy, UpdateOneTimestampsStrategy or ReplaceOneBusinessKeyStrategy."`
 	DeleteModel  string `connect:"delete.writemodel.strategy,default=DeleteOneDefaultStrategy,importance=low" doc:"How one is deleted: the class DeleteOneDefaultStrategy or DeleteOneBusinessKeyStrategy."`
-	DeletesNulls bool   `connect:"delete.on.null.values,default=false,affects=rows" doc:"Whether a tombstone deletes its document. It needs a strategy that takes _id from the key."`
+	DeletesNulls bool   `connect:"delete.on.null.values,affects=rows" doc:"Whether a tombstone deletes its document. It needs a strategy that takes _id from the key. Without this setting, a sink that takes _id from records stops at its first tombstone."`
 	IsOrdered    bool   `connect:"bulk.write.ordered,default=true,importance=low" doc:"Whether the server keeps the order within a batch. Turn it off only if no two records have the same _id."`
 	MaxBatch     int32  `connect:"max.batch.size,default=0,min=0,importance=low" doc:"Most writes in a request; 0: all of a batch."`
 
@@ -85,6 +85,17 @@ var Sink = connectapi.Sink[Config]{
 			NeedsOrder:          connectapi.Always,
 			DeletesOnTombstones: "delete.on.null.values=true and change.data.capture.handler=",
 			CopySettings:        map[string]string{"change.data.capture.handler": "RdbmsHandler"},
+
+			Removals: &connectapi.Removals{
+				AppliesDeletes: "change.data.capture.handler!= or delete.on.null.values=true",
+				LacksDeleteSetting: "delete.on.null.values= and change.data.capture.handler= and " +
+					"document.id.strategy=*KeyStrategy|*ValueStrategy",
+				DeleteChoices: "Set delete.on.null.values=true to delete documents, which needs an _id from the key, or " +
+					"delete.on.null.values=false to keep them",
+				CanTruncate:  connectapi.Always,
+				StoresEvents: "change.data.capture.handler= and document.id.strategy!=*KeyStrategy|*ValueStrategy",
+				TableName:    connectapi.Derived{"{topic.override.TOPIC.collection|collection}"},
+			},
 		},
 	},
 	Validate: validate,

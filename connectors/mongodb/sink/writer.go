@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/targetloss"
+	"github.com/penstockio/penstock/connectors/internal/truncations"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
@@ -26,6 +27,8 @@ type writer struct {
 	task   *table.Task
 	loss   *targetloss.Detector
 	events *table.Reader // for the change events of tables
+
+	truncations *truncations.Filter
 
 	topics map[string]*Config
 	types  map[*connectapi.Schema]*table.Type // of this batch
@@ -53,6 +56,8 @@ func openWriter(ctx context.Context, cfg Config, host connectapi.SinkContext, co
 			topics:     map[string]*Config{},
 			types:      map[*connectapi.Schema]*table.Type{},
 			bulks:      map[namespace]*bulk{},
+
+			truncations: truncations.NewFilter(cfg.Raw),
 		}, nil
 	})
 }
@@ -96,7 +101,7 @@ func (w *writer) BeginBatch(context.Context, *connectapi.Records) error {
 }
 
 // Write implements [table.Writer].
-func (w *writer) Write(_ context.Context, c *table.Change) error {
+func (w *writer) Write(ctx context.Context, c *table.Change) error {
 	record := c.Record
 	cfg := w.topics[record.Topic]
 	if cfg == nil {
@@ -107,18 +112,31 @@ func (w *writer) Write(_ context.Context, c *table.Change) error {
 		cfg, w.topics[record.Topic] = &own, &own
 	}
 
+	name := namespace{cfg.Database, cmp.Or(cfg.Collection, record.Topic)}
+	if w.truncations.Is(record) {
+		return w.truncate(ctx, name)
+	}
+
 	models, err := w.modelsFor(cfg, record)
 	if err != nil {
 		return table.Reject(err)
 	}
 
-	name := namespace{cfg.Database, cmp.Or(cfg.Collection, record.Topic)}
 	if w.bulks[name] == nil {
 		w.bulks[name] = &bulk{cfg: cfg}
 	}
 	for _, model := range models {
 		b := w.bulks[name]
 		b.models, b.records = append(b.models, model), append(b.records, *record)
+	}
+	return nil
+}
+
+// truncate deletes the documents of a collection, so that its indexes stay. The writes that wait for it are obsolete.
+func (w *writer) truncate(ctx context.Context, name namespace) error {
+	delete(w.bulks, name)
+	if _, err := w.client.Load().Database(name.database).Collection(name.collection).DeleteMany(ctx, bson.D{}); err != nil {
+		return fmt.Errorf("emptying %s.%s after a truncation: %w", name.database, name.collection, w.classify(err))
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func TestAnswersAndStatusesSayWhatAConfigurationLeavesBehind(t *testing.T) {
 	}
 }
 
-func TestATaskReportsNullsThatBecomeDefaults(t *testing.T) {
+func TestNullsOnlyBecomeDefaultsOnRequest(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
@@ -122,17 +122,10 @@ func TestATaskReportsNullsThatBecomeDefaults(t *testing.T) {
 		`{"field":"state","type":"string","optional":true,"default":"new"}]},"payload":{"secret":"s","state":null}}`))
 	const ofConverter, ofTransform = "value.converter.replace.null.with.default", "transforms.drop.replace.null.with.default"
 
-	for name, c := range map[string]struct {
-		settings config
-		reported string
-	}{
-		"converter": {config{}, ofConverter},
-		"transform": {config{ofConverter: "false"}, ofTransform},
-		"neither":   {config{ofConverter: "false", ofTransform: "false"}, ""},
-	} {
+	for name, settings := range map[string]config{"converter": {ofConverter: "true"}, "transform": {ofTransform: "true"}, "neither": {}} {
 		out := filepath.Join(s.Dir, name+".txt")
 		sink := fileSink(out, "rows")
-		maps.Copy(sink, c.settings)
+		maps.Copy(sink, settings)
 		maps.Copy(sink, config{
 			"value.converter":         "JsonConverter",
 			"transforms":              "drop",
@@ -142,16 +135,8 @@ func TestATaskReportsNullsThatBecomeDefaults(t *testing.T) {
 		s.Create(t, name, sink)
 
 		testenv.Eventually(t, time.Minute, name+" has written the row", func() bool { return readFile(t, out) != "" })
-		if text := readFile(t, out); strings.Contains(text, "new") != (c.reported != "") {
+		if text := readFile(t, out); strings.Contains(text, "new") != (len(settings) > 0) {
 			t.Errorf("%s has written %s", name, text)
 		}
-		if c.reported == "" {
-			continue
-		}
-		testenv.Eventually(t, time.Minute, name+" reports the column", func() bool {
-			status, err := s.Client().Status(t.Context(), name)
-			return err == nil && len(status.Tasks) == 1 &&
-				strings.Contains(status.Tasks[0].Warning, "column state of topic rows. To keep NULL, set "+c.reported+"=false")
-		})
 	}
 }

@@ -24,6 +24,9 @@ type Decoder struct {
 	// MaxSize bounds a decoded value, in bytes. It may be lowered.
 	MaxSize int
 
+	// Times says what becomes of times that are finer than milliseconds. It must not change after the first value.
+	Times Times
+
 	// OnNewSchema is called when data has a message for the first time, whose schema the decoder keeps. It may be nil.
 	OnNewSchema func(*connectapi.Schema)
 
@@ -139,7 +142,7 @@ func (d *Decoder) newRoot(indexes []int) (*rootMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := planOf(descriptor)
+	plan, err := planOf(descriptor, d.Times)
 	if err != nil {
 		return nil, fmt.Errorf("reading a Protobuf schema as one of Kafka Connect: %w", err)
 	}
@@ -399,7 +402,7 @@ func (d *Decoder) value(dst []byte, v *value, o occurrence, depth int) ([]byte, 
 		if v.jsonType != nil {
 			return appendJSON(dst, v.jsonType, o.content)
 		}
-		return logicalValue(dst, v, o.content)
+		return d.logicalValue(dst, v, o.content)
 
 	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		if v.schema == unsignedSchema {
@@ -427,7 +430,7 @@ func (d *Decoder) value(dst []byte, v *value, o occurrence, depth int) ([]byte, 
 const maxScale = 4096
 
 // logicalValue appends the value for the message of a logical type.
-func logicalValue(dst []byte, v *value, content []byte) ([]byte, error) {
+func (d *Decoder) logicalValue(dst []byte, v *value, content []byte) ([]byte, error) {
 	var numbers [5]int64 // by the numbers of the fields
 	var unscaled []byte
 	for len(content) > 0 {
@@ -484,7 +487,7 @@ func logicalValue(dst []byte, v *value, content []byte) ([]byte, error) {
 
 	case connectapi.TimeName:
 		seconds := (numbers[1]*60+numbers[2])*60 + numbers[3]
-		return connectapi.AppendInt(dst, seconds*1000+numbers[4]/1e6), nil
+		return d.Times.append(dst, seconds, numbers[4])
 	}
-	return connectapi.AppendInt(dst, time.Unix(numbers[1], numbers[2]).UnixMilli()), nil
+	return d.Times.append(dst, numbers[1], numbers[2])
 }

@@ -32,7 +32,7 @@ func NewEncoder(s *connectapi.Schema, options Options) (*Encoder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a Protobuf schema of %s: %w", s, err)
 	}
-	plan, err := planOf(parsed.File.Messages().Get(0))
+	plan, err := planOf(parsed.File.Messages().Get(0), ExactMilliseconds)
 	if err != nil {
 		return nil, fmt.Errorf("making a Protobuf schema of %s: %w", s, err)
 	}

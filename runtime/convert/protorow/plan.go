@@ -57,6 +57,7 @@ type planner struct {
 	pending  schemasize.Pending
 	timer    *schemasize.Timer
 	defaults jsonvalue.Defaults
+	times    Times
 }
 
 func newPlanner(timer *schemasize.Timer) *planner {
@@ -65,10 +66,13 @@ func newPlanner(timer *schemasize.Timer) *planner {
 }
 
 // planOf returns the plan of a message that is a whole value.
-func planOf(d protoreflect.MessageDescriptor) (*message, error) {
+func planOf(d protoreflect.MessageDescriptor, times Times) (*message, error) {
 	timer := schemasize.StartTimer()
 	defer timer.Stop()
-	return newPlanner(timer).message(d)
+
+	p := newPlanner(timer)
+	p.times = times
+	return p.message(d)
 }
 
 func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
@@ -275,9 +279,9 @@ func (p *planner) messageValue(d protoreflect.MessageDescriptor, params map[stri
 	case connectapi.DateName:
 		v.schema, err = connectapi.NewDate().Build()
 	case connectapi.TimeName:
-		v.schema, err = connectapi.NewTime().Build()
+		v.schema, err = p.times.schema(connectapi.NewTime(), "io.debezium.time.NanoTime")
 	case connectapi.TimestampName:
-		v.schema, err = connectapi.NewTimestamp().Build()
+		v.schema, err = p.times.schema(connectapi.NewTimestamp(), "io.debezium.time.NanoTimestamp")
 	default:
 		if v.message, err = p.message(d); err == nil {
 			v.schema = v.message.schema

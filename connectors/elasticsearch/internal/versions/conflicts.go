@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"maps"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -161,6 +162,15 @@ func (c *Conflicts) NoteWritten(items ...action.Item) {
 		delete(c.open, documentID{items[i].Table, items[i].Key})
 		c.progress[partitionOf(items[i].Origin)] = partitionProgress{items[i].Origin.Offset, now}
 	}
+	c.count.Store(int32(len(c.open)))
+}
+
+// NoteTruncation settles the conflicts of an index. Its deletes come only once, also if the records before it come again.
+func (c *Conflicts) NoteTruncation(index string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	maps.DeleteFunc(c.open, func(doc documentID, _ openConflict) bool { return doc.index == index })
 	c.count.Store(int32(len(c.open)))
 }
 

@@ -53,6 +53,11 @@ var Sink = logsink.Sink(connectapi.Info{
 			buckets.URLs{SchemePrefix: "delta+", LocationKey: locationKey, Settings: urlSettings}.Endpoints()...),
 		AppendsOnly: "delta.write.mode=append",
 		NeedsOrder:  connectapi.Always,
+		Removals: &connectapi.Removals{
+			AppliesDeletes: "delta.write.mode!=append",
+			CanTruncate:    "delta.write.mode!=append",
+			StoresEvents:   "delta.write.mode=append",
+		},
 
 		PaysForRequests:       locationKey + "=s3://*|gs://*|azure://*",
 		CommitIntervalSetting: "delta.commit.interval.ms",

@@ -32,6 +32,8 @@ const (
 	useJar      = "or install the jar of Hudi's connector"
 )
 
+const appliesEvents = "hoodie.datasource.write.operation!=*insert and hoodie.datasource.write.recordkey.field="
+
 // Sink is the connector hudi.
 var Sink = logsink.Sink(connectapi.Info{
 	Name:    "hudi",
@@ -54,6 +56,12 @@ var Sink = logsink.Sink(connectapi.Info{
 		YieldsToJar: true,
 		AppendsOnly: "hoodie.datasource.write.operation=*insert",
 		NeedsOrder:  connectapi.Always,
+		Removals: &connectapi.Removals{
+			AppliesDeletes: appliesEvents,
+			CanTruncate:    appliesEvents,
+			StoresEvents:   "hoodie.datasource.write.operation=*insert or hoodie.datasource.write.recordkey.field!=",
+			TableName:      connectapi.Derived{"{hoodie.table.name}"},
+		},
 
 		PaysForRequests:       locationKey + "=s3://*",
 		CommitIntervalSetting: "hoodie.kafka.commit.interval.secs",

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
+	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 
 const (
@@ -138,8 +139,7 @@ func (m *Maker) Make(p *Schemas, c *table.Change) (*Row, error) {
 	case m.cfg.NullValues == "fail":
 		err = errors.New("the record has no value, and behavior.on.null.values=fail")
 	default:
-		m.warnOfDelete(r)
-		return nil, nil
+		return nil, m.checkDelete(r)
 	}
 
 	if err == nil && m.cfg.StoresKeys {
@@ -151,13 +151,22 @@ func (m *Maker) Make(p *Schemas, c *table.Change) (*Row, error) {
 	return &m.row, err
 }
 
-// warnOfDelete is called for a record without a value that is left out. It warns if that is all there is of a delete, as
-// after ExtractNewRecordState, and the user has not asked for it.
-func (m *Maker) warnOfDelete(r *connectapi.Record) {
+// DeleteChoices says what a user can do about deletes that have no value.
+const DeleteChoices = "To keep them, give ExtractNewRecordState delete.tombstone.handling.mode=rewrite. " +
+	"To leave them out, set behavior.on.null.values=ignore"
+
+// checkDelete is called for a record without a value that is left out. It returns an error if that is all there is of a delete,
+// as after ExtractNewRecordState, and the user has not asked for it. The target of a pipeline only gets a condition.
+func (m *Maker) checkDelete(r *connectapi.Record) error {
 	schema := cmp.Or(r.Value.Schema(), m.lastSchema)
 	isFlattened := schema != nil && strings.HasSuffix(schema.Name(), ".Value") && schema.FieldIndex("__deleted") < 0
 	if !isFlattened || m.hasWarnedOfDeletes || m.cfg.IsSet("behavior.on.null.values") {
-		return
+		return nil
+	}
+
+	problem := fmt.Sprintf("the deletes of topic %s are in no file, because they have no value. %s", r.Original.Topic, DeleteChoices)
+	if !m.cfg.IsSet(eventspec.FollowerKey) {
+		return errors.New(problem)
 	}
 
 	m.hasWarnedOfDeletes = true
@@ -165,10 +174,9 @@ func (m *Maker) warnOfDelete(r *connectapi.Record) {
 		Code:     table.CodeDeletesLost,
 		Subject:  connectapi.Subject{Topic: r.Original.Topic},
 		Severity: connectapi.SeverityDataLoss,
-		Message: fmt.Sprintf("the deletes of topic %s are in no file, because they have no value. To keep them, give "+
-			"ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set behavior.on.null.values=ignore",
-			r.Original.Topic),
+		Message:  problem,
 	})
+	return nil
 }
 
 // nextFormat returns the format of the next value that is added to the row.

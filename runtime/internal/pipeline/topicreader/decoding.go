@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/topictables"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
+	markers "github.com/penstockio/penstock/runtime/internal/truncation"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -27,6 +28,12 @@ type message struct {
 	record  *kgo.Record
 	problem error  // why it can't be read
 	memory  []byte // of the decoded key and value
+}
+
+// isMarker reports whether a record is what a source's transform has left of a truncation. It has no position by which the events
+// of other partitions could be placed before or after it, so only the truncations of whole change events are applied.
+func isMarker(r *kgo.Record) bool {
+	return r.Value == nil && slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == markers.Header })
 }
 
 // decode sets a message from a record. It returns an error only if the schema registry fails, which is not the

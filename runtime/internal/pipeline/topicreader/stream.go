@@ -178,6 +178,10 @@ func (s *stream) take(ctx context.Context, in *input, p *partition) {
 		s.refuse(in, p, m.problem)
 		return
 	}
+	if isMarker(m.record) {
+		p.pop()
+		return
+	}
 	if in.isScattered(m) && !in.table.KnowsRecentEvents() {
 		s.beginReplay(replay{last: topictables.RememberedEvents})
 		return

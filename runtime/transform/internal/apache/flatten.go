@@ -98,7 +98,7 @@ func (t *flatten) appendNull(dst []byte, f connectapi.Field) []byte {
 		return appendFlatNulls(dst, f.Schema)
 	}
 
-	v := t.nulls.Replace(f.Name, connectapi.NewValue(f.Schema, nil))
+	v := t.nulls.Replace(connectapi.NewValue(f.Schema, nil))
 	dst, _ = connectapi.AppendNested(dst, v) // it only fails for a null that is not optional
 	return dst
 }

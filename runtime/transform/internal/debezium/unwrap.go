@@ -231,8 +231,7 @@ func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after co
 		row = after
 		r.Value, err = event.widen(after, notDeletedMark)
 	case before.IsNull():
-		t.Log(slog.LevelWarn, "dropped an event without a row, such as a TRUNCATE, so the target may keep rows that are gone. "+
-			"Resync the table into an empty target", "topic", r.Topic)
+		t.Log(slog.LevelWarn, "dropped an event without a row, so the target may keep rows that are gone", "topic", r.Topic)
 		return false, nil
 	case t.onDelete == dropDelete:
 		t.hasDroppedDelete.Store(true)

@@ -9,7 +9,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
-	"github.com/penstockio/penstock/runtime/internal/nulls"
 )
 
 // Class is a kind of [Transform] or [Predicate].
@@ -23,7 +22,6 @@ type Class[T any] struct {
 // Task is what an instance of a class gets from the task that it runs in.
 type Task struct {
 	Account *budget.Account // see [Charged]
-	Nulls   *nulls.Watch    // see [NullConfig]
 }
 
 // Define returns a class whose keys are the fields of Config, see [connectapi.ConfigOf]. It panics if their tags are wrong.
@@ -48,9 +46,6 @@ func Define[Config, T any](name string, create func(Config) (T, error), doc stri
 			}
 			if charged, ok := any(&cfg).(interface{ setAccount(*budget.Account) }); ok {
 				charged.setAccount(task.Account)
-			}
-			if watched, ok := any(&cfg).(interface{ setWatch(*nulls.Watch) }); ok {
-				watched.setWatch(task.Nulls)
 			}
 			return create(cfg)
 		},
@@ -100,18 +95,12 @@ func Empty(key string) error { return Invalid(key, "", "it must not be empty") }
 
 // NullConfig is the key of the classes that put defaults in the place of nulls.
 type NullConfig struct {
-	ReplacesNulls bool `connect:"replace.null.with.default,default=true" doc:"Whether a field that is null gets the default of its schema."`
-
-	watch *nulls.Watch // [Define] fills it in; it may be nil
+	ReplacesNulls bool `connect:"replace.null.with.default,default=false" doc:"Whether a field that is null gets the default of its schema."`
 }
 
-func (c *NullConfig) setWatch(w *nulls.Watch) { c.watch = w }
-
-// Replace returns the default of a field that is null, and reports that, unless nulls are kept. It returns other values as
-// they are.
-func (c NullConfig) Replace(name string, v connectapi.Value) connectapi.Value {
+// Replace returns the default of a field that is null, unless nulls are kept. It returns other values as they are.
+func (c NullConfig) Replace(v connectapi.Value) connectapi.Value {
 	if s := v.Schema(); c.ReplacesNulls && v.IsNull() && s != nil && s.HasDefault() {
-		c.watch.Note(connectapi.Field{Name: name, Schema: s})
 		return connectapi.NewValue(s, s.EncodedDefault())
 	}
 	return v

@@ -62,7 +62,7 @@ func (c NullConfig) Field(v connectapi.Value, name string) (connectapi.Value, er
 
 	field, err := v.FieldAt(index)
 	if field.IsNull() && !v.IsNull() {
-		field = c.Replace(name, field)
+		field = c.Replace(field)
 	}
 	return field, err
 }

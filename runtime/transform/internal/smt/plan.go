@@ -185,7 +185,7 @@ func (p *Plan) append(dst []byte, v connectapi.Value, added [][]byte) (_ []byte,
 
 func (p *Plan) appendConverted(dst []byte, s *step, v connectapi.Value, from int) ([]byte, error) {
 	if v.IsNull() {
-		v = s.nulls.Replace(p.from.Fields()[s.first].Name, v)
+		v = s.nulls.Replace(v)
 	}
 
 	data := v.Encoded()
