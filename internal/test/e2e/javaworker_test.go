@@ -243,6 +243,8 @@ func (w *twins) compareDebezium(cfg config, mask string, exec func(statement str
 	maps.Copy(cfg, config{
 		"topic.prefix": "db", "database.hostname": "127.0.0.1", "table.include.list": "shop.items",
 		"key.converter.schemas.enable": "true", "value.converter.schemas.enable": "true",
+
+		"value.converter.replace.null.with.default": "true", // the default of Kafka Connect, but not ours
 	})
 	w.create("cdc", cfg)
 
