@@ -212,6 +212,15 @@ func TestStrimziManagesAPipeline(t *testing.T) {
 		t.Errorf("the trace is %s", status.Connector.Trace)
 	}
 	shop.expect("a", "SELECT id FROM notes", "7")
+
+	// Nor does it send a column that would have waited for an approval.
+	r.expectChanges(r.strimzi(nil, api.Running), "DELETE shop")
+	shop.exec("DROP TABLE notes; ALTER TABLE users ADD login text; UPDATE users SET login = email")
+	r.expectChanges(r.strimzi(spec, api.Running)[:1], "PUT shop/config")
+	if status := r.awaitStates("FAILED RUNNING FAILED"); !strings.Contains(status.Connector.Trace, "hidden values: login") {
+		t.Errorf("the trace is %s", status.Connector.Trace)
+	}
+	shop.expect("a", "SELECT group_concat(name) FROM pragma_table_info('users')", "id,email")
 }
 
 // The requests go to a worker that does not lead.

@@ -159,7 +159,8 @@ func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
 	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], encodeHiding(in.hiding())
 
 	// An adoption needs the rules too. Without an ID they take no record for an older one.
-	if !in.HasOlderRules && len(sink.Target.Adopt) > 0 && !pipelinefile.KindOf(in.File).IsCopy() {
+	mayAdopt := len(sink.Target.Adopt) > 0 || len(in.Predecessors) > 0
+	if !in.HasOlderRules && mayAdopt && !pipelinefile.KindOf(in.File).IsCopy() {
 		h := describeRules(in.File)
 		h.ID, h.Rules = "", withNamespace(h.Rules, in.Namespace)
 		fixed[tablestream.HidingKey] = encodeHiding(h)

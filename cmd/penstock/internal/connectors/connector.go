@@ -147,7 +147,8 @@ func oneOrList[T any](args []string, results []T) any {
 func (cc *connectorCommands) deleteConnectorCommand() *cobra.Command {
 	command := cc.commandForConnectors("delete CONNECTOR...", "Delete connectors; their offsets stay", cobra.MinimumNArgs(1))
 	command.Long = `Deletes connectors. Their offsets and topics stay. A source removes what it has made in its database, such as
-the replication slot of a PostgreSQL source. If it can't, it is deleted all the same, and the exit code is 1.`
+the replication slot of a PostgreSQL source. If it can't, it is deleted all the same, and the exit code is 1.
+A connector of the class pipeline loses its offsets and topics. The next one with its name takes its tables back.`
 	cc.AddYesFlag(command)
 	deleter := cc.newDeleter(command)
 

@@ -96,7 +96,9 @@ func (e *editor) CreateConnectorPipeline(ctx context.Context, settings map[strin
 
 // PutPipelineSettings creates or changes a pipeline that is a connector.
 func (e *editor) PutPipelineSettings(ctx context.Context, settings map[string]string) (api.PipelineResult, error) {
-	return e.applySettings(ctx, settings["name"], func(topics.Pipeline) (pipelineEdit, error) { return pipelineEdit{settings: settings}, nil })
+	return e.applySettings(ctx, settings["name"], func(topics.Pipeline) (pipelineEdit, error) {
+		return pipelineEdit{settings: settings}, nil
+	})
 }
 
 // PatchPipelineSettings changes some settings of a pipeline that is a connector.
@@ -156,7 +158,8 @@ func (e *editor) applySettings(
 // connector. A tool could delete such a pipeline if it were to take it over.
 func (e *editor) checkMayBeConnector(name string, stored topics.Pipeline) error {
 	if _, exists := e.configs.Get(name); exists {
-		return errs.Errorf(errs.AlreadyExists, "Connector %.100s already exists, and is no pipeline: delete it, or choose another name", name)
+		return errs.Errorf(errs.AlreadyExists, "Connector %.100s already exists, and is no pipeline: "+
+			"delete it, or choose another name", name)
 	}
 	if stored.File.Name != "" && stored.Problem == nil && !stored.IsConnector() {
 		return errs.Errorf(errs.AlreadyExists, "Pipeline %.100s already exists, and was not created as a connector: change it with "+
