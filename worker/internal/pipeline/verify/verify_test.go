@@ -383,7 +383,7 @@ func TestAGoroutineWithoutAConnectionLeavesTheTablesToTheOthers(t *testing.T) {
 	p := &unreachable{fake: newFake(5)}
 	keys := slices.Repeat([]pipeline.Key{{Target: "copy", Topic: "t"}}, 3*ConcurrentTables)
 
-	runSmall(t.Context(), p, keys, func(int, api.TableVerification) {})
+	runSmall(t.Context(), verification{pipeline: p}, keys, func(int, api.TableVerification) {})
 
 	if refused := p.refused.Load(); refused != ConcurrentTables {
 		t.Errorf("%d goroutines have taken %d tables", ConcurrentTables, refused)
