@@ -3,6 +3,7 @@ package runtime
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -142,6 +143,50 @@ func (e *offsetEditor) HasRecordsBefore(ctx context.Context, connector string, c
 		return err
 	})
 	return hasRecords, err
+}
+
+// ReloadProblems returns why a source can't send the tables that some patterns of a signal mean. It asks in a validation, which
+// needs no running task.
+func (val *validator) ReloadProblems(ctx context.Context, source map[string]string, tables []string) ([]string, error) {
+	const key = "reload.tables" // see cdc.Config
+	class, err := val.ClassOf(ctx, source)
+	if err != nil {
+		return nil, err
+	}
+	if _, canAnswer := class.Config.Key(key); !canAnswer {
+		return nil, nil
+	}
+
+	patterns, _ := json.Marshal(tables) // strings always can be
+	question := maps.Clone(source)
+	question[key] = string(patterns)
+	validation, err := val.Validate(ctx, question)
+	if err != nil {
+		return nil, err
+	}
+	return validation.Errors(), nil
+}
+
+// DiscardReloaded has the plugin of a cancelled loader delete what that has written. Its tasks must have ended.
+func (b *rebuilder) DiscardReloaded(ctx context.Context, loader string, cfg map[string]string) error {
+	resolved, err := b.resolve(cfg)
+	if err != nil {
+		return err
+	}
+	class, err := b.plugins.Find(ctx, plugins.SelectorOf(resolved.Values))
+	if err != nil {
+		return err
+	}
+	if !class.CleansUp {
+		return fmt.Errorf("the plugin of the class %s can't delete it", class.Name)
+	}
+
+	process, err := b.startPlugin(ctx, class, cfg, b.pluginLog(loader, class, resolved))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = process.Stop(ctx) }() // only its answer matters, not how it ends
+	return resolved.HideInError(process.Delete(b.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values, nil))
 }
 
 // SwapReloaded has a loader's plugin put what it has written in the place of the old target. The sink will go on at the

@@ -38,7 +38,7 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 	OpenScanner:   openScanner,
 }}
 
-// connector adds what [connectapi.Sink] has no place for: keys outside of Config, and warnings.
+// connector adds what [connectapi.Sink] has no place for: keys outside of Config, warnings, and the end of a cancelled reload.
 type connector struct{ connectapi.Sink[Config] }
 
 // Definition returns the connector in its general form.
@@ -53,6 +53,17 @@ func (c connector) Definition() (*connectapi.Definition, error) {
 
 	d.Validate = func(ctx context.Context, values map[string]string) ([]connectapi.Finding, error) {
 		return validation.Validate(ctx, d.Config, values)
+	}
+	d.Delete = func(ctx context.Context, values map[string]string, _ []connectapi.Position) error {
+		cfg, err := connectapi.DecodeConfig[Config](d.Config, values)
+		if err != nil {
+			return err
+		}
+		set, err := config.Check(config.Config(cfg), connectapi.ShapeOf(ctx))
+		if err != nil {
+			return err
+		}
+		return reload.Discard(ctx, set)
 	}
 	return d, nil
 }

@@ -56,6 +56,30 @@ func TestReloadReplacesAnIndexInOneStep(t *testing.T) {
 }
 
 //tier:long It runs a hand-written connector with real servers.
+func TestACancelledReloadDeletesOnlyItsOwnHiddenIndices(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	swapped, cancelled := reloadConfig(es.URL, ix, "swapped"), reloadConfig(es.URL, ix, "cancelled")
+	newRun(t, ix, es.URL, swapped).writeRow(t, 1)
+	mustFinishReload(t, swapped)
+	newRun(t, ix, es.URL, cancelled).writeRow(t, 1)
+	definition, err := Sink.Definition()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, settings := range []map[string]string{cancelled, cancelled, swapped} {
+		if err := definition.Delete(t.Context(), settings, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	left := do(t, es, "GET", "/"+ix+"*?expand_wildcards=all", "", 200)
+	if len(left) != 1 || len(documents(t, es, ix)) != 1 {
+		t.Errorf("the indices are %v", left)
+	}
+}
+
+//tier:long It runs a hand-written connector with real servers.
 func TestReloadKeepsAnIndexThatAUserHasPutBehindTheAlias(t *testing.T) {
 	es, alias := realServer(t), index(t)
 	do(t, es, "PUT", "/"+alias+"-v1", `{"aliases":{"`+alias+`":{"is_write_index":true}}}`, 200)

@@ -39,7 +39,7 @@ type ReloadInfo struct {
 	Backlog int64       `json:"backlog"` // about how many records the loader has yet to write
 	Problem string      `json:"problem,omitempty"`
 
-	Warnings []string `json:"warnings,omitempty"` // only in the answer that starts a reload
+	Warnings []string `json:"warnings,omitempty"` // of the start of a reload, or of its cancellation
 }
 
 // StartReload begins to build the target of a sink anew.

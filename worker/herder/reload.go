@@ -180,7 +180,20 @@ func (b *rebuilder) planReload(ctx context.Context, name string, request api.Rel
 	if err == nil && !request.Force {
 		err = b.checkIsOnlyWriter(ctx, r)
 	}
+	if err == nil {
+		err = b.checkSourceCanSend(ctx, r, signal.Data.Tables)
+	}
 	return r, signal, err
+}
+
+// checkSourceCanSend asks the source whether it can send some tables for a reload, so that none starts only to get stuck.
+func (b *rebuilder) checkSourceCanSend(ctx context.Context, r reload, tables []string) error {
+	source, _ := b.configs.Get(r.source())
+	problems, err := b.runtime.ReloadProblems(ctx, source.Config, tables)
+	if len(problems) > 0 {
+		return errs.Errorf(errs.Invalid, "connector %s can't send the tables: %s", r.source(), strings.Join(problems, "; "))
+	}
+	return err
 }
 
 // checkKeysHaveNotMoved returns an error if a topic has got more partitions. The changes of a key are in two of them then, and
@@ -364,7 +377,7 @@ func (b *rebuilder) Reload(name string) (api.ReloadInfo, error) {
 	return info, errs.Errorf(errs.NotFound, "No reload of connector %s is under way", name)
 }
 
-// CancelReload gives a reload up. What the loader has written stays. Only the leader can do that.
+// CancelReload gives a reload up, and deletes what the loader has written. Only the leader can do that.
 func (b *rebuilder) CancelReload(ctx context.Context, name string) (api.ReloadInfo, error) {
 	if err := b.reloads.changing.Lock(ctx, name); err != nil {
 		return api.ReloadInfo{}, err
@@ -375,7 +388,7 @@ func (b *rebuilder) CancelReload(ctx context.Context, name string) (api.ReloadIn
 	if !exists {
 		return api.ReloadInfo{}, errs.Errorf(errs.NotFound, "No reload of connector %s is under way", name)
 	}
-	return r.info(api.ReloadCancelled), b.endReload(ctx, r, api.ReloadCancelled)
+	return b.endReload(ctx, r, api.ReloadCancelled)
 }
 
 // reloadWarnings returns the warnings for the start of a reload.

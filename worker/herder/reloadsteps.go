@@ -178,7 +178,7 @@ func (b *rebuilder) warnOfStuckReload(sink, problem string) {
 // advanceReload finds out how far a reload has come, and finishes it when it is time.
 func (b *rebuilder) advanceReload(ctx context.Context, r reload, p *reloadProgress) (info api.ReloadInfo, err error) {
 	if _, exists := b.configs.Get(r.sink); !exists {
-		return r.info(api.ReloadCancelled), b.endReload(ctx, r, api.ReloadCancelled)
+		return b.endReload(ctx, r, api.ReloadCancelled)
 	}
 
 	if r.formerTarget() == "" {
@@ -376,7 +376,8 @@ func (b *rebuilder) finishReload(ctx context.Context, r reload) error {
 
 	b.deleteFixedConditions(ctx, r)
 	b.settleDeadLetters(ctx, r, sink.Config)
-	return b.endReload(ctx, r, api.ReloadDone)
+	_, err = b.endReload(ctx, r, api.ReloadDone)
+	return err
 }
 
 // deleteFixedConditions deletes the stored conditions of a sink whose remedy a finished reload has been.
@@ -496,21 +497,33 @@ func (b *rebuilder) restoreSink(ctx context.Context, r reload) error {
 	})
 }
 
-// endReload lets the sink go on, and deletes the loader.
-func (b *rebuilder) endReload(ctx context.Context, r reload, outcome api.ReloadState) error {
+// endReload lets the sink go on, and deletes the loader. If the reload is cancelled, it first deletes what the loader has written.
+// A failure of that is only a warning, since the target may be gone for good.
+func (b *rebuilder) endReload(ctx context.Context, r reload, outcome api.ReloadState) (api.ReloadInfo, error) {
+	info := r.info(outcome)
 	if err := b.restoreSink(ctx, r); err != nil {
-		return err
+		return info, err
 	}
 	if err := b.controller.Stop(ctx, r.loader()); err != nil {
-		return err
+		return info, err
 	}
 	if _, err := b.controller.awaitTasksEnded(ctx, r.loader()); err != nil {
-		return err
+		return info, err
 	}
+
+	if outcome == api.ReloadCancelled {
+		limited, cancel := context.WithTimeout(ctx, cleanupTimeout)
+		defer cancel()
+		if err := b.runtime.DiscardReloaded(limited, r.loader(), r.config); err != nil {
+			b.log.Warn("what a cancelled reload has written was not deleted", "connector", r.sink, "id", r.id(), "error", err)
+			info.Warnings = []string{fmt.Sprintf("what the reload has written is left in the target, under names with %s: %v", r.id(), err)}
+		}
+	}
+
 	if err := b.deleter.deleteConnector(ctx, r.loader()); err != nil {
-		return err
+		return info, err
 	}
-	b.reloads.setInfo(r.sink, r.info(outcome))
+	b.reloads.setInfo(r.sink, info)
 	b.statusWriter.resolve(r.sink, connectapi.Resolution{Code: stuckReloadCode})
 	b.log.Info("reload ended", "connector", r.sink, "id", r.id(), "outcome", outcome)
 
@@ -524,5 +537,5 @@ func (b *rebuilder) endReload(ctx context.Context, r reload, outcome api.ReloadS
 	if err != nil {
 		b.log.Warn("the consumer group of a reload was not deleted", "connector", r.loader(), "error", err)
 	}
-	return nil
+	return info, nil
 }

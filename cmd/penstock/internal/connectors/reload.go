@@ -46,7 +46,7 @@ func (cc *connectorCommands) reloadCommand() *cobra.Command {
 			info, err = cc.Worker.Reload(ctx, name)
 		case *cancels:
 			if info, err = cc.Worker.CancelReload(ctx, name); err == nil {
-				cc.Notef("The hidden indices *-reload-%s stay. Delete those that have no alias.", info.ID)
+				cc.NoteWarnings(info.Warnings)
 			}
 		default:
 			info, err = cc.startReload(ctx, name, request)

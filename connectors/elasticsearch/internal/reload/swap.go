@@ -18,6 +18,39 @@ import (
 
 // Finish puts all new indices of a reload in the place of the old ones, in one atomic step. It can be repeated.
 func Finish(ctx context.Context, set *config.Settings) error {
+	return runWithoutWaiting(ctx, set, Reloader.swapIndices)
+}
+
+// Discard deletes the new indices of a reload that is cancelled. It can be repeated, and does nothing outside of a reload.
+func Discard(ctx context.Context, set *config.Settings) error {
+	if set.ReloadID == "" {
+		return nil
+	}
+	return runWithoutWaiting(ctx, set, Reloader.deleteIndices)
+}
+
+// deleteIndices keeps an index that serves already, since the swap has put it in place before the reload was cancelled.
+func (r Reloader) deleteIndices(ctx context.Context) error {
+	newIndices, err := r.List(ctx, "*"+r.set.ReloadSuffix())
+	if err != nil {
+		return err
+	}
+
+	for index := range newIndices {
+		served, _, err := r.ReadServed(ctx, strings.TrimSuffix(index, r.set.ReloadSuffix()))
+		if err == nil && served != index {
+			err = r.Call(ctx, "deleting index "+index, func() esapi.Request {
+				return esapi.IndicesDeleteRequest{Index: cluster.InPath(index), IgnoreUnavailable: new(true)}
+			}, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func runWithoutWaiting(ctx context.Context, set *config.Settings, step func(Reloader, context.Context) error) error {
 	client, err := set.NewClient(set.Servers...)
 	if err != nil {
 		return err
@@ -34,7 +67,7 @@ func Finish(ctx context.Context, set *config.Settings) error {
 		}
 	}
 
-	err = r.swapIndices(ctx)
+	err = step(r, ctx)
 	if errors.Is(err, context.Canceled) {
 		return context.Cause(ctx)
 	}
