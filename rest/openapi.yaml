@@ -601,7 +601,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Reload"}}}
     delete:
       operationId: cancelReload
-      summary: Give a reload up
+      summary: Give a reload up, and delete what it has written
       parameters:
         - $ref: "#/components/parameters/name"
       responses:
@@ -3154,6 +3154,7 @@ components:
       properties:
         tables: {type: array, items: {type: string}, description: Of a source}
         topics: {type: array, items: {type: string}, description: Of a sink}
+        replace: {type: boolean, description: Truncates each table in the sinks before its rows. Without tables and topics it means all tables}
 
     Resync:
       type: object

@@ -20,7 +20,8 @@ const (
 // plannedChunk is a chunk of a consistent snapshot.
 type plannedChunk struct {
 	Chunk
-	job      *Job // as it was planned; the same pointer for all its chunks
+	job      *Job   // as it was planned; the same pointer for all its chunks
+	table    *Table // see TablePlan
 	scan     Scan
 	watcher  LockWatcher
 	boundErr error // why its upper bound is not known

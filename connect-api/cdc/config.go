@@ -33,7 +33,7 @@ type Config struct {
 	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low,affects=values" doc:"Regular expressions of the columns whose schemas name the column's type."`
 	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low,affects=values" doc:"The same, with a type in place of the column's own name."`
 
-	SkippedOperations []string      `connect:"skipped.operations,default=t,suggest=c|u|d|t|none,selects,importance=low,affects=rows" doc:"Operations that are not sent: create, update, delete, truncate."`
+	SkippedOperations []string      `connect:"skipped.operations,default=none,suggest=c|u|d|t|none,selects,importance=low,affects=rows" doc:"Operations that are not sent: create, update, delete, truncate."`
 	SkipsUnchanged    bool          `connect:"skip.messages.without.change,default=false,importance=low" doc:"Whether updates that change no captured column are left out."`
 	SendsTombstones   bool          `connect:"tombstones.on.delete,default=true,affects=rows" doc:"Whether a delete event is followed by a tombstone."`
 	SendsTransactions bool          `connect:"provide.transaction.metadata,default=false,importance=low" doc:"Whether the beginning and the end of each transaction are sent, and events name their transaction."`
@@ -55,6 +55,8 @@ type Config struct {
 	SignalTopic          string   `connect:"signal.kafka.topic,default=,importance=low" doc:"Topic for signals; default: <prefix>-signal."`
 	NotificationChannels []string `connect:"notification.enabled.channels,default=,importance=low" doc:"With sink, the progress of snapshots is sent to a topic. It is always logged."`
 	NotificationTopic    string   `connect:"notification.sink.topic.name,default=,importance=low" doc:"Topic for notifications."`
+
+	ReloadTables string `connect:"reload.tables,internal,default=" doc:"JSON array of the patterns of a signal. The worker sets it to ask in a validation whether a reload can read these tables."`
 
 	IsReplica      bool                `connect:"replica.enabled,default=false,group=Replica,importance=low,affects=topics" doc:"Whether the connector sends table streams, from which sinks keep replicas, in the place of events. Pipelines set it."`
 	ReplicaRules   string              `connect:"replica.rules,default=,group=Replica,importance=low" doc:"JSON array of the rules for tables, with match, to, where, exclude, mask, add and key; default: all tables as they are."`

@@ -79,6 +79,7 @@ type TablePlan struct {
 	Scan      Scan
 	Order     string // see [Job.UseOrder]
 	ChunkRows int    // should make about ChunkBytes
+	Table     *Table // for the truncation of a job that replaces the table; without it, such a job fails
 
 	// HasIntegerKey is true if each bound is one unique integer, in decimal digits. The driver then computes most bounds
 	// instead of having the database count rows, so chunks may have fewer than ChunkRows.

@@ -48,6 +48,12 @@
 //
 // Each event has a source block, which the source encodes. [SourceHead] has its common fields.
 //
+// # Losses
+//
+// Before a source replaces a value, or leaves out a column or a change, it calls [Settings.CheckLoss]. That fails the task
+// unless the user has written a setting that accepts the [Loss]. A validation says the same beforehand, with [WarnOfFailure]
+// for what is certain, and with [Risks] for what depends on the rows.
+//
 // # Table streams
 //
 // With replica.enabled the driver sends table streams (package tablestream) in the place of events. A source that can do so

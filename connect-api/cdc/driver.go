@@ -102,6 +102,7 @@ func (d *Driver) Status() *Status {
 
 // Start begins the work, which goes on until Close. Of ctx, only the values are used.
 func (d *Driver) Start(ctx context.Context) {
+	d.settings.shape = connectapi.ShapeOf(ctx)
 	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
 	d.running.Go(func() {
 		defer d.noteOutage(errTaskEnded)

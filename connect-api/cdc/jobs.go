@@ -27,6 +27,9 @@ type Job struct {
 
 	WasCut bool `json:"cut,omitempty"` // a chunk was interrupted after some of its rows were sent
 
+	// Replaces makes a consistent snapshot send a truncation before the first row, so that sinks lose the rows that are gone.
+	Replaces bool `json:"replaces,omitempty"`
+
 	Load Load `json:"load,omitzero"`
 }
 
@@ -40,8 +43,11 @@ func (j *Job) IsAutomatic() bool {
 	return j.SignalID == "" || j.SignalID == NewTableSignal
 }
 
-// NewTableSignal is the SignalID of the job for a new table. No user has sent a signal for it.
-const NewTableSignal = "new-table"
+// These are the SignalIDs of the jobs for which no user has sent a signal.
+const (
+	NewTableSignal     = "new-table"
+	SchemaChangeSignal = "schema-change" // DDL has given the older rows other values
+)
 
 // Bound is the end of a chunk: the values of a key, in a form that only the database compares. Nil is no bound.
 type Bound []string

@@ -1,8 +1,12 @@
 package cdc
 
 import (
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // A worker that reloads a sink from a snapshot must know when all rows are in their topics, and that no table was given
@@ -52,4 +56,32 @@ func (s *SnapshotState) reloadFields() (pairs []any) {
 		}
 	}
 	return pairs
+}
+
+// CheckReload answers the question that the worker asks with [Config.ReloadTables] before it starts a reload. It returns an
+// error unless an incremental snapshot can read all those tables. A source that is asked so need not validate anything else.
+func (s *Settings) CheckReload(captured []TableID, hasKey func(TableID) (bool, error)) error {
+	asked := signal{Channel: "rest"}
+	if err := json.Unmarshal([]byte(s.ReloadTables), &asked.Data.Tables); err != nil {
+		return fmt.Errorf("reading reload.tables: %w", err)
+	}
+	jobs, err := asked.jobs(captured, s.namespace)
+	if err != nil {
+		return connectapi.ConfigErrorf("table.include.list", "%w. Name the topics of the other tables", err)
+	}
+
+	var keyless Jobs
+	for _, job := range jobs {
+		if isKeyed, err := hasKey(job.Table); err != nil {
+			return err
+		} else if !isKeyed {
+			keyless = append(keyless, job)
+		}
+	}
+	if len(keyless) == 0 {
+		return nil
+	}
+	return connectapi.ConfigErrorf("message.key.columns", "a reload needs a key in each table, and these have none: %.500s. Name "+
+		"the topics of the other tables, or give these a key with message.key.columns. To replace the rows of such a table in "+
+		"all sinks, run %s --replace", keyless.Names(), SnapshotCommand(s.ConnectorName(), keyless[0].Table.String()))
 }

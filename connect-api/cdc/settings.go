@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -35,6 +36,7 @@ type Settings struct {
 	// PartitionField has topic.prefix in the source partition; empty: server. A source may set it before it uses Partition.
 	PartitionField string
 
+	shape            connectapi.RecordShape // only known in a task
 	tables           Filter
 	columns          Filter
 	snapshotTables   Filter
@@ -163,6 +165,11 @@ func (s *Settings) ConnectorName() string {
 // Sends reports whether a column passes the include and exclude lists.
 func (s *Settings) Sends(id TableID, column string) bool {
 	return s.columns(id.String() + "." + column)
+}
+
+// IsOutbox reports whether the rows of a table may be turned into messages, which must not be sent again.
+func (s *Settings) IsOutbox(id TableID) bool {
+	return topicrules.MayBecomeMessages(s.shape, s.TopicOf(id))
 }
 
 // IsSignalTable reports whether new rows of a table are signals.

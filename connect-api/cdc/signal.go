@@ -40,7 +40,7 @@ type signal struct {
 
 // signalData contains the arguments of a signal.
 type signalData struct {
-	Type         string   `json:"type"`             // of a snapshot: incremental, which is the default, or blocking
+	Type         string   `json:"type"`             // of a snapshot: incremental, which is the default, blocking or replace
 	Tables       []string `json:"data-collections"` // patterns
 	Condition    string   `json:"additional-condition"`
 	SurrogateKey string   `json:"surrogate-key"`
@@ -56,13 +56,21 @@ type signalData struct {
 
 // isBlocking reports whether the signal asks for a snapshot during which the log is not read.
 func (s *signal) isBlocking() bool {
-	return strings.EqualFold(s.Data.Type, "blocking")
+	return strings.EqualFold(s.Data.Type, "blocking") || s.replaces()
+}
+
+// replaces reports whether the signal asks for a blocking snapshot in which each table begins with a truncation.
+func (s *signal) replaces() bool {
+	return strings.EqualFold(s.Data.Type, "replace")
 }
 
 // jobs returns a job for each of the tables that the signal names. For namespace, see NewSettings.
 func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 	if s.Data.Type != "" && !s.isBlocking() && !strings.EqualFold(s.Data.Type, "incremental") {
-		return nil, fmt.Errorf("the type of a snapshot must be incremental or blocking, not %q", s.Data.Type)
+		return nil, fmt.Errorf("the type of a snapshot must be incremental, blocking or replace, not %q", s.Data.Type)
+	}
+	if s.replaces() && (s.Data.Condition != "" || len(s.Data.Conditions) > 0) {
+		return nil, errors.New("a snapshot of the type replace removes all rows of its tables, so it can't have a condition")
 	}
 
 	if strings.TrimSpace(strings.Join(s.Data.Tables, "")) == "" {
@@ -97,6 +105,7 @@ func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 			SignalID:     id,
 			Condition:    cmp.Or(filters[table], s.Data.Condition),
 			SurrogateKey: s.Data.SurrogateKey,
+			Replaces:     s.replaces(),
 		})
 	}
 	return jobs, nil

@@ -230,6 +230,11 @@ func (h *signalHandler) addJobs(signal *signal) error {
 		return err
 	}
 
+	jobs = slices.DeleteFunc(jobs, func(job Job) bool { return job.Replaces && h.driver.settings.IsOutbox(job.Table) })
+	if len(jobs) == 0 {
+		return errors.New("its tables are outboxes, whose messages a truncation does not take back")
+	}
+
 	state := h.driver.state
 	if !slices.Concat(state.ConsistentJobs, state.IncrementalJobs, jobs).FitIntoOffset() {
 		return errors.New("too many tables would wait, or their conditions are too long; send it later, or in parts")

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -150,6 +152,11 @@ func (d *Driver) readPlan(ctx context.Context, plan Plan, newWriter func(progres
 	if len(plan.Tables) != len(jobs) {
 		return fmt.Errorf("the connector has planned %d tables for a snapshot of %d", len(plan.Tables), len(jobs))
 	}
+	for i, job := range jobs {
+		if job.Replaces && plan.Tables[i].Table == nil {
+			return &JobError{Job: job, Err: errors.New("the connector can't replace tables; use the type blocking")}
+		}
+	}
 	progress, err := d.estimateProgress(jobs)
 	if err != nil {
 		return err
@@ -168,7 +175,7 @@ func divideTables(jobs Jobs, tables []TablePlan) iter.Seq[*plannedChunk] {
 
 			bounds := tableread.BoundFinder{Scan: engineScan{table.Scan}, ChunkRows: table.ChunkRows, HasIntegerKey: table.HasIntegerKey}
 			for after := job.After; ; {
-				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, scan: table.Scan, watcher: table.watcher}
+				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, table: table.Table, scan: table.Scan, watcher: table.watcher}
 				c.Last, c.boundErr = bounds.Next(after)
 				if !yield(c) || c.boundErr != nil {
 					return
@@ -202,22 +209,34 @@ func errorOf(job Job, err error) *JobError {
 	return &JobError{Job: job, Err: err}
 }
 
-// endsOnlyJob reports whether a job is given up after an error. The first snapshot must not end without one of its tables.
+// endsOnlyJob reports whether a job is given up after an error. The first snapshot must not end without one of its
+// tables. Nor may any snapshot end at a value that a setting would let it send.
 func (d *Driver) endsOnlyJob(failed *JobError) bool {
 	failure := d.db.Classify(failed)
 	isFinal := (failure == Fatal || failure == Unclear) && !errors.Is(failed, context.Canceled)
-	return isFinal && failed.Job.SignalID != ""
+	return isFinal && failed.Job.SignalID != "" && !IsLoss(failed)
 }
 
-// giveUp tells the user that a job has failed for good.
+// giveUp tells the user that a job has failed for good. That lasts if consumers have wrong rows until the job is repeated.
 func (d *Driver) giveUp(failed *JobError) {
 	job := failed.Job
 	if job.SignalID != NewTableSignal {
 		d.status.signalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %s", job.Table, failed.cause()))
+	}
+
+	var effect string
+	flag, remedy := "--blocking", connectapi.Remedy{Action: connectapi.ActionResync}
+	switch {
+	case job.SignalID == NewTableSignal:
+		effect = "the earlier rows of a new table are not sent"
+	case job.SignalID == SchemaChangeSignal && !errors.Is(failed, ErrTableGone):
+		effect = "a table is not sent again after its schema change"
+	case job.Replaces:
+		effect, flag, remedy.Action = "a table may be truncated and not filled again", "--replace", connectapi.ActionRebuildFromSnapshot
+	default:
 		return
 	}
 
-	remedy := connectapi.Remedy{Action: connectapi.ActionResync}
 	if failed.Statement != "" {
 		remedy = connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: failed.Statement}
 	}
@@ -225,10 +244,25 @@ func (d *Driver) giveUp(failed *JobError) {
 		Code:     CodeSnapshotIncomplete,
 		Subject:  connectapi.Subject{Table: job.Table.String()},
 		Severity: connectapi.SeverityDataLoss,
-		Message: fmt.Sprintf("the earlier rows of a new table are not sent: %.600s. Then run penstock connector snapshot "+
-			"%s %s --blocking", failed, d.settings.ConnectorName(), job.Table),
-		Remedy: remedy,
+		Message:  fmt.Sprintf("%s: %.600s. Then run %s %s", effect, failed, SnapshotCommand(d.settings.ConnectorName(), job.Table.String()), flag),
+		Remedy:   remedy,
 	})
+}
+
+// AllTables is the pattern of a signal that means all captured tables.
+const AllTables = ".*"
+
+var plainWord = regexp.MustCompile(`^[\w.,:/@+-]+$`)
+
+// SnapshotCommand returns the command that has a source send a table again, as a user can paste it into a shell.
+func SnapshotCommand(connector, table string) string {
+	quote := func(text string) string {
+		if plainWord.MatchString(text) {
+			return text
+		}
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	return "penstock connector snapshot " + quote(connector) + " " + quote(table)
 }
 
 // noteJobDone is called when a job has sent all its rows.

@@ -49,6 +49,7 @@ func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, 
 		mark = "first_in_data_collection"
 	}
 
+	w.truncateIfDue(c)
 	w.held.Data, w.held.Ends = append(w.held.Data[:0], row.Data...), append(w.held.Ends[:0], row.Ends...)
 	w.heldChunk, w.heldTable, w.heldMark = c, t, mark
 	c.rows++
@@ -65,8 +66,18 @@ func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, 
 }
 
 func (w *snapshotWriter) endChunk(_ context.Context, c *plannedChunk) error {
+	w.truncateIfDue(c)
 	w.ended = append(w.ended, c)
 	return nil
+}
+
+// truncateIfDue begins a table that is replaced. A user has asked for that, so skipped.operations does not apply. A job that starts
+// again truncates again, which keeps a table without a key from getting rows twice.
+func (w *snapshotWriter) truncateIfDue(c *plannedChunk) {
+	if c.job.Replaces && c.After == nil && c.rows == 0 {
+		source := w.driver.db.SnapshotSource(c.job.Table, "false")
+		w.driver.out.addEvent(&Change{Table: c.table, Operation: Truncate, Source: source}, nil)
+	}
 }
 
 // finish is called with the result of readChunks. It sends the last row, and returns the first error.

@@ -394,13 +394,13 @@ func (c *cascadeSender) selectUpdated(capture *captures.Capture, updates []child
 // resend has the present rows of a table sent again.
 func (c *cascadeSender) resend(definition *schema.Table, cause string) {
 	id := schema.ToCDC(definition.ID)
-	job := cdc.Job{Table: id, SignalID: schemaChangeSignal}
+	job := cdc.Job{Table: id, SignalID: cdc.SchemaChangeSignal}
 	switch {
 	case c.replicas != nil:
 		c.placeChange(c.event, c.row)
 		c.replicas.Rewrite(id, 0, cause)
-	case c.settings.IsOutbox(definition.ID):
-	case c.settings.Reloads(definition.ID) && !c.settings.HasOverride(definition.ID):
+	case c.settings.IsOutbox(id):
+	case c.settings.ResendsAfterDDL(id, c.settings.ReadsRows) && !c.settings.HasOverride(definition.ID):
 		c.offset.IncrementalJobs = c.offset.IncrementalJobs.Add(job)
 	default:
 		c.askForSnapshot(definition, cause)

@@ -14,7 +14,7 @@ func TestEachValueThatBecomesAnotherHasACondition(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		f.session.Exec("SET sql_mode = ''", "CREATE TABLE t (id INT PRIMARY KEY, required DATE NOT NULL, optional DATE, "+
 			"u BIGINT UNSIGNED, late DATETIME NOT NULL)")
-		f.run("time.precision.mode", "nanoseconds")
+		f.run("time.precision.mode", "nanoseconds", "event.converting.failure.handling.mode", "warn")
 
 		f.session.Exec("INSERT INTO t VALUES (1, '0000-00-00', '2024-00-10', 18446744073709551615, '9999-01-01')")
 
@@ -40,7 +40,7 @@ func TestConditionsOfATableNameTheirRemedy(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
 	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)")
-	f.run("reload.after.schema.change", "false")
+	f.run("reload.after.schema.change", "false", "skipped.operations", "t")
 	table := connectapi.Subject{Table: f.expand("$db.t")}
 
 	f.session.Exec("TRUNCATE t", "ALTER TABLE t ADD m INT DEFAULT 5")

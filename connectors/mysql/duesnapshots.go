@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
+	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -35,7 +36,7 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 
 	// An incremental snapshot needs a key. And it would send the rows that an override leaves out, which may still have an
 	// earlier name of the table.
-	command := "penstock connector snapshot " + t.settings.ConnectorName() + " " + table
+	command := cdc.SnapshotCommand(t.settings.ConnectorName(), table)
 	if len(definition.Key) == 0 || len(t.settings.SnapshotSelects) > 0 {
 		command += " --blocking"
 	}
@@ -55,6 +56,8 @@ func dueSnapshotPrefix(table string) string {
 
 // JobDone implements [cdc.JobObserver].
 func (t *task) JobDone(job cdc.Job) {
+	t.status.ResolveReplaced(job, conditions.RowsNotLogged)
+
 	table := job.Table.String()
 	i := slices.Index(t.offset.DueSnapshots, table)
 	if i < 0 || job.Condition != "" {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
@@ -56,6 +57,8 @@ func (f *fixture) newConnector(server *mysqltest.Server) *mysqltest.Connector {
 	c := mysqltest.NewConnector(f.t, definition, server, map[string]string{
 		"database.include.list": f.database,
 		"schema.history.internal.store.only.captured.databases.ddl": "true",
+
+		"reload.after.schema.change": "false", // those rows would come at any moment
 	})
 	c.Timeout = time.Minute
 	return c
@@ -117,6 +120,9 @@ func (f *fixture) wantEqualReplica(replica *cdctest.Replica) {
 	}
 
 	fresh, want := f.newConnector(f.Server), &cdctest.Replica{}
+	if mode, isSet := f.Config[cdc.UnfitValuesKey]; isSet {
+		fresh.Config[cdc.UnfitValuesKey] = mode
+	}
 	fresh.Start()
 	fresh.MustCatchUp()
 	fresh.Stop()

@@ -71,7 +71,7 @@ func TestGeneratedColumnsAreFetchedByKeysOfEveryType(t *testing.T) {
 	key := strings.Join(names, ", ")
 	f.session.Exec("CREATE TABLE t ("+strings.Join(columns, ", ")+", "+generatedColumns+", PRIMARY KEY ("+key+"))",
 		"INSERT INTO t ("+key+", a) VALUES ("+strings.Join(literals, ", ")+", 1)")
-	f.run("snapshot.mode", "no_data")
+	f.run("snapshot.mode", "no_data", "event.converting.failure.handling.mode", "warn")
 
 	f.session.Exec("UPDATE t SET b = 2")
 	f.MustCatchUp()

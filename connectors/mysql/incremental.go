@@ -121,7 +121,7 @@ func (s *stream) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan, err
 	if !s.settings.IsCaptured(id) {
 		return nil, cdc.ErrTableGone
 	}
-	if job.SignalID == schemaChangeSignal && s.settings.HasOverride(id) { // the job is older than the override
+	if job.SignalID == cdc.SchemaChangeSignal && s.settings.HasOverride(id) { // the job is older than the override
 		return nil, errors.New("it would send the rows that snapshot.select.statement.overrides leaves out")
 	}
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -56,7 +57,7 @@ func testIncrementalUnderLoad(t *testing.T, f *fixture) {
 func TestIncrementalChunksContainEachRow(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		createTablesWithOddKeys(f.session)
-		f.run("snapshot.mode", "no_data", "incremental.snapshot.chunk.size", "3")
+		f.run("snapshot.mode", "no_data", "incremental.snapshot.chunk.size", "3", cdc.UnfitValuesKey, "warn")
 
 		f.signal("execute-snapshot", allTables)
 		f.awaitLog(len(f.session.Query("SHOW TABLES")), tableIsDone)

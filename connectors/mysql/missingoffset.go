@@ -24,7 +24,7 @@ func (t *task) warnOfEarlierRun(ctx context.Context) {
 		return
 	}
 
-	advice := fmt.Sprintf(deletedRowsAdvice, t.settings.ConnectorName())
+	advice := deletedRowsStay
 	if !t.settings.ReadsRows {
 		advice = "With snapshot.mode=" + t.settings.SnapshotMode + ", no change in between is sent. " + advice
 	}

@@ -22,6 +22,7 @@ type replicas struct {
 
 func (f *fixture) configureReplicas(rules string) {
 	f.Markers = nil
+	delete(f.Config, "reload.after.schema.change")
 	f.Config["replica.enabled"], f.Config["replica.rules"], f.Config["replica.secret"] = "true", rules, "key"
 	f.Config[tablestream.LoadsKey] = cmp.Or(f.Config[tablestream.LoadsKey], tablestream.InRanges)
 }

@@ -73,6 +73,7 @@ func newReportRun(t *testing.T, report cdctest.Situation, server *mysqltest.Serv
 		"database.port":                       strconv.Itoa(r.proxy.Port),
 		"database.include.list":               reportDatabase,
 		"schema.history.internal.kafka.topic": reportHistoryTopic,
+		"reload.after.schema.change":          "false",
 	})
 	r.connector.Timeout = reportTimeout
 	return r

@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -28,12 +29,13 @@ type lostLogError struct {
 
 func (e *lostLogError) Error() string {
 	return fmt.Sprintf("the binlog cannot be followed from %s, where the connector stood at %s: %s. "+
-		"Take a new snapshot with `penstock connector offsets reset %s`; snapshot.mode=when_needed does so by itself. %s",
-		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector, fmt.Sprintf(deletedRowsAdvice, e.connector))
+		"Take a new snapshot with `penstock connector offsets reset %s`; snapshot.mode=when_needed does so by itself. %s. "+
+		"To remove them afterwards, run %s",
+		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector, deletedRowsStay,
+		relational.ReplaceCommand(e.connector, cdc.AllTables))
 }
 
-const deletedRowsAdvice = "Rows that were deleted meanwhile get no event, and stay in the sinks' targets until those " +
-	"are rebuilt (" + relational.RebuildAdvice + ")"
+const deletedRowsStay = "Rows that were deleted meanwhile get no event, and stay in the sinks' targets"
 
 func (t *task) lostLog(format string, args ...any) *lostLogError {
 	return &lostLogError{

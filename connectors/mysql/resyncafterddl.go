@@ -12,17 +12,14 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
-// schemaChangeSignal stands for the signal in the jobs that reloadIfRewritten adds.
-const schemaChangeSignal = "schema-change"
-
 // reloadIfRewritten adds an incremental snapshot for a table whose rows a schema change has altered without events. If it
 // must not or cannot, it tells the user.
 func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.Table, change schema.Change) {
-	after := s.tables.Catalog.Table(change.ID)
-	if change.Type != schema.Alter || after == nil || !s.settings.IsCaptured(change.ID) || s.settings.IsOutbox(change.ID) {
+	after, id := s.tables.Catalog.Table(change.ID), schema.ToCDC(change.ID)
+	if change.Type != schema.Alter || after == nil || !s.settings.IsCaptured(change.ID) || s.settings.IsOutbox(id) {
 		return
 	}
-	if !s.settings.Reloads(change.ID) {
+	if !s.settings.ResendsAfterDDL(id, s.settings.ReadsRows) {
 		s.warnIfRewritten(statement, before, change)
 		return
 	}
@@ -32,7 +29,7 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 		return
 	}
 
-	job := cdc.Job{Table: schema.ToCDC(change.ID), SignalID: schemaChangeSignal}
+	job := cdc.Job{Table: id, SignalID: cdc.SchemaChangeSignal}
 	if i := slices.IndexFunc(s.offset.IncrementalJobs, job.IsSame); i >= 0 {
 		job.SignalID = s.offset.IncrementalJobs[i].SignalID // it begins again, and its sender may wait for its end
 	}
@@ -42,7 +39,7 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 		isRenamed && slices.ContainsFunc(statement.Tables, s.settings.HasOverride)
 
 	switch {
-	case hasOverride && job.SignalID == schemaChangeSignal:
+	case hasOverride && job.SignalID == cdc.SchemaChangeSignal:
 		s.askForSnapshot(after, "it is not sent again after its schema change, since "+
 			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:

@@ -8,13 +8,13 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
-func TestTasksReloadTablesOnlyUnderOurOwnClassName(t *testing.T) {
+func TestTasksReloadTablesUnderEitherClassName(t *testing.T) {
 	definition, err := Source.Definition()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	for class, want := range map[string]bool{"mysql": true, "io.debezium.connector.mysql.MySqlConnector": false} {
+	for _, class := range []string{"mysql", "io.debezium.connector.mysql.MySqlConnector"} {
 		values := map[string]string{"connector.class": class, "database.hostname": "db", "database.user": "u", "topic.prefix": "p"}
 		tasks, err := definition.Tasks(t.Context(), values, 1)
 		if err != nil {
@@ -30,8 +30,8 @@ func TestTasksReloadTablesOnlyUnderOurOwnClassName(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got := s.Reloads(schema.TableID{Database: "shop", Name: "t"}); got != want {
-			t.Errorf("%s: got %v, want %v", class, got, want)
+		if !s.ResendsAfterDDL(schema.ToCDC(schema.TableID{Database: "shop", Name: "t"}), s.ReadsRows) {
+			t.Errorf("%s does not send the table again", class)
 		}
 	}
 }

@@ -261,6 +261,7 @@ func (s *snapshot) planTable(definition *schema.Table, job cdc.Job, guard *viewG
 	rows, err := chunkRows(s.conn, definition)
 	return cdc.TablePlan{
 		Scan:          scan,
+		Table:         scan.capture.Events,
 		Order:         job.Order,
 		ChunkRows:     cmp.Or(s.settings.SnapshotChunkRows, rows),
 		HasIntegerKey: s.settings.SnapshotChunkRows == 0 && scan.chunker.HasIntegerKey(),

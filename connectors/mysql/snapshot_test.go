@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
@@ -43,7 +44,7 @@ func TestChunksContainEachRowOnce(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		createTablesWithOddKeys(f.session)
 
-		f.run("snapshot.chunk.size", "1", "snapshot.max.threads", "3")
+		f.run("snapshot.chunk.size", "1", "snapshot.max.threads", "3", cdc.UnfitValuesKey, "warn")
 
 		f.wantEqualReplica(&cdctest.Replica{})
 	})

@@ -129,12 +129,11 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 		if !s.wantsRows || !s.settings.IsCaptured(id) {
 			continue
 		}
-		text := "a table was truncated, and sinks with ExtractNewRecordState drop that event"
 		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
-			text = "a table was truncated, and no event says so (skipped.operations)"
+			const text = "a table was truncated, and no event says so (skipped.operations)"
 			s.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
+			s.status.ShowWrongRows(relational.CodeTableTruncated, schema.ToCDC(id), relational.Rebuild, text)
 		}
-		s.status.ShowWrongRows(relational.CodeTableTruncated, schema.ToCDC(id), relational.Rebuild, text)
 
 		definition := s.tables.Catalog.Table(id)
 		if definition == nil { // the event has no rows, so any definition will do

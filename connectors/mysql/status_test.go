@@ -15,7 +15,7 @@ import (
 func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 	for name, c := range map[string]struct{ statement, reloads, want string }{
 		"truncate":                   {"TRUNCATE t", "true", "$db.t: a table was truncated"},
-		"truncate with an event":     {"TRUNCATE t", "true", "sinks with ExtractNewRecordState drop that event"},
+		"truncate with an event":     {"TRUNCATE t", "true", ""},
 		"unsigned overflow":          {"INSERT INTO t VALUES (2, 18446744073709551615)", "true", "became negative"},
 		"drop":                       {"DROP TABLE t", "true", "$db.t: a table was dropped"},
 		"rename":                     {"RENAME TABLE t TO u", "true", "$db.t: a table was renamed"},
@@ -33,7 +33,7 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 			if strings.HasSuffix(name, "with an event") {
 				skipped = "none"
 			}
-			f.run("reload.after.schema.change", c.reloads, "skipped.operations", skipped)
+			f.run("reload.after.schema.change", c.reloads, "skipped.operations", skipped, "bigint.unsigned.handling.mode", "long")
 
 			f.session.Exec(c.statement)
 			f.MustCatchUp()
@@ -67,7 +67,8 @@ func TestOnlyTablesWhoseRowsAreWantedAreSentAgain(t *testing.T) {
 	} {
 		f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
 		f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)")
-		f.run(append(strings.Fields(settings), "connector.class", "mysql")...)
+		delete(f.Config, "reload.after.schema.change")
+		f.run(append(strings.Fields(settings), "connector.class", "io.debezium.connector.mysql.MySqlConnector")...)
 
 		f.session.Exec("ALTER TABLE t ADD m INT DEFAULT 5")
 		f.MustCatchUp()

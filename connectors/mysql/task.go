@@ -87,7 +87,6 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	if err := errors.Join(validation.CheckLogSettings(s, conn), validation.CheckReplicaID(s, conn)); err != nil {
 		return nil, err
 	}
-	s.Shape = connectapi.ShapeOf(ctx)
 	t := newTask(s, host, conn)
 	if err := t.loadOffset(conn); err != nil {
 		return nil, err
@@ -213,7 +212,7 @@ func (t *task) Recover(ctx context.Context, err error) error {
 		t.log.Warn("the binlog no longer has the changes after the offset, so a new snapshot is taken. "+
 			"Rows that were deleted in between get no event", "reason", lost.reason)
 		t.status.ShowTaskLoss(relational.CodeLogLost, relational.Rebuild,
-			"the binlog after %s was lost, so a new snapshot was taken. "+deletedRowsAdvice, lost.position, lost.connector)
+			"the binlog after %s was lost, so a new snapshot was taken. "+deletedRowsStay, lost.position)
 		t.forgetOffset()
 		return nil
 

@@ -14,6 +14,8 @@
 // A pipeline's snapshots only define tables, and after the first one a look at the catalog usually takes their place
 // (ranges.go). Its workers read the rows in key ranges, beside the stream (rangesession.go).
 //
+// DDL that changes older rows is found by comparing the catalog with stamps in the offset (schemachanges.go).
+//
 // Masks and exclusions follow renames, copies and partitions of tables (lineage.go).
 //
 // For a pipeline, the rows of partitions that are published by themselves become those of their root, and generated columns
@@ -48,6 +50,7 @@
 //	I4. The connector never adds a table without a replica identity to a publication that has updates or deletes, since
 //	    the server would refuse those. Only publication.allow.breaking lifts that.
 //	I5. A stream names only publications that are older than all transactions that it will send.
+//	I6. The task fails rather than leave out a part of a value, a column or a change, unless a written setting accepts that.
 //
 // # Terms
 //

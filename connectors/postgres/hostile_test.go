@@ -41,6 +41,7 @@ func TestTablesAreReadInChunksWhateverTheirKey(t *testing.T) {
 			t.Run(name+"/concurrent="+isConcurrent, func(t *testing.T) {
 				key := []string{"k", "l", "m"}[:strings.Count(test.columns, ", ")+1]
 				config := settings{"snapshot.chunk.size": "4", "incremental.snapshot.chunk.size": "4", "snapshot.concurrent": isConcurrent}
+				config["include.unknown.datatypes"] = "false"
 				c := runningConnector(t, config, `CREATE SCHEMA other; CREATE EXTENSION citext SCHEMA other;
 					CREATE TYPE pair AS (a int, b int); CREATE DOMAIN small AS int CHECK (VALUE < 99);
 					CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE DOMAIN feeling AS mood`,
@@ -65,7 +66,7 @@ func TestMigrationDoesNotUncoverAnExcludedColumn(t *testing.T) {
 		"retyped":  "UPDATE t SET id = id; ALTER TABLE t ALTER old TYPE varchar(50)",
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := runningConnector(t, settings{"column.exclude.list": "public.t.secret"},
+			c := runningConnector(t, settings{"column.exclude.list": "public.t.secret", resendsKey: "false"},
 				"CREATE TABLE t (id int PRIMARY KEY, secret text); INSERT INTO t VALUES (1, 'hush')")
 
 			c.Database.Exec("ALTER TABLE t RENAME secret TO old; " + migration)
@@ -88,14 +89,17 @@ func TestAnswerOfTheServerIsBounded(t *testing.T) {
 }
 
 //tier:long It runs a hand-written connector with real servers.
-func TestHugeLogicalMessageDoesNotStopTheTask(t *testing.T) {
+func TestHugeLogicalMessageIsOnlyLeftOutIfItsLimitIsWritten(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 	if c.Database.Server.Version < 14 {
 		testenv.SkipForVersion(t, "logical messages are sent only from PostgreSQL 14 on")
 	}
 
 	c.Database.Exec("SELECT pg_logical_emit_message(false, 'x', repeat('a', 800000))", "INSERT INTO t VALUES (1)")
+	wantFailure(t, c, "too large logical.message.max.bytes message.prefix.exclude.list")
 
+	c.Config["logical.message.max.bytes"] = "500000"
+	c.Start()
 	c.WantEvents("c t id=1")
 	awaitActivity(t, c, "left out logical.message.max.bytes")
 }

@@ -238,7 +238,7 @@ func TestValueAndRowThatAreTooLargeAreNamed(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	db := ownDatabase(t)
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
-	penstock := startPenstockFor(t, db, "", nil)
+	penstock := startPenstockFor(t, db, "", settings{onUnfitKey: "warn"})
 
 	db.Exec("INSERT INTO t VALUES (1, repeat('x', 64 << 20))")
 	awaitRecords(t, penstock, "test.public.t", 1)

@@ -127,7 +127,7 @@ func TestTableKeepsItsMasksAmongManyHiddenColumns(t *testing.T) {
 	for i := range 250 {
 		columns = append(columns, fmt.Sprintf("card%d int", i))
 	}
-	c := runningConnector(t, settings{"column.exclude.list": "public.(big|customer).card.*"},
+	c := runningConnector(t, settings{"column.exclude.list": "public.(big|customer).card.*", insertOnlyKey: "public.big"},
 		"CREATE TABLE big ("+strings.Join(columns, ", ")+")", customerTable, firstCustomer)
 
 	c.Database.Exec("ALTER TABLE customer RENAME TO archive", "UPDATE archive SET name = 'Al'")
@@ -140,7 +140,7 @@ func TestEachOfManyHiddenColumnsStaysHiddenAfterARename(t *testing.T) {
 	for i := range 1200 {
 		columns = append(columns, fmt.Sprintf("card%d text", i))
 	}
-	c := runningConnector(t, settings{"column.exclude.list": "public.big.card.*"},
+	c := runningConnector(t, settings{"column.exclude.list": "public.big.card.*", resendsKey: "false"},
 		"CREATE TABLE big (id int PRIMARY KEY, "+strings.Join(columns, ", ")+")")
 	c.Stop()
 
@@ -158,7 +158,7 @@ func TestMoreHiddenColumnsThanAnOffsetHoldsStopTheTask(t *testing.T) {
 	for i := range 3 {
 		statements = append(statements, fmt.Sprintf("CREATE TABLE big%d (%s)", i, strings.Join(columns, ", ")))
 	}
-	c := connectorFor(t, settings{"column.exclude.list": "public.big.*"}, statements...)
+	c := connectorFor(t, settings{"column.exclude.list": "public.big.*", insertOnlyKey: "public.big."}, statements...)
 
 	c.Start()
 
@@ -208,7 +208,7 @@ func TestRenamedColumnStopsTheTaskOnceTheOffsetIsReplaced(t *testing.T) {
 }
 
 func TestAddedPatternStopsTheTaskUnlessItMatchesAColumn(t *testing.T) {
-	c := runningConnector(t, settings{maskKey: "public.customer.card"}, customerTable, firstCustomer)
+	c := runningConnector(t, settings{maskKey: "public.customer.card", resendsKey: "false"}, customerTable, firstCustomer)
 	c.Database.Exec("ALTER TABLE customer DROP card", "UPDATE customer SET name = 'Al'")
 	c.MustCatchUp()
 	c.Stop()
@@ -269,7 +269,7 @@ func TestSwapThatLosesAHiddenColumnStopsTheTask(t *testing.T) {
 }
 
 func TestCopyThatLacksAHiddenColumnStopsTheTask(t *testing.T) {
-	c := runningConnector(t, settings{maskKey: "public.customer.card"}, customerTable, firstCustomer)
+	c := runningConnector(t, settings{maskKey: "public.customer.card", insertOnlyKey: "public.customer_v2"}, customerTable, firstCustomer)
 
 	c.Database.Exec("CREATE TABLE customer_v2 AS SELECT id, name, card AS pan FROM customer")
 

@@ -3,12 +3,14 @@ package postgres
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
+	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -24,6 +26,10 @@ func (t *task) syncTables() error {
 		return err
 	}
 	if err := c.CheckTableCount(); err != nil {
+		return err
+	}
+
+	if c, err = t.checkCoverage(c); err != nil {
 		return err
 	}
 
@@ -58,6 +64,62 @@ func (t *task) syncTables() error {
 		}
 	}
 	t.showCoverage()
+	if t.replicas != nil {
+		return nil
+	}
+	return t.conn.InSnapshot(func(server.Visibility) error { return t.noteContents(t.conn) })
+}
+
+// checkCoverage returns an error if the WAL would lack changes of captured tables. A task that fails no longer looks after its
+// publication, so it first makes sure that this does not keep the application from writing. That may also remove the cause.
+func (t *task) checkCoverage(c *publications.Coverage) (_ *publications.Coverage, err error) {
+	if len(c.Losses()) == 0 {
+		return c, nil
+	}
+
+	if err := c.ProtectWriters(t.conn, t.status); err != nil {
+		return nil, fmt.Errorf("taking tables without a replica identity out of publication %s: %w", t.settings.Publication, err)
+	}
+	if c, err = publications.Survey(t.settings, t.conn, t.offset.Publications); err != nil {
+		return nil, err
+	}
+	return c, cmp.Or(c.Losses()...)
+}
+
+// checkGap returns an error for changes that were made while the WAL did not have them, unless the user accepts that.
+func (t *task) checkGap(table, cause string, acceptedBy ...cdc.Choice) error {
+	loss := config.LossOfChanges("", "go on", append(acceptedBy, cdc.Choice{Key: "offset.mismatch.strategy", Value: "trust_slot"})...)
+	if err := t.settings.CheckLoss(loss, "%s, so consumers may lack updates and deletes", cause); err != nil {
+		return fmt.Errorf("%w. Then run %s, and remove that setting again", err, relational.ReplaceCommand(t.settings.ConnectorName(), table))
+	}
+	return nil
+}
+
+// noteGap handles a table whose changes were not streamed for a while.
+func (t *task) noteGap(table *server.Table, text string, acceptedBy ...cdc.Choice) error {
+	if !table.HasIdentity() && t.settings.IsInsertOnly(table.ID.String()) { // it moves to the publication for inserts
+		acceptedBy = append(acceptedBy, cdc.Choice{Key: "table.insert.only.list"})
+	}
+
+	cause := "the changes of table " + table.ID.String() + " were not published or captured for a while"
+	if err := t.checkGap(table.ID.String(), cause, acceptedBy...); err != nil {
+		return err
+	}
+	t.warnOfTable(conditions.TableWasUnpublished, table, text)
+	return nil
+}
+
+// checkPublicationOptions handles a publication whose options were set, but are the same as at the last survey.
+func (t *task) checkPublicationOptions(before, now offsets.StreamedTables) error {
+	if before.PublicationOptions != now.PublicationOptions || before.PublicationWriter == now.PublicationWriter {
+		return nil
+	}
+
+	cause := fmt.Sprintf("publication %s was altered, and may have left out some operations for a while", t.settings.Publication)
+	if err := t.checkGap(cdc.AllTables, cause); err != nil {
+		return err
+	}
+	t.status.ShowTaskLoss(conditions.OperationsMissed, relational.Rebuild, "%s", cause)
 	return nil
 }
 
@@ -102,21 +164,42 @@ func (t *task) noteTables(c *publications.Coverage) (err error) {
 	now, namesBefore := t.nextSeenTables(), before.Checksums()
 	names := map[offsets.TableMark]uint16{}
 	var added []*server.Table
+	if err := t.checkPublicationOptions(before, now); err != nil {
+		return err
+	}
 
 	for _, table := range c.Tables {
 		publication := c.PublicationOf(table, t.offset.Publications)
 		if publication == nil || !t.settings.IsCaptured(table.ID) {
-			t.noteUnstreamedTable(&now, table, namesBefore)
+			if err := t.noteUnstreamedTable(&now, table, namesBefore); err != nil {
+				return err
+			}
 			continue
 		}
 
 		names[offsets.MarkIn(publication, table)] = offsets.ChecksumOf(table.ID)
-		if now.RemoveFormer(table.OID) {
-			t.warnOfTable(conditions.TableWasUnpublished, table,
-				"rows of a table were sent before, but for a while its changes were not. Rows that "+
-					"were deleted meanwhile get no event, and a snapshot may send the others again")
+		const wasFormer = "rows of a table were sent before, but for a while its changes were not. Rows that " +
+			"were deleted meanwhile get no event, and a snapshot may send the others again"
+		_, wasStreamed := namesBefore[offsets.MarkIn(publication, table)]
+		isBack, isNewMember := now.RemoveFormer(table.OID), publication.AddedAs(table) > before.NewestMember
+		wasAddedAgain := wasStreamed && isNewMember
+		member, isMember := publication.Members[table.OID]
+		switch {
+		case isBack && before.Filters != now.Filters: // the user has left it out
+			t.warnOfTable(conditions.TableWasUnpublished, table, wasFormer)
+		case wasAddedAgain && isMember && member.OID <= before.NewestMember: // only its row filter was lifted
+		case wasAddedAgain:
+			err = t.noteGap(table, leftPublication)
+		case isBack && isNewMember:
+			err = t.noteGap(table, wasFormer, publications.UserChoosesMembers()...)
+		case isBack:
+			err = t.noteGap(table, wasFormer)
 		}
-		if before.HasLooked() && t.needsSnapshot(table, publication, namesBefore) {
+		if err != nil {
+			return err
+		}
+
+		if before.HasLooked() && (t.needsSnapshot(table, publication, namesBefore) || isBack || wasAddedAgain) {
 			added = append(added, table)
 		}
 	}
@@ -145,6 +228,9 @@ func (t *task) nextSeenTables() offsets.StreamedTables {
 	}
 	next.NewestFirst = cmp.Or(before.NewestFirst, next.Newest)
 
+	if c.Main != nil {
+		next.PublicationWriter, next.PublicationOptions = c.Main.Writer, crc32.ChecksumIEEE([]byte(c.Main.Options))
+	}
 	for _, name := range t.offset.Publications {
 		next.NewestMember = max(next.NewestMember, c.Publications[name].NewestMember())
 	}
@@ -154,25 +240,25 @@ func (t *task) nextSeenTables() offsets.StreamedTables {
 }
 
 // noteUnstreamedTable handles a table that is not captured or not published. It does nothing unless that is new.
-func (t *task) noteUnstreamedTable(now *offsets.StreamedTables, table *server.Table, namesBefore map[offsets.TableMark]uint16) {
+func (t *task) noteUnstreamedTable(now *offsets.StreamedTables, table *server.Table, namesBefore map[offsets.TableMark]uint16) error {
 	name, wasStreamed := namesBefore[offsets.MarkOf(table.OID, false)]
 	if !wasStreamed {
 		name, wasStreamed = namesBefore[offsets.MarkOf(table.OID, true)]
 	}
 	if !wasStreamed {
-		return
+		return nil
 	}
 
 	if t.settings.IsCaptured(table.ID) {
-		t.warnOfTable(conditions.TableWasUnpublished, table, leftPublication)
-		return
+		return t.noteGap(table, leftPublication, publications.UserChoosesMembers()...)
 	}
 
 	now.AddFormer(table.OID)
 	if name != offsets.ChecksumOf(table.ID) {
-		t.warnOfTable(relational.CodeTableRenamed, table,
+		t.status.ShowOrphanedRows(relational.CodeTableRenamed, table.ID,
 			"a captured table was renamed to this, which is not captured, and its rows get no delete events")
 	}
+	return nil
 }
 
 // warnIfOperationsWereMissing leaves a data-loss condition when the publication has all operations again, since
@@ -194,18 +280,12 @@ func (t *task) warnOfTable(code string, table *server.Table, text string) {
 
 // needsSnapshot reports whether a streamed table has rows that were not sent. It warns of what no snapshot mends.
 func (t *task) needsSnapshot(table *server.Table, publication *server.Publication, namesBefore map[offsets.TableMark]uint16) bool {
-	before := t.offset.Tables
-
 	if name, wasStreamed := namesBefore[offsets.MarkIn(publication, table)]; wasStreamed {
 		if name != offsets.ChecksumOf(table.ID) {
 			t.warnOfTable(relational.CodeTableRenamed, table,
 				"a table was renamed to this, so its earlier rows are in another topic")
 		}
-		wasAddedAgain := publication.AddedAs(table) > before.NewestMember
-		if wasAddedAgain {
-			t.warnOfTable(conditions.TableWasUnpublished, table, leftPublication)
-		}
-		return wasAddedAgain
+		return false
 	}
 
 	if _, hadOnlyInserts := namesBefore[offsets.MarkOf(table.OID, true)]; hadOnlyInserts {
@@ -260,6 +340,16 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 
 	hasEarlyRows, err := t.conn.HasEarlyRows(table, ancestors)
 	return err == nil && !hasEarlyRows
+}
+
+// noteSkippedChange is called for a change under a name that is not captured. If the table counts as streamed, it may be renamed
+// back before a survey sees it. The next survey then finds that it was away.
+func (t *task) noteSkippedChange(oid uint32) {
+	isOfTable := func(job cdc.Job) bool { return job.TableNumber == oid && job.IsAutomatic() }
+	willBeRead := slices.ContainsFunc(t.offset.ConsistentJobs, isOfTable) || slices.ContainsFunc(t.offset.IncrementalJobs, isOfTable)
+	if t.offset.Tables.Has(oid) && !willBeRead && t.settings.NewTables != "off" && t.settings.ReadsRows {
+		t.offset.Tables.AddFormer(oid)
+	}
 }
 
 func (t *task) readNewTables(tables []*server.Table) {

@@ -55,6 +55,7 @@ func newReportRun(t *testing.T, report cdctest.Situation, server *testenv.Postgr
 	r.proxy = cdctest.StartProxy(t, "127.0.0.1:"+strconv.Itoa(server.PortForConnectors(t)))
 	r.connector = pgtest.NewConnector(t, postgres.Source, r.db, map[string]string{
 		"database.port": strconv.Itoa(r.proxy.Port),
+		resendsKey:      "false",
 	})
 	if report.Has("replay") { // the slot has to keep what is read again
 		r.connector.Config["lsn.flush.mode"] = "manual"

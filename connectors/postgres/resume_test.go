@@ -317,7 +317,7 @@ func TestStandbyThatIsPromotedWhileItIsRead(t *testing.T) {
 
 func TestUpgradeNeedsTrustInTheSlotOnce(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable, "CREATE TABLE log AS SELECT 1 AS n")
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, settings{insertOnlyKey: "public.log"}, keyedTable, "CREATE TABLE log AS SELECT 1 AS n")
 	c.Start()
 	c.MustCatchUp()
 	c.Database.Exec("INSERT INTO t VALUES (1)", "UPDATE pg_attribute SET attoptions = NULL WHERE attoptions IS NOT NULL")
@@ -366,6 +366,7 @@ func TestDeletionDropsOnlyWhatTheConnectorHasMade(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := connectorFor(t, test.config, keyedTable, "CREATE TABLE log (n int)")
+			c.Config[insertOnlyKey], c.Config[onGapKey] = "public.log", "warn"
 			for _, statement := range test.before {
 				c.Database.Exec(strings.ReplaceAll(statement, "SLOT", c.Slot()))
 			}

@@ -64,10 +64,12 @@ func (t *task) beginAt(v *view) error {
 	if err := t.noteTables(c); err != nil {
 		return err
 	}
-	if t.replicas == nil {
-		t.planFirstSnapshot()
+	if t.replicas != nil {
+		return nil
 	}
-	return nil
+
+	t.planFirstSnapshot()
+	return t.noteContents(v.readers[0])
 }
 
 // warnIfSlotWasRead warns if the task has no offset, although it has made its slot in an earlier run.
@@ -240,6 +242,7 @@ func (s snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 		scan := &viewScan{tableScan: table, task: s.task, readers: s.view.readers}
 		plan.Tables = append(plan.Tables, cdc.TablePlan{
 			Scan:          scan,
+			Table:         table.capture.Events,
 			Order:         table.job.Order,
 			ChunkRows:     table.chunkRows,
 			HasIntegerKey: s.settings.SnapshotChunkRows == 0 && table.chunker.HasIntegerKey(),

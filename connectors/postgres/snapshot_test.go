@@ -76,6 +76,7 @@ func TestSnapshotGoesOnAfterACrashAtEachChunk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := connectorFor(t, settings{"snapshot.chunk.size": "500", "snapshot.max.threads": "2", "lsn.flush.mode": "manual"},
 				"CREATE TABLE t (id int "+key+"); INSERT INTO t SELECT generate_series(1, 2000); ANALYZE t")
+			c.Config[insertOnlyKey] = "public.t"
 			if key == "" && c.Database.Server.Version < 14 {
 				testenv.SkipForVersion(t, "a table without a key is read in chunks only from PostgreSQL 14 on")
 			}
@@ -132,7 +133,7 @@ func TestSnapshotHasAllRowsIfTheOrderOfTheKeyChangesMeanwhile(t *testing.T) {
 }
 
 func TestSnapshotOfATableWithoutKeyThatIsCutInItsFirstChunkHasAWarning(t *testing.T) {
-	c := connectorFor(t, nil, "CREATE TABLE t AS SELECT i, repeat('x', 100) FROM generate_series(1, 10000) i")
+	c := connectorFor(t, settings{insertOnlyKey: "public.t"}, "CREATE TABLE t AS SELECT i, repeat('x', 100) FROM generate_series(1, 10000) i")
 	proxy := cdctest.StartProxy(t, c.Database.Server.Addr())
 	c.Config["database.port"] = strconv.Itoa(proxy.Port)
 
@@ -143,7 +144,7 @@ func TestSnapshotOfATableWithoutKeyThatIsCutInItsFirstChunkHasAWarning(t *testin
 }
 
 func TestSignalThatStopsTheSnapshotOfANewTableHasAWarning(t *testing.T) {
-	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE TABLE older (n int)")
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, settings{insertOnlyKey: "public.older,public.log"}, keyedTable, "CREATE TABLE older (n int)")
 	c.Start()
 	c.MustCatchUp()
 	c.Database.Session().Exec("BEGIN", "INSERT INTO t VALUES (1)") // it holds up the snapshot
@@ -156,7 +157,7 @@ func TestSignalThatStopsTheSnapshotOfANewTableHasAWarning(t *testing.T) {
 }
 
 func TestRowsOfUnreadTableWithoutKeyComeOnce(t *testing.T) {
-	c := connectorFor(t, settings{"lsn.flush.mode": "manual"}, "CREATE TABLE log AS SELECT 1 AS n")
+	c := connectorFor(t, settings{"lsn.flush.mode": "manual", insertOnlyKey: "public.log"}, "CREATE TABLE log AS SELECT 1 AS n")
 	c.Start()
 	c.MustCatchUp()
 	c.Crash(1)

@@ -59,6 +59,12 @@ func (t *task) openFirstView(ctx context.Context, readers int) (*view, error) {
 		return nil, err
 	}
 
+	checked, err := t.checkCoverage(t.coverage) // before there is a slot that would keep WAL
+	if err != nil {
+		return nil, err
+	}
+	t.coverage = checked
+
 	always := func(*server.Table) bool { return true }
 	t.coverage, err = t.coverage.Publish(t.conn, t.status, t.offset.Publications, always)
 	t.hasPublishingFailed = err != nil

@@ -234,7 +234,7 @@ func (s *stream) ReadNext(ctx context.Context, patience time.Duration) error {
 	case m.Kind == pgoutput.Keepalive:
 		s.advance(m.LSN)
 	case m.Kind == pgoutput.Logical:
-		s.sender.sendLoneMessage(m)
+		return s.sender.sendLoneMessage(m)
 	default:
 		return fmt.Errorf("%w of kind %q outside a transaction", pgoutput.ErrMalformed, byte(m.Kind))
 	}

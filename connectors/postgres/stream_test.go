@@ -17,6 +17,13 @@ import (
 // settings are the keys that a test adds to the configuration.
 type settings = map[string]string
 
+const (
+	insertOnlyKey = "table.insert.only.list"
+	onGapKey      = "event.processing.failure.handling.mode"
+	onUnfitKey    = "event.converting.failure.handling.mode"
+	resendsKey    = "reload.after.schema.change"
+)
+
 // connectorFor returns a stopped connector for a new database on the shared server, in which statements have run.
 func connectorFor(t *testing.T, config settings, statements ...string) *pgtest.Connector {
 	t.Helper()
@@ -49,7 +56,7 @@ func TestSnapshotIsFollowedByChanges(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestChangesKeepTheirColumnsAfterSchemaChangesWhileDown(t *testing.T) {
-	c := runningConnector(t, nil, "CREATE TABLE b (id int PRIMARY KEY, x int, y int)")
+	c := runningConnector(t, settings{resendsKey: "false"}, "CREATE TABLE b (id int PRIMARY KEY, x int, y int)")
 	c.Stop()
 
 	c.Database.Exec("INSERT INTO b VALUES (2, 3, 4)", "ALTER TABLE b RENAME x TO z", "ALTER TABLE b DROP y",
@@ -61,7 +68,7 @@ func TestChangesKeepTheirColumnsAfterSchemaChangesWhileDown(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestTableWithoutKeyCanStillBeUpdated(t *testing.T) {
-	c := runningConnector(t, nil, "CREATE TABLE log (n int)", "INSERT INTO log VALUES (1)")
+	c := runningConnector(t, settings{insertOnlyKey: "public.log"}, "CREATE TABLE log (n int)", "INSERT INTO log VALUES (1)")
 
 	c.Database.Exec("INSERT INTO log VALUES (2)", "UPDATE log SET n = 3", "DELETE FROM log")
 
@@ -70,7 +77,7 @@ func TestTableWithoutKeyCanStillBeUpdated(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestNewTablesArePublishedAndRead(t *testing.T) {
-	c := runningConnector(t, nil)
+	c := runningConnector(t, settings{insertOnlyKey: "public.log"})
 
 	c.Database.Exec("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
 	awaitEvents(t, c, 1)
@@ -204,7 +211,7 @@ func TestRenameDoesNotUncoverAMaskedColumn(t *testing.T) {
 	for rename, newName := range map[string]string{"RENAME secret TO code": "public.t.code", "RENAME TO u": "public.u.secret"} {
 		t.Run(rename, func(t *testing.T) {
 			const key = "column.mask.with.3.chars"
-			c := runningConnector(t, settings{key: "public.t.secret"}, "CREATE TABLE t (id int PRIMARY KEY, secret text)")
+			c := runningConnector(t, settings{key: "public.t.secret", resendsKey: "false"}, "CREATE TABLE t (id int PRIMARY KEY, secret text)")
 			c.Stop()
 			c.Database.Exec("ALTER TABLE t "+rename, "INSERT INTO "+strings.Split(newName, ".")[1]+" VALUES (1, 'hush')")
 
@@ -277,12 +284,12 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 		"ALTER TABLE log REPLICA IDENTITY FULL":                                                 "public.log from now on earlier ones",
 		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')":                    "leaves out skipped.operations",
 
-		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE pipeline",
-		"CREATE TABLE b (id varbit PRIMARY KEY)":                                              "public.b leading zeros",
-		"CREATE TABLE z (id timetz PRIMARY KEY)":                                              "public.z offsets same key",
+		"CREATE TABLE b (id varbit PRIMARY KEY)": "public.b leading zeros",
+		"CREATE TABLE z (id timetz PRIMARY KEY)": "public.z offsets same key",
 	} {
 		t.Run(words, func(t *testing.T) {
-			c := runningConnector(t, nil, keyedTable, "CREATE TABLE u (LIKE t INCLUDING ALL); CREATE TABLE log AS SELECT 1 AS n")
+			accepted := settings{insertOnlyKey: "public.log", onGapKey: "warn"}
+			c := runningConnector(t, accepted, keyedTable, "CREATE TABLE u (LIKE t INCLUDING ALL); CREATE TABLE log AS SELECT 1 AS n")
 			c.Stop()
 
 			c.Database.Exec(statements)
@@ -316,7 +323,7 @@ func TestTableThatIsStreamedAfterAGapHasAWarning(t *testing.T) {
 	const words = "lasting public.t sent before deleted meanwhile"
 
 	t.Run("it was not published", func(t *testing.T) {
-		c := runningConnector(t, nil, keyedTable, "CREATE PUBLICATION dbz_publication")
+		c := runningConnector(t, settings{onGapKey: "warn"}, keyedTable, "CREATE PUBLICATION dbz_publication")
 		c.Database.Exec("ALTER PUBLICATION dbz_publication ADD TABLE t")
 		awaitActivity(t, c, words)
 	})
@@ -335,7 +342,7 @@ func TestTableThatIsStreamedAfterAGapHasAWarning(t *testing.T) {
 //tier:long It runs a hand-written connector with real servers.
 func TestTablesThatAreCreatedWhileTheSlotWaitsAreReadOnce(t *testing.T) {
 	tier.In(t, tier.Full)
-	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil)
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, settings{insertOnlyKey: "public.log"})
 	open := c.Database.Session()
 	open.Exec("BEGIN; SELECT txid_current()")
 	c.Start()
@@ -354,7 +361,7 @@ func TestTablesThatAreCreatedWhileTheSlotWaitsAreReadOnce(t *testing.T) {
 func TestKeyKeepsItsOrderAfterALaterMigration(t *testing.T) {
 	for _, migration := range []string{"ALTER id TYPE bigint", "REPLICA IDENTITY FULL"} {
 		t.Run(migration, func(t *testing.T) {
-			c := runningConnector(t, nil, "CREATE TABLE t (id int, tenant int, PRIMARY KEY (tenant, id))")
+			c := runningConnector(t, settings{resendsKey: "false"}, "CREATE TABLE t (id int, tenant int, PRIMARY KEY (tenant, id))")
 			c.Stop()
 
 			c.Database.Exec("INSERT INTO t VALUES (1, 2)", "ALTER TABLE t "+migration)
@@ -396,7 +403,7 @@ func TestKeyThatIsSentInAnotherFormHasAWarning(t *testing.T) {
 		{"id int PRIMARY KEY, next int", "DROP id; ALTER TABLE t RENAME next TO id; ALTER TABLE t ADD PRIMARY KEY (id)", "1", false},
 	} {
 		t.Run(test.columns+" "+test.migration, func(t *testing.T) {
-			c := runningConnector(t, nil, "CREATE TABLE t ("+test.columns+"); ALTER TABLE t REPLICA IDENTITY FULL")
+			c := runningConnector(t, settings{resendsKey: "false"}, "CREATE TABLE t ("+test.columns+"); ALTER TABLE t REPLICA IDENTITY FULL")
 
 			c.Database.Exec("ALTER TABLE t "+test.migration, "INSERT INTO t VALUES ("+test.value+")")
 			c.WantEvents("c t id=...")
@@ -409,35 +416,9 @@ func TestKeyThatIsSentInAnotherFormHasAWarning(t *testing.T) {
 }
 
 //tier:long It runs a hand-written connector with real servers.
-func TestMigrationThatChangesOlderRowsHasAWarning(t *testing.T) {
-	for migration, changesRows := range map[string]bool{
-		"ADD at timestamptz DEFAULT now()":             true,
-		"ADD serial int GENERATED ALWAYS AS IDENTITY":  true,
-		"ALTER n TYPE timestamp USING to_timestamp(n)": true,
-		"DROP n, ADD n int":                            true,
-		"ADD at timestamptz":                           false,
-		"ALTER n TYPE bigint":                          false,
-		"ALTER n SET DEFAULT 5":                        false,
-		"RENAME m TO other":                            false,
-		"DROP n":                                       false,
-	} {
-		t.Run(migration, func(t *testing.T) {
-			c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, m int DEFAULT 1, n int)")
-
-			c.Database.Exec("ALTER TABLE t "+migration, "INSERT INTO t (id) VALUES (1)")
-			c.WantEvents("c t id=1...")
-
-			if hasWarning := strings.Contains(c.Activity(), "older rows other values"); hasWarning != changesRows {
-				t.Errorf("the status is %q", c.Activity())
-			}
-		})
-	}
-}
-
-//tier:long It runs a hand-written connector with real servers.
 func TestTableIsReadIfALongMigrationPublishesIt(t *testing.T) {
 	tier.In(t, tier.Full)
-	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, "CREATE TABLE first (n int)")
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, settings{insertOnlyKey: "public.first", onGapKey: "warn"}, "CREATE TABLE first (n int)")
 	c.Start()
 	c.MustCatchUp()
 	migration := c.Database.Session()
@@ -455,7 +436,7 @@ func TestTableIsReadIfALongMigrationPublishesIt(t *testing.T) {
 
 func TestColumnThatStillHasNullsIsNoKey(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, nil,
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, settings{insertOnlyKey: "public.t"},
 		"CREATE TABLE t (k int UNIQUE); INSERT INTO t VALUES (NULL); ALTER TABLE t ADD NOT NULL k NOT VALID")
 
 	c.Start()
@@ -468,7 +449,7 @@ func TestColumnThatStillHasNullsIsNoKey(t *testing.T) {
 func TestTableWithoutKeyThatIsCreatedWhileAViewOpensComesOnce(t *testing.T) {
 	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
-	c.Config["slot.check.interval.ms"] = "60000"
+	c.Config["slot.check.interval.ms"], c.Config[insertOnlyKey] = "60000", "public.log"
 	c.Start()
 	c.MustCatchUp()
 
@@ -508,18 +489,18 @@ func TestPartitionsThatAreNotFullySentUnderTheirRootHaveAWarning(t *testing.T) {
 		"incomplete same key": "CREATE TABLE root (id int) PARTITION BY LIST (id); CREATE TABLE t PARTITION OF root (PRIMARY KEY (id)) DEFAULT",
 	} {
 		t.Run(words, func(t *testing.T) {
-			awaitActivity(t, runningConnector(t, settings{"publish.via.partition.root": "true"}, statements), words)
+			awaitActivity(t, runningConnector(t, settings{"publish.via.partition.root": "true", onGapKey: "warn", insertOnlyKey: "public.root"}, statements), words)
 		})
 	}
 }
 
 //tier:long It runs a hand-written connector with real servers.
 func TestWarningStaysAfterAPublicationHasLackedDeletes(t *testing.T) {
-	c := runningConnector(t, nil, keyedTable)
+	c := runningConnector(t, settings{onGapKey: "warn"}, keyedTable)
 
 	c.Database.Exec("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')")
 	awaitActivity(t, c, "leaves out skipped.operations")
-	c.Database.Exec("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete')")
+	c.Database.Exec("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete, truncate')")
 
 	awaitActivity(t, c, "lasting left out for a while")
 }
@@ -554,7 +535,7 @@ func TestKeyIsNeverGuessedFromAnotherColumn(t *testing.T) {
 		"in doubt":             {"DROP a; ALTER TABLE t RENAME id TO y; ALTER TABLE t RENAME b TO z", "[null]"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := runningConnector(t, nil, "CREATE TABLE t (a int, id int PRIMARY KEY, b int); ALTER TABLE t REPLICA IDENTITY FULL")
+			c := runningConnector(t, settings{resendsKey: "false"}, "CREATE TABLE t (a int, id int PRIMARY KEY, b int); ALTER TABLE t REPLICA IDENTITY FULL")
 			c.Stop()
 
 			c.Database.Exec("INSERT INTO t VALUES (7, 1, 8)", "ALTER TABLE t "+test.migration)
@@ -586,7 +567,11 @@ func TestGeneratedColumnsDoNotMakeUpdatesFail(t *testing.T) {
 		"stored, the user's publication": {fmt.Sprintf(table, "STORED") + "CREATE PUBLICATION dbz_publication", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, settings{"publication.autocreate.mode": "filtered"}, test.statements)
+			config := settings{"publication.autocreate.mode": "filtered"}
+			if test.events == 1 {
+				config[insertOnlyKey], config["column.exclude.list"] = "public.t", "public.t.twice"
+			}
+			c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, config, test.statements)
 			c.Start()
 			c.MustCatchUp()
 
@@ -661,11 +646,10 @@ func TestLargeValueIsFetchedForARowThatEntersARowFilter(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestLargeValueIsNotFetchedFromAnotherColumn(t *testing.T) {
-	c := runningConnector(t, settings{"snapshot.mode": "no_data"},
-		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
+	c := runningConnector(t, settings{"snapshot.mode": "no_data", "column.exclude.list": "public.t.secret"},
+		"CREATE TABLE t (id int PRIMARY KEY, body text, secret text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
 		"INSERT INTO t VALUES (1, repeat('x', 3000))")
-	c.Config["column.exclude.list"] = "public.t.secret" // a first start would refuse a pattern without a column
-	c.Restart()
+	c.Database.Exec("ALTER TABLE t DROP secret") // a start would refuse a pattern without a column
 	c.MustCatchUp()
 
 	c.Database.Exec("UPDATE t SET id = 2; ALTER TABLE t DROP body, ADD secret text DEFAULT 'hush'")
@@ -679,7 +663,7 @@ func TestTopicNamingStrategies(t *testing.T) {
 	for strategy, want := range map[string]string{"Schema": "test.public.a_b", "SchemaUnicode": "test.public.a_u0024b", "Default": "test.a_b"} {
 		t.Run(strategy, func(t *testing.T) {
 			c := runningConnector(t, settings{"topic.naming.strategy": "io.debezium.schema." + strategy + "TopicNamingStrategy"},
-				"CREATE TABLE a$b AS SELECT 1 AS n")
+				"CREATE TABLE a$b (n int PRIMARY KEY); INSERT INTO a$b VALUES (1)")
 
 			if got := c.Records()[0].Topic; got != want {
 				t.Errorf("got the topic %s, want %s", got, want)
@@ -722,7 +706,7 @@ func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
-	c := runningConnector(t, settings{"publication.autocreate.mode": "all_tables"})
+	c := runningConnector(t, settings{"publication.autocreate.mode": "all_tables", insertOnlyKey: "public.copy"})
 
 	c.Database.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)", "CREATE TABLE copy AS TABLE t",
 		"CREATE TABLE root (id serial PRIMARY KEY, body text) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF root DEFAULT; INSERT INTO root VALUES (1)")
@@ -734,7 +718,7 @@ func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
 
 //tier:long It runs a hand-written connector with real servers.
 func TestTableIsPublishedOnlyAfterTheOffsetKnowsThatItWasNot(t *testing.T) {
-	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	c := runningConnector(t, settings{onGapKey: "warn"}, "CREATE TABLE t (id int PRIMARY KEY)")
 	c.WithholdAcks(true)
 	acknowledged := len(c.Positions())
 

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type streamedTable struct {
 
 	id                   cdc.TableID
 	isCaptured, isSignal bool
+	hasSkipped           bool // a change, since the table is not captured
 
 	capture *captures.Capture // nil until the next change needs it
 	readEnd pgoutput.LSN      // where the log ended when the labels of its enums were last read again
@@ -229,11 +231,18 @@ func (t *task) captureFor(conn *server.Conn, sh shapes.Shape) (*captures.Capture
 		return nil, err
 	}
 
+	var unsent []server.Column
+	if table := t.coverage.Table(sh.Relation.OID); table != nil && sh.Definition != nil {
+		unsent = sh.Definition.UnsentColumns(table, t.coverage.PublicationOf(table, t.offset.Publications))
+	}
+	if err := cmp.Or(t.factory.FindLosses(result, sh, unsent)...); err != nil {
+		return nil, err
+	}
+
 	t.status.ShowInheritedMasks(rules)
-	t.factory.WarnOfTypes(result, sh.Relation)
 	result.ShowInexactColumns()
 	t.driver.UseTable(result.Events)
-	t.factory.WarnOfMigration(result)
+	t.factory.WarnOfNewKey(result)
 	if problem := captures.DescribeWeakKey(sh, result); problem != "" && t.settings.Streams {
 		t.status.ShowLoss(conditions.WeakKey, connectapi.Subject{Table: result.Events.ID.String()}, relational.NoRemedy, problem)
 	}

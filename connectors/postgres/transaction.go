@@ -141,7 +141,7 @@ func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error
 	}
 	switch m.Kind {
 	case pgoutput.Logical:
-		s.addMessage(m, isRepeated, s.tx.Commit+1)
+		err = s.addMessage(m, isRepeated, s.tx.Commit+1)
 	case pgoutput.Truncate:
 		err = s.sendTruncate(ctx, m, isRepeated && !s.resumed.MayEndWithin(&s.current))
 	default:
@@ -174,6 +174,10 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 		return s.replicateRow(ctx, table, m, isRepeated)
 	}
 	if !table.isCaptured {
+		if !table.hasSkipped {
+			table.hasSkipped = true
+			s.noteSkippedChange(m.OID)
+		}
 		return nil
 	}
 
@@ -372,28 +376,41 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 }
 
 // sendLoneMessage sends a logical message that belongs to no transaction.
-func (s *sender) sendLoneMessage(m *pgoutput.Message) {
+func (s *sender) sendLoneMessage(m *pgoutput.Message) error {
 	if m.LSN > s.offset.Position && (s.end == 0 || m.LSN <= s.end) {
-		s.offset.LastCommit = m.LSN // as in Debezium, it counts as a commit
 		s.origin = origin{micros: time.Now().UnixMicro(), lastCommit: m.LSN, lsn: m.LSN}
-		s.addMessage(m, false, m.LSN)
+		if err := s.addMessage(m, false, m.LSN); err != nil {
+			return err
+		}
+		s.offset.LastCommit = m.LSN // as in Debezium, it counts as a commit
 	}
 	s.advance(m.LSN)
+	return nil
+}
+
+var largeMessage = cdc.Loss{
+	Keep:       "raise logical.message.max.bytes, and the limits of its topic and of the producer",
+	Instead:    "leave out the messages with its prefix, use message.prefix.exclude.list. To leave out all above a size",
+	AcceptedBy: []cdc.Choice{{Key: "logical.message.max.bytes"}},
 }
 
 // addMessage adds a logical message. sent is the value that the offset's field Sent gets.
-func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.LSN) {
+func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.LSN) error {
 	prefix := strings.ToValidUTF8(m.Name, "\uFFFD")
 	if !s.settings.Prefixes(prefix) {
-		return
+		return nil
 	}
 
-	if size := len(prefix) + len(m.Content); size > s.settings.MaxMessageBytes { // any user of the database can write one
+	if size := len(prefix) + len(m.Content); size > s.settings.MaxMessageBytes {
+		if err := s.settings.CheckLoss(largeMessage, "a logical message at %s has %d bytes, which is too large", m.LSN, size); err != nil {
+			return err
+		}
+
 		w := cdc.Warning{Subject: "logical messages", Message: "one is too large"}
 		s.status.Count(captures.ReplacedValues, w, "bytes", size, "lsn", m.LSN.String())
 		s.status.ShowTaskLoss(conditions.MessageTooLarge, relational.NoRemedy,
 			"a logical message was left out, since it is larger than logical.message.max.bytes; the log has its size")
-		return
+		return nil
 	}
 
 	s.origin.table, s.offset.Sent = cdc.TableID{}, sent
@@ -403,4 +420,5 @@ func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.
 		Source:     s.source.append(nil, &s.origin),
 		IsRepeated: isRepeated,
 	})
+	return nil
 }

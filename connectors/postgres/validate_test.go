@@ -128,8 +128,8 @@ func TestValidateWarnsOfTables(t *testing.T) {
 		t.Errorf("got the errors %q", errs)
 	}
 	for _, words := range []string{
-		`public.keyless only its inserts ALTER TABLE "public"."keyless" REPLICA IDENTITY FULL`,
-		"public.nothing no replica identity",
+		`will fail public.keyless table.insert.only.list ALTER TABLE "public"."keyless" REPLICA IDENTITY FULL`,
+		"public.nothing lack of a replica identity",
 		"public.indexed key (n) REPLICA IDENTITY DEFAULT",
 		"deletes of public.rekeyed no key",
 		"public.large placeholder toast.mode=fetch",

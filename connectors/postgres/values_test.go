@@ -18,7 +18,7 @@ func columnOfT(name string) connectapi.Subject {
 }
 
 func TestValueThatANotNullColumnCannotHoldIsNullAndNeverZero(t *testing.T) {
-	c := runningConnector(t, nil,
+	c := runningConnector(t, settings{onUnfitKey: "warn"},
 		"CREATE TABLE t (id int PRIMARY KEY, n numeric(10,2) NOT NULL DEFAULT 7, a int[] NOT NULL)",
 		"INSERT INTO t VALUES (1, 1.50, '{}'), (2, 'NaN', '{}'), (3, 'NaN', '{{1},{2}}')")
 
@@ -51,7 +51,7 @@ func TestValueThatANotNullColumnCannotHoldIsNullAndNeverZero(t *testing.T) {
 }
 
 func TestOtherValuesThatDoNotFitAreNullToo(t *testing.T) {
-	c := runningConnector(t, settings{"time.precision.mode": "nanoseconds", "date.infinity.mode": "null"},
+	c := runningConnector(t, settings{"time.precision.mode": "nanoseconds", "date.infinity.mode": "null", onUnfitKey: "warn"},
 		"CREATE TABLE t (id numeric PRIMARY KEY, i interval NOT NULL, ts timestamp NOT NULL, d date NOT NULL)")
 
 	c.Database.Exec("INSERT INTO t VALUES ('NaN', '178000000 years', '9999-01-01', 'infinity')")
@@ -63,7 +63,7 @@ func TestOtherValuesThatDoNotFitAreNullToo(t *testing.T) {
 }
 
 func TestRemedyMakesArraysWithSeveralDimensionsArriveAsJSON(t *testing.T) {
-	c := runningConnector(t, settings{"array.json.columns": "public.t.[sfjb]"},
+	c := runningConnector(t, settings{"array.json.columns": "public.t.[sfjb]", onUnfitKey: "warn"},
 		"CREATE TABLE t (id int PRIMARY KEY, i bigint[], s text[], f float8[], j jsonb[], b bool[], plain int[])",
 		`INSERT INTO t VALUES (1, '{{1,2},{3,NULL}}', '{{"a,\"b",NULL},{"NULL",""}}', '[0:1]={1e100,NaN}',
 			ARRAY['{"a": [1]}'::jsonb], '{}', '{5}')`)
@@ -110,7 +110,7 @@ func TestColumnsWhoseMappingIsInexactAreNamed(t *testing.T) {
 
 func TestColumnThatASnapshotsSelectLacksIsNamed(t *testing.T) {
 	const key = "snapshot.select.statement.overrides"
-	c := runningConnector(t, settings{key: "public.t", key + ".public.t": "SELECT id FROM t"},
+	c := runningConnector(t, settings{key: "public.t", key + ".public.t": "SELECT id FROM t", onUnfitKey: "warn"},
 		"CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL)", "INSERT INTO t VALUES (1, 5)")
 
 	c.AwaitCondition("value-replaced", columnOfT("n"))
@@ -123,7 +123,7 @@ func TestStatementOfARemedyEndsItsCondition(t *testing.T) {
 		"updates-refused":          "CREATE TABLE keyless (n int); CREATE PUBLICATION dbz_publication FOR TABLE t, keyless",
 	} {
 		t.Run(code, func(t *testing.T) {
-			c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY)", publication)
+			c := runningConnector(t, settings{onGapKey: "warn", insertOnlyKey: "public.keyless"}, "CREATE TABLE t (id int PRIMARY KEY)", publication)
 
 			c.Database.Exec(c.AwaitCondition(code, connectapi.Subject{}).Remedy.Statement)
 

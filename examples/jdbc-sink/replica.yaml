@@ -10,7 +10,6 @@ config:
   database.password: penstock
   database.include.list: shop
   topic.prefix: shop
-  skipped.operations: none
 ---
 name: replica
 config:

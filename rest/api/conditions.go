@@ -87,10 +87,14 @@ type Remedy struct {
 	Resync     *ResyncRequest    `json:"resync,omitempty"`
 }
 
-// ResyncRequest is the body of POST /api/v1/connectors/{name}/resync. It has one of its members.
+// ResyncRequest is the body of POST /api/v1/connectors/{name}/resync. It has either tables or topics.
 type ResyncRequest struct {
 	Tables []string `json:"tables,omitempty"` // of a source; names, and no regular expressions
 	Topics []string `json:"topics,omitempty"` // of a sink, whose source sends their tables again
+
+	// Replace makes the source send a truncation before the rows of each table, so that sinks also lose the rows that are gone.
+	// Without tables and topics it means all tables of a source.
+	Replace bool `json:"replace,omitempty"`
 }
 
 // ResyncInfo is the answer to it.

@@ -49,8 +49,8 @@ func (s *Signal) Check() error {
 		return fmt.Errorf(`the signal's "type" must be one of %s, not %.50q`, strings.Join(signalTypes, ", "), s.Type)
 	case len(s.ID) > maxSignalIDBytes:
 		return fmt.Errorf(`the signal's "id" is longer than %d bytes`, maxSignalIDBytes)
-	case !slices.Contains([]string{"", "incremental", "blocking"}, strings.ToLower(s.Data.Type)):
-		return fmt.Errorf(`the "type" in "data" must be incremental or blocking, not %.50q`, s.Data.Type)
+	case !slices.Contains([]string{"", "incremental", "blocking", "replace"}, strings.ToLower(s.Data.Type)):
+		return fmt.Errorf(`the "type" in "data" must be incremental, blocking or replace, not %.50q`, s.Data.Type)
 	case s.Type == "execute-snapshot" && len(s.Data.Tables) == 0:
 		return errors.New(`execute-snapshot needs tables, as in "data": {"data-collections": ["shop.orders"]}`)
 	case slices.Contains(s.Data.Tables, ""):

@@ -48,7 +48,8 @@ func (r *TopicRules) Check(record *kgo.Record, maxBatchBytes int, now time.Time)
 			kerr.MessageTooLarge, size, maxBatchBytes, record.Topic)
 	}
 	if r.NeedsKey && record.Key == nil {
-		return fmt.Errorf("%w: topic %s is compacted (cleanup.policy), so every record needs a key",
+		return fmt.Errorf("%w: topic %s is compacted (cleanup.policy), so every record needs a key. A change event for "+
+			"a TRUNCATE has none: set cleanup.policy=delete for the topic, or skipped.operations=t for the source",
 			kerr.InvalidRecord, record.Topic)
 	}
 	if record.Timestamp.IsZero() {

@@ -129,10 +129,36 @@ func remedyOf(group []shownCondition, isSink bool) *api.Remedy {
 		}
 	}
 
+	if !isSink && remedy.Action == api.RemedyRebuildFromSnapshot {
+		return replacementOf(group)
+	}
 	if !isRebuild(remedy.Action) && remedy.Resync == nil && len(remedy.Settings)+len(remedy.Statements) == 0 {
 		return nil
 	}
 	return remedy
+}
+
+// replacementOf returns the rebuild that a source carries out itself, since it can't know what its sinks are capable of. It
+// truncates the tables of some conditions, and sends their rows again. A condition without a subject concerns all tables.
+func replacementOf(group []shownCondition) *api.Remedy {
+	request := &api.ResyncRequest{Replace: true}
+	concernsAll := false
+	for _, c := range group {
+		switch {
+		case c.Remedy.Action != connectapi.ActionRebuildFromSnapshot:
+		case c.Subject.Table != "":
+			request.Tables = append(request.Tables, c.Subject.Table)
+		case c.Subject == (connectapi.Subject{}):
+			concernsAll = true
+		}
+	}
+
+	if concernsAll {
+		request.Tables = nil
+	} else if len(request.Tables) == 0 {
+		return nil
+	}
+	return &api.Remedy{Action: api.RemedyResync, Resync: request}
 }
 
 // widen adds what a condition needs to a remedy with the same action. Of two values for a setting, the first stays.

@@ -1,6 +1,7 @@
 package herder
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -102,6 +103,21 @@ func TestAReloadFixesOnlyWhatItHasWrittenAnew(t *testing.T) {
 
 		if got := r.fixes(c.condition, []string{"A", "b"}, c.ofLoader); got != c.isFixed {
 			t.Errorf("%s: it is fixed: %v", name, got)
+		}
+	}
+}
+
+func TestASourceRebuildsItsTablesByReplacingThem(t *testing.T) {
+	of := func(table string) shownCondition {
+		remedy := connectapi.Remedy{Action: connectapi.ActionRebuildFromSnapshot}
+		return shownCondition{Condition: connectapi.Condition{Subject: connectapi.Subject{Table: table}, Remedy: remedy}}
+	}
+
+	for want, group := range map[string][]shownCondition{"a,b": {of("a"), of("b")}, "": {of("a"), of("")}} {
+		remedy := remedyOf(group, false)
+
+		if remedy.Action != api.RemedyResync || !remedy.Resync.Replace || strings.Join(remedy.Resync.Tables, ",") != want {
+			t.Errorf("the remedy is %+v with %+v, want the tables %q", remedy, remedy.Resync, want)
 		}
 	}
 }

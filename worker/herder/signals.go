@@ -55,6 +55,10 @@ func (s *signaler) Signal(ctx context.Context, name string, signal api.Signal) (
 
 // Resync has tables sent again: those of a source, or those from which the topics of a sink come. It does not wait for that.
 func (s *signaler) Resync(ctx context.Context, name string, request api.ResyncRequest) (api.ResyncInfo, error) {
+	if request.Replace && len(request.Tables)+len(request.Topics) == 0 {
+		info, err := s.Signal(ctx, name, api.Signal{Type: "execute-snapshot", Data: api.SignalData{Type: "replace", Tables: []string{".*"}}})
+		return api.ResyncInfo{Source: name, Signal: info.ID}, err
+	}
 	if (len(request.Tables) == 0) == (len(request.Topics) == 0) || slices.Contains(request.Tables, "") {
 		return api.ResyncInfo{}, errs.Errorf(errs.Invalid, `name either the "tables" of a source or the "topics" of a sink`)
 	}
@@ -71,7 +75,10 @@ func (s *signaler) Resync(ctx context.Context, name string, request api.ResyncRe
 	}
 
 	connector, _ := s.configs.Get(source)
-	if can := s.catalog.Capabilities(connector.Config); can.TakesSignals() && can.Changes.NeedsBlockingSnapshot.Holds(connector.Config) {
+	switch can := s.catalog.Capabilities(connector.Config); {
+	case request.Replace:
+		signal.Data.Type = "replace"
+	case can.TakesSignals() && can.Changes.NeedsBlockingSnapshot.Holds(connector.Config):
 		signal.Data.Type = "blocking"
 	}
 	info, err := s.Signal(ctx, source, signal)

@@ -45,8 +45,10 @@ func Run(statement string) connectapi.Remedy {
 	return connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: statement}
 }
 
-// RebuildAdvice is how a message names the remedy [Rebuild]. The verb takes the name of the source.
-const RebuildAdvice = "penstock connector reload SINK --from-snapshot %s"
+// ReplaceCommand returns the command for the remedy [Rebuild]. It works for every sink that applies truncations.
+func ReplaceCommand(connector, table string) string {
+	return cdc.SnapshotCommand(connector, table) + " --replace"
+}
 
 // Status is the driver's status, with the wording of conditions. It is safe for concurrent use.
 type Status struct {
@@ -80,7 +82,12 @@ func (s *Status) ShowTaskLoss(code string, remedy connectapi.Remedy, format stri
 	if s.IsReplica {
 		return
 	}
-	s.ShowLoss(code, connectapi.Subject{}, remedy, fmt.Sprintf(format, args...))
+
+	message := fmt.Sprintf(format, args...)
+	if remedy.Action == connectapi.ActionRebuildFromSnapshot {
+		message += ". To truncate all tables in the sinks and fill them again, run " + ReplaceCommand(s.Connector, cdc.AllTables)
+	}
+	s.ShowLoss(code, connectapi.Subject{}, remedy, message)
 }
 
 // ShowWrongRows reports that consumers may have wrong rows of a table.
@@ -92,11 +99,32 @@ func (s *Status) ShowWrongRows(code string, table cdc.TableID, remedy connectapi
 	message := fmt.Sprintf("%s: %s. Consumers may have wrong rows", table, cause)
 	switch remedy.Action {
 	case connectapi.ActionResync:
-		message += fmt.Sprintf(". To send them again, run penstock connector snapshot %s %s", s.Connector, table)
+		message += ". To send them again, run " + cdc.SnapshotCommand(s.Connector, table.String())
 	case connectapi.ActionRebuildFromSnapshot:
-		message += fmt.Sprintf(". Rebuild the targets: "+RebuildAdvice, s.Connector)
+		message += ". To truncate the table in the sinks and fill it again, run " + ReplaceCommand(s.Connector, table.String())
 	}
 	s.ShowLoss(code, connectapi.Subject{Table: table.String()}, remedy, message)
+}
+
+// ShowOrphanedRows reports that consumers keep the rows of a table that no snapshot can read, since it is gone or not captured.
+func (s *Status) ShowOrphanedRows(code string, table cdc.TableID, cause string) {
+	s.ShowWrongRows(code, table, NoRemedy, cause+". Remove its rows from the targets")
+}
+
+// ResolveReplaced withdraws the conditions about the rows of a table when a job has replaced them all. own has the codes that
+// only one source reports.
+func (s *Status) ResolveReplaced(job cdc.Job, own ...string) {
+	if !job.Replaces {
+		return
+	}
+
+	shared := []string{
+		CodeKeyChanged, CodeSnapshotNeeded, CodeTableDropped, CodeTableRenamed, CodeTableRewritten, CodeTableTruncated,
+		cdc.CodeSnapshotIncomplete,
+	}
+	for _, code := range slices.Concat(shared, own) {
+		s.Resolve(connectapi.Resolution{Code: code, Subject: connectapi.Subject{Table: job.Table.String()}})
+	}
 }
 
 // ShowLossOfTables is ShowLoss for each of some tables, or if they are many, for the task. message gets their names.

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -46,6 +47,8 @@ type Config struct {
 
 	SnapshotMode string `connect:"snapshot.mode,default=initial,suggest=initial|when_needed|always|initial_only|no_data|never" doc:"When collections are read: initial, at the first start; when_needed, also when the oplog has lost the offset; always; initial_only, without streaming; or no_data."`
 	MaxRetries   int    `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again; -1: without end."`
+
+	OnBadValue string `connect:"event.converting.failure.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether a string that is not valid UTF-8 fails the task, or is sent with U+FFFD."`
 
 	Copy string `connect:"replica.copy,default=,group=Replica,importance=low" doc:"Makes the source read its tables once. Only penstock copy sets it."`
 
@@ -192,12 +195,17 @@ func validate(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	if s.ReloadTables != "" {
+		return connectapi.ConfigErrorf("snapshot.mode", "a reload needs an incremental snapshot, which this connector does not have. "+
+			"To replace the documents in all sinks, run %s --replace", cdc.SnapshotCommand(s.driver.ConnectorName(), cdc.AllTables))
+	}
 	address, err := s.address()
 	if err != nil {
 		return err
 	}
 
-	return address.Validate(ctx, func(ctx context.Context, client *mongo.Client) error {
+	var loss error
+	err = address.Validate(ctx, func(ctx context.Context, client *mongo.Client) error {
 		d := deployment{s, client}
 		now, err := d.clusterTime(ctx)
 		if err != nil {
@@ -222,6 +230,8 @@ func validate(ctx context.Context, cfg Config) error {
 		for _, id := range captured {
 			outlines = append(outlines, cdc.Outline{ID: id, Columns: columnNames, Key: columnNames[:1]})
 		}
+		loss = d.checkTimeSeries(ctx)
 		return s.driver.CheckRules(outlines)
 	})
+	return cmp.Or(err, cdc.WarnOfFailure(loss))
 }

@@ -6,6 +6,7 @@
 //	stream.go    the change stream; events.go passes its events on
 //	snapshot.go  reads of collections, in ranges of their _id index
 //	ranges.go    the same reads for the loads of a pipeline, beside the stream
+//	losses.go    what events can't carry
 //	json.go      documents as Extended JSON
 //
 // # Snapshots

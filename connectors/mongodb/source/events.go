@@ -49,6 +49,8 @@ type collection struct {
 	table     *cdc.Table
 	excluded  paths
 	isReplica bool
+
+	textErr error // for a string that is not UTF-8; nil if the user accepts U+FFFD
 }
 
 // collectionOf returns a collection, or nil if it is not captured.
@@ -78,6 +80,7 @@ func (t *task) collectionOf(id cdc.TableID) (c *collection, err error) {
 func (s *settings) newCollection(id cdc.TableID, source *connectapi.Schema) (c *collection, err error) {
 	c = &collection{excluded: s.excludedIn(id), isReplica: s.IsReplica}
 	if !s.IsReplica {
+		c.textErr = s.driver.CheckLoss(invalidText, "a document has a string that is not valid UTF-8")
 		c.table, err = s.driver.NewCollectionTable(id, jsonSchema, descriptionSchema, source)
 		return c, err
 	}
@@ -93,6 +96,16 @@ func (s *settings) newCollection(id cdc.TableID, source *connectapi.Schema) (c *
 type rowWriter struct {
 	cdc.Row
 	text []byte
+
+	hasReplaced bool // a string of the row is not UTF-8
+}
+
+// check returns an error if the last row lacks something of its document.
+func (w *rowWriter) check(c *collection) error {
+	if w.hasReplaced {
+		return c.textErr
+	}
+	return nil
 }
 
 // write returns the row for the _id in key, and a document or nil. The two may be the same.
@@ -105,7 +118,8 @@ func (w *rowWriter) write(c *collection, key, document bsoncore.Document) *cdc.R
 	}
 
 	w.Reset()
-	if w.add(connectapi.AppendBytes(w.Data, w.text)); c.isReplica && hasReplacements(w.text, id.Data) {
+	w.hasReplaced = hasReplacements(w.text, id.Data)
+	if w.add(connectapi.AppendBytes(w.Data, w.text)); c.isReplica && w.hasReplaced {
 		w.Originals = w.Originals.Append(tablestream.Original{Loss: tablestream.LossOfText, Data: bytes.Clone(w.text)})
 	}
 	if w.add(w.appendJSON(w.Data, style, document, c.excluded)); c.isReplica && document != nil && hasReplacements(w.text, document) {
@@ -131,6 +145,7 @@ func (w *rowWriter) appendJSON(dst []byte, s *style, document bsoncore.Document,
 		return connectapi.AppendNull(dst)
 	}
 	w.text = s.appendDocument(w.text[:0], document, excluded)
+	w.hasReplaced = w.hasReplaced || s.isOfJava && hasReplacements(w.text, document)
 	return connectapi.AppendBytes(connectapi.AppendNotNull(dst), w.text)
 }
 
@@ -268,6 +283,8 @@ func (s *stream) handle(raw bson.Raw) (err error) {
 		err = s.rename(id, idOf(e.renamedTo))
 	case e.operation == "drop" && s.replicas != nil:
 		s.replicas.Drop(id, 0)
+	case e.operation == "drop":
+		s.showOrphanedDocuments(codeDropped, id, "dropped")
 	}
 	if err != nil {
 		return fmt.Errorf("collection %s: %w", id, err)
@@ -304,12 +321,19 @@ func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) er
 	w.change = cdc.Change{Table: c.table, Operation: operation, Source: s.appendSource(w.change.Source[:0], id, "false", e)}
 	if operation == cdc.Delete || e.before != nil {
 		w.change.Before, w.change.IsBeforePartial = w.before.write(c, e.key, e.before), e.before == nil
+		err = w.before.check(c)
 	}
 	if operation != cdc.Delete {
 		w.change.After = w.after.write(c, e.key, e.after)
 	}
 	if e.updateDescription != nil {
 		w.after.addDescription(e.updateDescription, c.excluded)
+	}
+	if err == nil && operation != cdc.Delete {
+		err = w.after.check(c)
+	}
+	if err != nil {
+		return err
 	}
 
 	s.driver.Writer().AddChange(&w.change)
@@ -338,8 +362,16 @@ func (s *stream) findByID(id cdc.TableID, e *event) (found bsoncore.Document, er
 
 // rename has a collection loaded under its new name. The lookups of its last updates have failed under the old one.
 func (s *stream) rename(from, to cdc.TableID) error {
-	if err := s.checkRename(from, to); err != nil || s.replicas == nil {
+	if err := s.checkRename(from, to); err != nil {
 		return err
+	}
+	if s.replicas == nil {
+		s.showOrphanedDocuments(codeRenamed, from, "renamed")
+		if s.captures(to) {
+			s.showWrongDocuments(codeRenamed, to, connectapi.Remedy{Action: connectapi.ActionRebuildFromSnapshot},
+				"a collection has got this name, and its documents are not sent. To send them, run")
+		}
+		return nil
 	}
 
 	c, err := s.collectionOf(to)

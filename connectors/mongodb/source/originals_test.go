@@ -5,6 +5,8 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -28,5 +30,29 @@ func TestTheOriginalOfADocumentHasItsBytes(t *testing.T) {
 	const want = `{"_id":1,"name":"\"é` + "\xff" + `\n"}`
 	if got, _ := row.Originals.Of(1); string(got.Data) != want {
 		t.Errorf("the original is %q, want %q", got.Data, want)
+	}
+}
+
+func TestAnEventIsRefusedForBytesThatAreNoUTF8UnlessASettingAcceptsThat(t *testing.T) {
+	for _, c := range []struct {
+		text, mode string
+		isRefused  bool
+	}{{"a\xffb", "fail", true}, {"a\xffb", "warn", false}, {"a\ufffdb", "fail", false}} {
+		s, err := newSettings(map[string]string{uriKey: "mongodb://db", "topic.prefix": "shop", cdc.UnfitValuesKey: c.mode})
+		if err != nil {
+			t.Fatal(err)
+		}
+		users, err := s.newCollection(cdc.TableID{Namespace: "shop", Name: "users"}, connectapi.StringSchema)
+		if err != nil {
+			t.Fatal(err)
+		}
+		document := bsoncore.NewDocumentBuilder().AppendInt32("_id", 1).AppendString("name", c.text).Build()
+
+		var w rowWriter
+		w.write(users, document, document)
+
+		if err := w.check(users); cdc.IsLoss(err) != c.isRefused {
+			t.Errorf("%q with %s gives %v", c.text, c.mode, err)
+		}
 	}
 }

@@ -29,6 +29,9 @@ func (t *task) FirstSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 	if err := t.checkExclusions(ctx, onlyPresentNames); err != nil {
 		return nil, err
 	}
+	if err := t.checkTimeSeries(ctx); err != nil {
+		return nil, err
+	}
 	start := position{time: bson.Timestamp{T: now.T, I: now.I + 1}, setID: id.setID}
 	if t.SnapshotMode == "no_data" || t.SnapshotMode == "never" {
 		t.position = start
@@ -110,6 +113,7 @@ func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
 
 		plan.Tables = append(plan.Tables, cdc.TablePlan{
 			Scan:      scan{ctx, s.deployment, c, s.after, filter},
+			Table:     c.table,
 			Order:     "_id",
 			ChunkRows: s.chunkRows(ctx, job.Table),
 		})
@@ -172,7 +176,11 @@ func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.
 	var w rowWriter
 	query := server.Query{Filter: s.filter, Options: o.SetBatchSize(pageEvents)}
 	return s.deployment.find(ctx, s.collection.table.ID, s.after, query, func(document bson.Raw) error {
-		return emit(s.collection.table, w.write(s.collection, bsoncore.Document(document), bsoncore.Document(document)))
+		row := w.write(s.collection, bsoncore.Document(document), bsoncore.Document(document))
+		if err := w.check(s.collection); err != nil {
+			return err
+		}
+		return emit(s.collection.table, row)
 	})
 }
 

@@ -46,6 +46,9 @@ func (t *task) Follow(ctx context.Context, run func(cdc.Stream) error) error {
 	if err := t.followExclusions(); err != nil || len(t.state.ConsistentJobs) > 0 {
 		return err
 	}
+	if err := t.checkTimeSeries(ctx); err != nil {
+		return err
+	}
 	return t.withStream(ctx, func(s *stream) error { return run(s) })
 }
 

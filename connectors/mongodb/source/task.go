@@ -225,6 +225,8 @@ func (t *task) Recover(ctx context.Context, err error) error {
 	const tokenNotFound, historyLost, tooLarge = 280, 286, 10334
 	isReplaced := errors.Is(err, errReplaced) || server.HasCode(err, tokenNotFound)
 	switch {
+	case cdc.IsLoss(err):
+		return err
 	case server.HasCode(err, tooLarge):
 		return fmt.Errorf("an event after %s has more than the 16 MiB that MongoDB can send. Set capture.mode=change_streams, "+
 			"or delete the offsets for a new snapshot: %w", t.Position(), err)
@@ -252,8 +254,9 @@ func (t *task) Recover(ctx context.Context, err error) error {
 		t.driver.Status().Set(connectapi.Condition{
 			Code:     codeLogLost,
 			Severity: connectapi.SeverityDataLoss,
-			Message:  reason + ". All collections are read again, but sinks keep the documents that were deleted meanwhile. Rebuild them",
-			Remedy:   connectapi.Remedy{Action: connectapi.ActionRebuild},
+			Message: reason + ". All collections are read again, but sinks keep the documents that were deleted meanwhile. To remove " +
+				"those, run " + cdc.SnapshotCommand(t.settings.driver.ConnectorName(), cdc.AllTables) + " --replace",
+			Remedy: connectapi.Remedy{Action: connectapi.ActionRebuildFromSnapshot},
 		})
 	default:
 		return connectapi.ConfigErrorf("snapshot.mode", "%s. Set snapshot.mode=when_needed to read all collections again, "+

@@ -181,6 +181,7 @@ func provokeStuckSlot(t *testing.T) watched {
 		"topic.prefix":           "shop",
 		"lsn.flush.mode":         "manual",
 		"slot.check.interval.ms": "100",
+		"table.insert.only.list": "public.busy",
 	})
 	testenv.Eventually(t, time.Minute, "the slot is read", func() bool {
 		status, err := w.Client().Status(t.Context(), "shop")

@@ -177,11 +177,11 @@ func TestIntervalsAreCopiedWithTheSettingThatTheStatusNames(t *testing.T) {
 			"slot.name":         "intervals_" + name,
 		}
 	}
-	exact := sourceConfig("exact")
-	exact["interval.handling.mode"] = "string"
+	usual, exact := sourceConfig("usual"), sourceConfig("exact")
+	usual["interval.handling.mode"], exact["interval.handling.mode"] = "numeric", "string"
 
 	s := server(t, "postgres", "jdbc")
-	s.Create(t, "usual", sourceConfig("usual"))
+	s.Create(t, "usual", usual)
 	s.Create(t, "exact", exact)
 	s.Create(t, "copy", target.sinkConfig(`(usual|exact)\.public\..*`))
 	target.await("SELECT count(*) FROM usual_public_t, exact_public_t", "4")

@@ -336,7 +336,7 @@ func TestMySQLSchemas(t *testing.T) {
 			}
 		}
 	}
-	for i, c := range columns("C027", "defs", 1, 3, nil) {
+	for i, c := range columns("C027", "defs", 1, 3, config{"event.converting.failure.handling.mode": "warn"}) {
 		want := map[string]string{
 			"a": "-1", "b": `"+iQ="`, "c": `"BQ=="`, "d": "1", "e": `"y,z"`, "g": "0", "h": `"it's \"q\" \\ ok"`, "i": "7", "j": "1000.0", "k": `"CgAAAA=="`,
 			"l": `"NULL"`, "n": "-3600000000", "o": "2001",

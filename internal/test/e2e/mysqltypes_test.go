@@ -101,18 +101,19 @@ func TestMySQLTypes(t *testing.T) {
 	t.Parallel()
 	db := startMariaDB(t) // of its own: other tests use databases of the same names
 	s := server(t, "mysql")
+	replacing := config{"event.converting.failure.handling.mode": "warn"}
 	cases := []struct {
 		name, variant string
 		tables        []string
 		more          config
 		snapshot      int // rows before
 	}{
-		{"C001", "", []string{"uints"}, nil, 1},
+		{"C001", "", []string{"uints"}, config{"bigint.unsigned.handling.mode": "long"}, 1},
 		{"C001", "precise", []string{"uints"}, config{"bigint.unsigned.handling.mode": "precise"}, 1},
 		{"C002", "", []string{"bin16"}, nil, 1},
 		{"C002", "hex", []string{"bin16"}, config{"binary.handling.mode": "hex"}, 1},
-		{"C004", "", []string{"zeros"}, nil, 1},
-		{"C006", "", []string{"labels"}, nil, 1},
+		{"C004", "", []string{"zeros"}, replacing, 1},
+		{"C006", "", []string{"labels"}, replacing, 1},
 		{"C008", "", []string{"scripts"}, nil, 1},
 		{"C010", "", []string{"money"}, nil, 1},
 		{"C010", "string", []string{"money"}, config{"decimal.handling.mode": "string"}, 1},
@@ -123,8 +124,8 @@ func TestMySQLTypes(t *testing.T) {
 		{"C019", "", []string{"calc"}, nil, 1},
 		{"C022", "", []string{"shift"}, nil, 1},
 		{"C023", "", []string{"orders"}, config{"table.include.list": `c023\.orders`}, 1},
-		{"C024", "", []string{"stage"}, nil, 2},
-		{"C024", "none", []string{"stage"}, config{"skipped.operations": "none"}, 2},
+		{"C024", "", []string{"stage"}, config{"skipped.operations": "t"}, 2},
+		{"C024", "none", []string{"stage"}, nil, 2},
 		{"C025", "", []string{"keepme", "statement"}, nil, 1},
 		{"C029", "", []string{"pk"}, nil, 2},
 		{"C030", "", []string{"tx", "mi"}, nil, 1},

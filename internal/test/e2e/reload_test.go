@@ -242,6 +242,7 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 		"transforms.route.type":          "RegexRouter",
 		"transforms.route.regex":         merged + "[0-9]",
 		"transforms.route.replacement":   merged,
+		"skipped.operations":             "t", // so the index keeps a row that only a reload removes
 	}))
 	s.Create(t, "search", map[string]string{
 		"connector.class":     "elasticsearch",
@@ -283,8 +284,7 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 
 	// A table that can't be read again must not leave the index without its rows.
 	db.Exec(t, "CREATE TABLE shards.t4 (id INT)")
-	sh.expect(4, "connector reload search --yes --from-snapshot shards --wait 2m")
-	awaitAnswer(t, s, "/api/v1/connectors/search/reload", "shards.t4 is given up")
+	sh.expect(4, reload, "needs a key", "shards.t4")
 	awaitHits(t, es, merged, "*", 3)
 }
 
@@ -420,6 +420,7 @@ func TestReloadLeavesNoDeadLetterToReplay(t *testing.T) {
 	db.Exec(t, "CREATE DATABASE moot; CREATE TABLE moot.t (id INT PRIMARY KEY, n INT); INSERT INTO moot.t VALUES (1, 1)")
 	s := server(t, "mysql", "elasticsearch")
 	withSchemas := config{"key.converter.schemas.enable": "true", "value.converter.schemas.enable": "true"}
+	withSchemas["skipped.operations"] = "t"
 	s.Create(t, "moot", mysqlSource(db, "moot", "moot", withSchemas))
 	s.Create(t, "search", config{
 		"connector.class":                   "elasticsearch",

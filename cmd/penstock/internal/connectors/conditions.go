@@ -1,6 +1,7 @@
 package connectors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -108,7 +109,11 @@ func describeRemedy(r *api.Remedy) string {
 	case api.RemedyRebuildFromSnapshot:
 		return "rebuild the target from a snapshot"
 	case api.RemedyResync:
-		return "resync " + strings.Join(slices.Concat(r.Resync.Tables, r.Resync.Topics), ", ")
+		names := strings.Join(slices.Concat(r.Resync.Tables, r.Resync.Topics), ", ")
+		if r.Resync.Replace {
+			return "truncate and resync " + cmp.Or(names, "all tables") + " in all sinks"
+		}
+		return "resync " + names
 	case api.RemedyConfigure:
 		var settings []string
 		for _, key := range slices.Sorted(maps.Keys(r.Settings)) {

@@ -234,9 +234,10 @@ func (cc *connectorCommands) snapshotCommand() *cobra.Command {
 	command.Example = "  penstock connector snapshot shop shop.orders --where 'id > 1000'"
 	condition := command.Flags().String("where", "", "load only the rows that meet this SQL condition")
 	isBlocking := command.Flags().Bool("blocking", false, "read no changes while the tables are loaded")
+	replaces := command.Flags().Bool("replace", false, "truncate the tables in all sinks first, which removes rows that are gone")
 	cancels := command.Flags().Bool("cancel", false, "stop loading the tables")
 	limit := command.Flags().Duration("wait", time.Minute, "wait up to this long for the connector to accept it; 0: not at all")
-	command.MarkFlagsMutuallyExclusive("cancel", "where")
+	command.MarkFlagsMutuallyExclusive("cancel", "where", "replace")
 	command.MarkFlagsMutuallyExclusive("cancel", "blocking")
 
 	return cc.Remote(command, func(ctx context.Context, args []string) error {
@@ -248,6 +249,9 @@ func (cc *connectorCommands) snapshotCommand() *cobra.Command {
 		signal := api.Signal{Type: "execute-snapshot", Data: api.SignalData{Tables: args[1:], Condition: *condition}}
 		if *isBlocking {
 			signal.Data.Type = "blocking"
+		}
+		if *replaces {
+			signal.Data.Type = "replace"
 		}
 		if *cancels {
 			signal.Type = "stop-snapshot"

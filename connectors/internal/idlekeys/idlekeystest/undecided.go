@@ -19,7 +19,7 @@ func Undecided[C any](conditions []idlekeys.Condition, always string) (names []s
 
 	for _, key := range definition.Keys() {
 		hasCondition := slices.ContainsFunc(conditions, func(c idlekeys.Condition) bool { return slices.Contains(c.Keys, key.Name) })
-		if hasCondition == slices.Contains(strings.Fields(always), key.Name) && !strings.HasPrefix(key.Name, "replica.") {
+		if hasCondition == slices.Contains(strings.Fields(always), key.Name) && !key.Internal && !strings.HasPrefix(key.Name, "replica.") {
 			names = append(names, key.Name)
 		}
 	}

@@ -12,7 +12,10 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
 
-// OptionsFor returns how the values of a table are sent. Each one that is replaced by another is counted and shown.
+var unfitValue = cdc.LossOfValue("choose another mode for its type", "send null, or the default or zero if the column is NOT NULL")
+
+// OptionsFor returns how the values of a table are sent. One that its field can't hold fails the task. If the user has accepted
+// that it is replaced, it is counted and shown.
 func (t *Tables) OptionsFor(table *schema.Table) *values.Options {
 	subjectOf := func(column string) connectapi.Subject {
 		name := table.ID.String()
@@ -20,14 +23,22 @@ func (t *Tables) OptionsFor(table *schema.Table) *values.Options {
 	}
 
 	options := *t.options
-	options.OnNotice = func(column, what string) {
+	options.OnNotice = func(column, what string) error {
+		if loss, isLoss := values.Losses[what]; isLoss && !t.settings.Accepts(loss) {
+			return t.settings.CheckLoss(loss, "it has %s, which its field can't hold", values.LostValues[what])
+		}
+
 		if t.status.Count(conditions.ReplacedValues, cdc.Warning{Subject: column, Message: what}) {
 			t.status.Set(conditionOfNotice(subjectOf(column), what))
 		}
+		return nil
 	}
 	options.OnFailure = func(column string, err error) error {
-		const key = "event.converting.failure.handling.mode"
-		if t.settings.OnBadValue == "fail" {
+		const key = cdc.UnfitValuesKey
+		if err := t.settings.CheckLoss(unfitValue, "%w", err); err != nil {
+			return err
+		}
+		if t.settings.OnBadValue == "fail" { // in a table stream
 			return fmt.Errorf("%w; choose another mode for its type, or set %s=warn", err, key)
 		}
 
@@ -59,7 +70,7 @@ func conditionOfNotice(subject connectapi.Subject, what string) connectapi.Condi
 	case values.NoticeInvalidDate:
 		c.Code = conditions.InvalidDate
 		c.Message += ". For null, use the converter ZeroDateFallbackConverter"
-	case values.NoticeNullDate: // that is what a zero date means, and nobody takes it for a real one
+	case values.NoticeNullDate, values.NoticeWantedNull: // that is what a zero date means, and nobody takes it for a real one
 		c.Code, c.Severity = conditions.InvalidDate, connectapi.SeverityInfo
 	}
 	return c

@@ -19,7 +19,10 @@ func (t *Tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 
 		w := cdc.Warning{Subject: id.String(), Message: effect + "; the binlog has no events for its rows"}
 		t.status.Count(conditions.UnloggedChanges, w)
-		if isBeyondReload {
+		switch {
+		case t.Catalog.Table(id) == nil:
+			t.status.ShowOrphanedRows(code, schema.ToCDC(id), w.Message)
+		case isBeyondReload:
 			t.status.ShowWrongRows(code, schema.ToCDC(id), relational.Rebuild, w.Message)
 		}
 	}

@@ -48,7 +48,7 @@ type Options struct {
 	CascadesExclude string `connect:"cascades.exclude.list,default=,importance=low,affects=rows" doc:"Regular expressions of the tables for which the rows that a foreign key changes are not sent, if the binlog lacks them."`
 	ReplicaCascades string `connect:"replica.cascades,default=compare,one_of=compare|keys,group=Replica,importance=low" doc:"Whether the rows that a foreign key changes are found in a target, or by a store of their keys. Pipelines set it."`
 
-	ReloadsTables string `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true for the class mysql if the first snapshot has the table, and false for Debezium's class names. An outbox is never sent again."`
+	ReloadsTables string `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true if the first snapshot has the table. An outbox is never sent again."`
 
 	ReadsRows            bool `connect:"snapshot.mode.configuration.based.snapshot.data,default=false,importance=low" doc:"With configuration_based: whether the first snapshot reads rows."`
 	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the binlog is followed."`
@@ -56,7 +56,7 @@ type Options struct {
 	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost log leads to a new snapshot."`
 
 	Decimal        string   `connect:"decimal.handling.mode,default=precise,suggest=precise|double|string,affects=values" doc:"How DECIMAL is sent."`
-	BigintUnsigned string   `connect:"bigint.unsigned.handling.mode,default=long,suggest=long|precise,affects=values" doc:"How BIGINT UNSIGNED is sent. With long, values from 2^63 come out negative."`
+	BigintUnsigned string   `connect:"bigint.unsigned.handling.mode,default=long,suggest=long|precise,affects=values" doc:"How BIGINT UNSIGNED is sent. A value from 2^63 on fails the task, unless you set this: precise keeps it, and long makes it negative."`
 	TimePrecision  string   `connect:"time.precision.mode,default=adaptive_time_microseconds,suggest=adaptive_time_microseconds|connect|isostring|microseconds|nanoseconds|structured,affects=values" doc:"How dates and times are sent."`
 	Binary         string   `connect:"binary.handling.mode,default=bytes,suggest=bytes|base64|base64-url-safe|hex,importance=low,affects=values" doc:"How bytes are sent."`
 	Tinyint        string   `connect:"tinyint.schema.type,default=int16,suggest=int16|int8,importance=low,affects=values" doc:"How TINYINT is sent. Debezium uses int8 since 3.7."`
@@ -64,7 +64,7 @@ type Options struct {
 	Placeholder    string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,affects=values" doc:"What stands for a BLOB or TEXT that binlog_row_image=NOBLOB has left out."`
 	Converters     []string `connect:"converters,default=,importance=low,affects=values" doc:"Names of converters. The key <name>.type has the class of one that comes with Debezium."`
 
-	OnBadValue       string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
+	OnBadValue       string `connect:"event.converting.failure.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its field can't hold fails the task, or is replaced."`
 	OnBadEvent       string `connect:"event.processing.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Whether changes that can't be read from the binlog fail the task, or are left out."`
 	OnBadEventOldKey string `connect:"event.deserialization.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Older name of event.processing.failure.handling.mode."`
 	OnUnknownSchema  string `connect:"inconsistent.schema.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether rows whose table's definition is not known fail the task, or are left out."`

@@ -10,7 +10,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -23,8 +22,6 @@ type Settings struct {
 	*relational.Settings
 	Options
 
-	Shape connectapi.RecordShape // only set in a task
-
 	Connection  server.Config
 	databases   cdc.Filter
 	cascades    cdc.Filter
@@ -32,8 +29,9 @@ type Settings struct {
 	converters  []values.Converter
 }
 
-// replicaDefaults are the defaults with which table streams lose nothing.
+// replicaDefaults are the defaults with which table streams lose nothing. Their sinks decide on the values that no field holds.
 var replicaDefaults = map[string]string{
+	cdc.UnfitValuesKey:                                          "warn",
 	"bigint.unsigned.handling.mode":                             "precise",
 	"schema.history.internal.store.only.captured.databases.ddl": "true",
 }
@@ -139,6 +137,7 @@ func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 
 		IsMariaDB:       dialect.IsMariaDB,
 		HasEarlyJSON:    dialect.HasEarlyJSON,
+		ChecksTexts:     !s.Accepts(values.Losses[values.NoticeInvalidText]),
 		NullsZeroDates:  s.IsReplica,
 		MarksLongTimes:  s.IsReplica,
 		Decimal:         s.Decimal,
@@ -151,7 +150,7 @@ func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 		Placeholder:     s.Placeholder,
 		Converters:      s.converters,
 		OnFailure:       func(string, error) error { return nil },
-		OnNotice:        func(string, string) {},
+		OnNotice:        func(string, string) error { return nil },
 	}
 }
 
@@ -219,21 +218,6 @@ func (s *Settings) ConnectorKind(flavor string) string {
 		return "mysql"
 	}
 	return flavor
-}
-
-// Reloads reports whether a table is sent again after schema changes. Debezium does not do that, so under its class
-// names it has to be asked for. It also has to for a table whose old rows the user has not wanted at the first start.
-func (s *Settings) Reloads(id schema.TableID) bool {
-	if s.ReloadsTables != "" {
-		return s.ReloadsTables == "true"
-	}
-	hasOwnClass := strings.EqualFold(strings.TrimSpace(s.Raw["connector.class"]), "mysql")
-	return hasOwnClass && s.ReadsRows && s.IsInFirstSnapshot(schema.ToCDC(id))
-}
-
-// IsOutbox reports whether the rows of a table may be turned into messages, which must not be sent again.
-func (s *Settings) IsOutbox(id schema.TableID) bool {
-	return topicrules.MayBecomeMessages(s.Shape, s.TopicOf(schema.ToCDC(id)))
 }
 
 // HasOverride reports whether snapshot.select.statement.overrides has a SELECT for a table.

@@ -95,8 +95,11 @@ func newConnector(t *testing.T, server *mysqltest.Server, config map[string]stri
 		"include.schema.changes": "true",
 
 		// The defaults of these differ.
-		"extended.headers.enabled": "false",
-		"enable.time.adjuster":     "false",
+		"extended.headers.enabled":               "false",
+		"enable.time.adjuster":                   "false",
+		"skipped.operations":                     "t",
+		"reload.after.schema.change":             "false",
+		"event.converting.failure.handling.mode": "warn",
 	})
 	maps.Copy(connector.Config, config)
 

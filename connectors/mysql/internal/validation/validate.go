@@ -43,6 +43,10 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	defer conn.Close()
 
 	c := &checker{Settings: s, conn: conn, shape: connectapi.ShapeOf(ctx)}
+	if s.ReloadTables != "" {
+		return c.checkReload()
+	}
+
 	c.checkLogSettings()
 	c.checkLogPrivileges(ctx)
 	isRefusal := func(finding error) bool { return !errors.As(finding, new(*connectapi.ConfigWarning)) }
@@ -52,6 +56,10 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	c.checkOperation()
 	c.checkSignalTable()
 	c.checkTables()
+	c.Findings = append(c.Findings, c.risks.Warnings(s.Settings.Settings)...)
+	if s.Streams {
+		c.Findings = append(c.Findings, s.WarnOfMoreEvents(s.ReadsRows)...)
+	}
 	return errors.Join(append(c.Findings, s.WarnOfIdleKeys(), s.Err())...)
 }
 
@@ -97,6 +105,7 @@ type checker struct {
 	shape   connectapi.RecordShape
 	columns map[cdc.TableID][]string // of the tables that were checked
 	types   []string                 // of those columns, as database.table.type
+	risks   cdc.Risks                // of those columns
 
 	hasDecimals bool // checkDecimals has warned
 }
@@ -329,6 +338,23 @@ func (c *checker) checkTables() {
 	c.Findings = append(c.Findings, c.IdleTypePatterns(c.types)...)
 }
 
+// checkReload returns an error if a reload can't read its tables.
+func (c *checker) checkReload() error {
+	ids, err := c.conn.Tables(c.IsCaptured)
+	if err != nil {
+		return err
+	}
+	captured := make([]cdc.TableID, len(ids))
+	for i, id := range ids {
+		captured[i] = schema.ToCDC(id)
+	}
+
+	return c.CheckReload(captured, func(id cdc.TableID) (bool, error) {
+		d, err := c.conn.DefinitionOf(schema.FromCDC(id))
+		return err == nil && len(d.Table.Key)+len(c.ConfiguredKey(id, d.Table.ColumnNames())) > 0, err
+	})
+}
+
 // checkReplicas checks replica.database and replica.rules.
 func (c *checker) checkReplicas(captured []schema.TableID) {
 	if databases, err := c.conn.Databases(); c.Succeeded(err) && c.Database != "" && databases[c.Database] == "" {
@@ -462,6 +488,7 @@ func (c *checker) checkTable(id schema.TableID) (none server.Definition) {
 		return none
 	}
 
+	table.Values.AddRisks(&c.risks)
 	for _, column := range definition.Table.Columns {
 		c.types = append(c.types, schema.ToCDC(id).String()+"."+column.TypeName())
 		if strings.HasPrefix(column.TypeName(), "DECIMAL") {

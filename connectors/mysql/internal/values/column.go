@@ -82,7 +82,7 @@ type column struct {
 	fullName string // database.table.column
 	options  *Options
 	modes    modes
-	onNotice func(column, what string)
+	onNotice func(column, what string) error
 
 	family  family
 	charset *charset.Decoder
@@ -91,6 +91,8 @@ type column struct {
 	// These are set by converters.
 	isFlag       bool            // an integer says only whether it differs from zero
 	fallbackDate *types.DateTime // replaces dates that are not valid
+
+	replacesZeroDates bool // by fallbackDate, or else by null
 
 	schema     *connectapi.Schema
 	schemaType connectapi.Type

@@ -194,6 +194,8 @@ func (z *zeroDateConverter) apply(c *column) (_ *connectapi.Builder, err error) 
 		return nil, fmt.Errorf("reading %s of ZeroDateFallbackConverter: %w", key, err)
 	}
 
+	c.replacesZeroDates = true
+
 	// The fallback replaces the column's default too.
 	c.IsNullable = c.IsNullable || c.fallbackDate == nil
 	if c.Default.Kind != schema.NoDefault {

@@ -43,43 +43,50 @@ func (c *column) appendField(dst []byte, decode decoder, raw []byte) ([]byte, er
 func (c *column) appendAfterError(dst []byte, err error) ([]byte, error) {
 	switch {
 	case errors.Is(err, errNoValue):
-		return c.appendNull(dst), nil
+		return c.appendNull(dst)
 	case errors.Is(err, errInvalidDate) && c.isInKey && c.options.OnFailure != nil:
 		err = c.options.OnFailure(c.fullName, fmt.Errorf("%w, so different rows may get the same key", err))
+	case errors.Is(err, errInvalidDate) && c.replacesZeroDates:
+		err = c.notify(NoticeWantedNull)
 	case errors.Is(err, errInvalidDate) && c.IsNullable:
-		c.notify(NoticeNullDate)
-		err = nil
+		err = c.notify(NoticeNullDate)
 	case errors.Is(err, errInvalidDate):
-		c.notify(NoticeInvalidDate)
-		err = nil
+		err = c.notify(NoticeInvalidDate)
 	case errors.Is(err, types.ErrOutOfRange) && c.options.OnFailure != nil:
 		err = c.options.OnFailure(c.fullName, err)
 	}
 
 	if err != nil {
-		return nil, fmt.Errorf("reading column %s of type %s: %w", c.fullName, c.Type, err)
+		return nil, c.wrap(err)
 	}
 	return append(dst, c.fallback...), nil
 }
 
-// appendNull appends the field for SQL's NULL.
-func (c *column) appendNull(dst []byte) []byte {
-	if !c.IsNullable {
-		c.notify(noticeNull)
-	}
-	return append(dst, c.fallback...)
+func (c *column) wrap(err error) error {
+	return fmt.Errorf("reading column %s of type %s: %w", c.fullName, c.Type, err)
 }
 
-func (c *column) notify(what string) {
-	if c.onNotice != nil {
-		c.onNotice(c.fullName, what)
+// appendNull appends the field for SQL's NULL.
+func (c *column) appendNull(dst []byte) ([]byte, error) {
+	if !c.IsNullable {
+		if err := c.notify(noticeNull); err != nil {
+			return nil, c.wrap(err)
+		}
 	}
+	return append(dst, c.fallback...), nil
+}
+
+func (c *column) notify(what string) error {
+	if c.onNotice == nil {
+		return nil
+	}
+	return c.onNotice(c.fullName, what)
 }
 
 // integerDecoder returns the decoder for a little-endian integer with the column's signedness.
 func (c *column) integerDecoder() decoder {
 	if c.IsUnsigned {
-		return func(dst, raw []byte) ([]byte, error) { return c.appendUnsigned(dst, littleEndian(raw)), nil }
+		return func(dst, raw []byte) ([]byte, error) { return c.appendUnsigned(dst, littleEndian(raw)) }
 	}
 	return func(dst, raw []byte) ([]byte, error) { return c.appendSigned(dst, signedLittleEndian(raw)), nil }
 }
@@ -95,15 +102,15 @@ func (c *column) appendSigned(dst []byte, n int64) []byte {
 	}
 }
 
-func (c *column) appendUnsigned(dst []byte, n uint64) []byte {
+func (c *column) appendUnsigned(dst []byte, n uint64) (_ []byte, err error) {
 	if c.schemaType == connectapi.TypeBytes {
-		return types.AppendUnsignedDecimal(dst, n)
+		return types.AppendUnsignedDecimal(dst, n), nil
 	}
 
 	if n > math.MaxInt64 && !c.isFlag {
-		c.notify(NoticeNegative)
+		err = c.notify(NoticeNegative)
 	}
-	return c.appendSigned(dst, int64(n))
+	return c.appendSigned(dst, int64(n)), err
 }
 
 // decodeFloat reads a float of four or eight bytes.
@@ -227,8 +234,11 @@ func (c *column) appendText(dst []byte, from *charset.Decoder, text []byte) ([]b
 
 	dst, start := types.BeginBytes(dst)
 	dst, isValid := from.Append(dst, text)
-	if !isValid && !c.options.LeavesLossesToSinks {
-		c.notify(NoticeInvalidText)
+	isReplaced := !isValid || c.options.ChecksTexts && from.LossOf(text) == charset.LossOfCharacter
+	if isReplaced && !c.options.LeavesLossesToSinks {
+		if err := c.notify(NoticeInvalidText); err != nil {
+			return nil, err
+		}
 	}
 	return types.EndBytes(dst, start), c.originalOfText(from, text, isValid)
 }

@@ -269,7 +269,7 @@ func (r *ImageReader) decodeImage(img *image, data []byte) (*cdc.Row, error) {
 				dst, err = c.appendField(dst, r.decoders[i], data[cell.start:cell.end])
 			}
 		case cellNull:
-			dst = c.appendNull(dst)
+			dst, err = c.appendNull(dst)
 		case cellDiffs:
 			dst, err = r.appendPatched(dst, c, data)
 		default:

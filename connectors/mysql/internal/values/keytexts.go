@@ -294,7 +294,7 @@ func (t *Table) RowOfKeyTexts(names []string, texts [][]byte) (*cdc.Row, error) 
 		case at < 0:
 			row.Data, row.Unavailable = append(row.Data, c.fallback...), append(row.Unavailable, i)
 		case texts[at] == nil:
-			row.Data = c.appendNull(row.Data)
+			row.Data, err = c.appendNull(row.Data)
 		default:
 			row.Data, err = c.appendField(row.Data, c.decodeKeyText, texts[at])
 		}

@@ -207,7 +207,7 @@ func (c *column) appendIntegerLiteral(dst []byte, text string) ([]byte, error) {
 	case c.family == yearFamily:
 		return c.appendYear(dst, int(n)), nil
 	default:
-		return c.appendUnsigned(dst, n), nil
+		return c.appendUnsigned(dst, n)
 	}
 }
 

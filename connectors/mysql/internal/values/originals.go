@@ -97,7 +97,7 @@ func (c *column) originalOfDate(t types.DateTime, cause error) error {
 // Unicode lacks into question marks, and in sets such as cp932 it gives different bytes the same character.
 func (c *column) isReadAsBytes() bool {
 	isReversible := c.Charset == "" || c.Charset == "latin1" || strings.HasPrefix(c.Charset, "utf8")
-	return c.options.Originals != NoOriginals && c.family == textFamily && !isReversible
+	return (c.options.Originals != NoOriginals || c.options.ChecksTexts) && c.family == textFamily && !isReversible
 }
 
 // originalOfText returns the error for a text that had to be converted, or nil if that needs no original.

@@ -200,7 +200,9 @@ func (r *resultReader) encodeCells(packet []byte) (err error) {
 		case source < 0:
 			dst = append(dst, c.fallback...)
 		case r.cells[source].state == cellNull:
-			dst = c.appendNull(dst)
+			if dst, err = c.appendNull(dst); err != nil {
+				return err
+			}
 		default:
 			cell := r.cells[source]
 			if dst, err = c.appendField(dst, r.decoders[i], packet[cell.start:cell.end]); err != nil {

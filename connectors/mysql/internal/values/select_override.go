@@ -32,8 +32,9 @@ func (t *Table) AdaptQuery(conn *client.Conn, dialect schema.Dialect, original s
 			return "", fmt.Errorf("the result lacks the key column %s, so different rows would get the same key. "+
 				"Name it in the SELECT of snapshot.select.statement.overrides or of the signal", c.Name)
 		}
-		c.options.OnNotice(t.definition.ID.String()+"."+c.Name,
-			"the snapshot's SELECT lacks a column, which is sent as null, its default or zero; name it there")
+		if err := c.notify("the snapshot's SELECT lacks a column, which is sent as null, its default or zero; name it there"); err != nil {
+			return "", err
+		}
 	}
 	return t.castComputedBits(query, fields), nil
 }

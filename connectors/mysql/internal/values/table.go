@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -20,6 +21,9 @@ type Options struct {
 
 	NullsZeroDates bool // also in a column that is NOT NULL, unless it is in the key
 	MarksLongTimes bool // the schema of a TIME says that it is not only a time of day
+
+	// ChecksTexts reports each text with characters that Unicode lacks. The server would send those as question marks.
+	ChecksTexts bool
 
 	Originals           OriginalsMode
 	LeavesLossesToSinks bool // no callback is called for a value that has an original
@@ -42,18 +46,57 @@ type Options struct {
 	OnFailure func(column string, err error) error
 
 	// OnNotice is called for a value that is written in another way than the user may expect. what is one of a few
-	// constant sentences. OnNotice may be nil.
-	OnNotice func(column, what string)
+	// constant sentences. An error ends the row. OnNotice may be nil.
+	OnNotice func(column, what string) error
 }
 
 // These are the sentences for OnNotice.
 const (
 	NoticeInvalidDate = "a zero or impossible date was replaced by the default or the epoch"
 	NoticeNullDate    = "a zero or impossible date was replaced by null"
+	NoticeWantedNull  = "a zero or impossible date was replaced by null, as ZeroDateFallbackConverter asks"
 	NoticeNegative    = "a BIGINT UNSIGNED became negative; bigint.unsigned.handling.mode=precise keeps such values"
 	NoticeInvalidText = "bytes that are not valid in the character set were replaced by U+FFFD"
 	noticeNull        = "a null in a NOT NULL column was replaced by the default or zero"
 )
+
+// Losses has the sentences for OnNotice that fail a task, unless the user accepts them. The others follow from a setting.
+var Losses = map[string]cdc.Loss{
+	NoticeInvalidDate: zeroDateLoss,
+	NoticeNullDate:    zeroDateLoss,
+	NoticeNegative: cdc.LossOfValue("set bigint.unsigned.handling.mode=precise", "send it as a negative number",
+		cdc.Choice{Key: "bigint.unsigned.handling.mode", Value: "long"}),
+	NoticeInvalidText: cdc.LossOfValue("", "replace those characters"),
+	noticeNull:        cdc.LossOfValue("", "send the column's default or zero"),
+}
+
+var zeroDateLoss = cdc.LossOfValue("set time.precision.mode=structured. For null or a date of your choice, use "+
+	"ZeroDateFallbackConverter in the setting converters", "send null, or the default or 1970-01-01 if the column is NOT NULL")
+
+// LostValues names the value for each of the Losses.
+var LostValues = map[string]string{
+	NoticeInvalidDate: "a zero or impossible date",
+	NoticeNullDate:    "a zero or impossible date",
+	NoticeNegative:    "a BIGINT UNSIGNED of 2^63 or more",
+	NoticeInvalidText: "text that is not valid in its character set or in Unicode",
+	noticeNull:        "a null in a NOT NULL column",
+}
+
+// AddRisks notes the columns whose types have values that their fields can't hold.
+func (t *Table) AddRisks(risks *cdc.Risks) {
+	for _, c := range t.columns {
+		var notice string
+		switch {
+		case c.family == dateFamily && !c.replacesZeroDates && c.modes.time != types.TimeStructured:
+			notice = NoticeInvalidDate
+		case c.Type == "bigint" && c.IsUnsigned && !c.IsAutoIncrement && !c.isFlag && !c.modes.isUnsignedPrecise:
+			notice = NoticeNegative
+		default:
+			continue
+		}
+		risks.Add(LostValues[notice], Losses[notice], c.fullName)
+	}
+}
 
 // modes are the handling modes of Options, parsed.
 type modes struct {

@@ -199,7 +199,10 @@ func (c *typeCase) checkDefaults(f *fixture, mode string, options Options, body 
 // compareSnapshotAndLog checks that the table's rows are those that events inserted, and returns them as text.
 func (f *fixture) compareSnapshotAndLog(options Options, events []rowsEvent, selected ...int) []string {
 	marks := ""
-	options.OnNotice = func(string, string) { marks += "!" }
+	options.OnNotice = func(string, string) error {
+		marks += "!"
+		return nil
+	}
 	options.OnFailure = func(string, error) error {
 		marks += "!!"
 		return nil

@@ -10,43 +10,37 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
-// ALTER TABLE changes rows without any events. The task warns of that where the next change of the table shows it.
+// ALTER TABLE can change the key of a table without any events. The task warns of that where the next change of the table shows it.
 
-// outline is what a task remembers of the last capture of a table.
-type outline struct {
-	key, others []outlineColumn
+// keyColumn is what a task remembers of a column in the key of a table's last capture.
+type keyColumn struct {
+	name   string
+	form   string // see formOf
+	number int64  // in the catalog; zero if it is not known
 }
 
-type outlineColumn struct {
-	name     string
-	form     string // see formOf
-	number   int64  // in the catalog; zero if it is not known
-	isFilled bool   // when it is added, the rows get a value
-}
-
-func (c outlineColumn) isSame(other outlineColumn) bool {
+func (c keyColumn) isSame(other keyColumn) bool {
 	return c.name == other.name && c.form == other.form && (c.number == other.number || c.number == 0 || other.number == 0)
 }
 
-func (c outlineColumn) String() string {
+func (c keyColumn) String() string {
 	return strings.TrimSpace(c.name + " " + c.form)
 }
 
-func (c *Capture) outline() outline {
-	o := outline{key: make([]outlineColumn, len(c.Events.KeyNames))}
-	for _, captured := range c.Columns {
-		column := outlineColumn{name: captured.Name, form: formOf(captured.Describe())}
-		if d := captured.details; d != nil {
-			column.number, column.isFilled = d.Number, d.Default != "" || d.Generated != ' ' || !d.IsNullable
+func (c *Capture) keyColumns() []keyColumn {
+	key := make([]keyColumn, len(c.Events.KeyNames))
+	for _, column := range c.Columns {
+		i := slices.Index(c.Events.KeyNames, column.Name)
+		if i < 0 {
+			continue
 		}
 
-		if i := slices.Index(c.Events.KeyNames, column.name); i >= 0 {
-			o.key[i] = column
-		} else {
-			o.others = append(o.others, column)
+		key[i] = keyColumn{name: column.Name, form: formOf(column.Describe())}
+		if column.details != nil {
+			key[i].number = column.details.Number
 		}
 	}
-	return o
+	return key
 }
 
 // formOf returns a text that is equal for two types whose values are sent alike. It is empty for plain integers.
@@ -63,42 +57,18 @@ func formOf(column cdc.Column) string {
 	}
 }
 
-// changedSince returns the columns outside the key that may have other values in the older rows now.
-func (o outline) changedSince(before outline) (names []string) {
-	earlier := slices.Concat(before.key, before.others)
-	for _, column := range o.others {
-		i := slices.IndexFunc(earlier, func(c outlineColumn) bool { return c.name == column.name })
-		wasRenamed := slices.ContainsFunc(earlier, func(c outlineColumn) bool { return c.number == column.number })
-
-		isReplaced := i >= 0 && !column.isSame(earlier[i])
-		isAddedWithValues := i < 0 && !wasRenamed && column.isFilled
-		if isReplaced || isAddedWithValues {
-			names = append(names, column.name)
-		}
+// WarnOfNewKey compares the key of a capture with the last one that its table has had while the task has been running.
+func (c *Factory) WarnOfNewKey(result *Capture) {
+	id, now := result.Events.ID, result.keyColumns()
+	before, isKnown := c.keys[id]
+	if len(c.keys) >= maxRemembered {
+		clear(c.keys)
 	}
-	return names
-}
+	c.keys[id] = now
 
-// WarnOfMigration compares a capture with the last one that its table has had while the task has been running.
-func (c *Factory) WarnOfMigration(result *Capture) {
-	id, now := result.Events.ID, result.outline()
-	before, isKnown := c.outlines[id]
-	if len(c.outlines) >= maxRemembered {
-		clear(c.outlines)
-	}
-	c.outlines[id] = now
-	if !isKnown {
-		return
-	}
-
-	if !slices.EqualFunc(before.key, now.key, outlineColumn.isSame) {
+	if isKnown && !slices.EqualFunc(before, now, keyColumn.isSame) {
 		text := fmt.Sprintf("the key of a table has changed from %v to %v, or to other columns with those names, so the rows under "+
-			"the old key get no more events", before.key, now.key)
+			"the old key get no more events", before, now)
 		c.status.ShowWrongRows(relational.CodeKeyChanged, id, relational.Rebuild, text)
-	}
-	if names := now.changedSince(before); len(names) > 0 {
-		text := fmt.Sprintf("ALTER TABLE may have given the older rows other values in %.200s, and no event has those",
-			strings.Join(names, ", "))
-		c.status.ShowWrongRows(relational.CodeTableRewritten, id, relational.Resync, text)
 	}
 }

@@ -17,8 +17,9 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
 )
 
-// A value that the schema of its column can't hold, such as NaN as a decimal, is sent as null. If the column is NOT NULL,
-// the event gets a schema in which that field is optional. All other events keep the schema that Debezium gives them.
+// A value that the schema of its column can't hold, such as NaN as a decimal, fails the task. If the user accepts the loss,
+// it is sent as null. If the column is NOT NULL, the event gets a schema in which that field is optional. All other events keep the
+// schema that Debezium gives them.
 
 const (
 	// ReplacedValues is the metric that counts such values.
@@ -42,7 +43,8 @@ type widening struct {
 // NeedsNull reports whether a row has to be read again with a widened capture, after an error of a column's codec.
 func (c *Capture) NeedsNull(column *Column, err error) bool {
 	failsTask := c.settings.OnBadValue == "fail" || errors.Is(err, values.ErrInfiniteDate)
-	return !failsTask && !values.KeepsValue(err) && !column.Describe().Schema.Optional()
+	becomesNull := values.IsNull(err) || !failsTask && !values.KeepsValue(err)
+	return becomesNull && !column.Describe().Schema.Optional()
 }
 
 // Widen returns a capture in which one more column is optional. That has no default, which a converter would put in the
@@ -85,7 +87,7 @@ func (e *ValueError) NeedsJSON() bool { return e.Column != 0 }
 
 // HandleBadValue applies event.converting.failure.handling.mode to the error of a codec.
 func (c *Capture) HandleBadValue(column *Column, err error) error {
-	const key = "event.converting.failure.handling.mode"
+	const key = cdc.UnfitValuesKey
 	name := c.Events.ID.String() + "." + column.Name
 
 	switch {
@@ -95,6 +97,8 @@ func (c *Capture) HandleBadValue(column *Column, err error) error {
 		return &ValueError{Table: c.oid, err: fmt.Errorf("column %s has a value of more than 63 MiB", name)}
 	case c.settings.IsReplica && errors.Is(err, values.ErrDimensions) && column.details != nil:
 		return &ValueError{Table: c.oid, Column: column.details.Number, err: fmt.Errorf("reading column %s: %w", name, err)}
+	case !c.settings.IsReplica && c.settings.OnBadValue == "fail" && !errors.Is(err, values.ErrInfiniteDate):
+		return c.settings.CheckLoss(lossOfValue(err), "reading column %s: %w", name, err)
 	case errors.Is(err, values.ErrInfiniteDate), errors.Is(err, errTooLarge) && c.settings.OnBadValue == "fail":
 		return fmt.Errorf("reading column %s: %w", name, err)
 	case c.settings.OnBadValue == "fail":
@@ -114,6 +118,13 @@ func (c *Capture) HandleBadValue(column *Column, err error) error {
 	c.status.ShowLoss(relational.CodeValueReplaced, c.subjectOf(column.Name), remedy,
 		fmt.Sprintf("%s: %s: %v. After a change of the settings, resync the table", name, effect, err))
 	return nil
+}
+
+func lossOfValue(err error) cdc.Loss {
+	if errors.Is(err, errTooLarge) {
+		return cdc.LossOfValue("", "send null")
+	}
+	return values.LossOf(err)
 }
 
 func (c *Capture) subjectOf(column string) connectapi.Subject {

@@ -36,8 +36,8 @@ type Factory struct {
 	*captureContext
 
 	types     map[uint32]*values.Type
-	typeNames map[uint32]string       // as the stream has named them
-	outlines  map[cdc.TableID]outline // of the last capture of each table
+	typeNames map[uint32]string           // as the stream has named them
+	keys      map[cdc.TableID][]keyColumn // of the last capture of each table
 }
 
 // Capture turns the rows of one shape of a table into events. It is safe for concurrent use.
@@ -78,7 +78,7 @@ func NewFactory(s *config.Settings, source *connectapi.Schema, status *relationa
 
 		types:     map[uint32]*values.Type{},
 		typeNames: map[uint32]string{},
-		outlines:  map[cdc.TableID]outline{},
+		keys:      map[cdc.TableID][]keyColumn{},
 	}
 }
 
@@ -174,37 +174,35 @@ func (c *Capture) newTable(selection cdc.Selection) (*cdc.Table, error) {
 	return table, nil
 }
 
-// WarnOfTypes logs the columns that are left out because of their types.
-func (c *Factory) WarnOfTypes(result *Capture, r *pgoutput.Relation) {
-	id, sent := result.Events.ID, result.Names()
-	for _, column := range r.Columns {
-		if t := c.TypeOf(column.Type); !slices.Contains(sent, column.Name) && result.Rules.Sends(column.Name) {
-			w := cdc.Warning{Subject: id.String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
-			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
-		}
-	}
-}
-
 // sendableNames returns the names of the columns, with an empty one for each whose type is not sent.
 func (c *Factory) sendableNames(r *pgoutput.Relation, key []string) []string {
 	names := make([]string, len(r.Columns))
 	for i, column := range r.Columns {
-		if c.settings.Values.Supports(c.TypeOf(column.Type)) || slices.Contains(key, column.Name) || c.isJSONArray(r, i) {
+		if c.settings.Values.Supports(c.sentTypeOf(r, i)) || slices.Contains(key, column.Name) || c.isJSONArray(r, i) {
 			names[i] = column.Name
 		}
 	}
 	return names
 }
 
+// sentTypeOf returns the type as which a column of a relation is sent.
+func (c *Factory) sentTypeOf(r *pgoutput.Relation, index int) *values.Type {
+	column := r.Columns[index]
+	if c.settings.IsTextColumn(shapes.IDOf(r).String() + "." + column.Name) {
+		return c.TypeOf(column.Type).AsText()
+	}
+	return c.TypeOf(column.Type)
+}
+
 // isJSONArray reports whether a column of a relation is an array that is sent as JSON.
 func (c *Factory) isJSONArray(r *pgoutput.Relation, index int) bool {
 	column := r.Columns[index]
-	return c.TypeOf(column.Type).IsArray() && c.settings.IsJSONArray(shapes.IDOf(r).String()+"."+column.Name)
+	return c.sentTypeOf(r, index).IsArray() && c.settings.IsJSONArray(shapes.IDOf(r).String()+"."+column.Name)
 }
 
 func (c *Factory) columnOf(sh shapes.Shape, index int, details *server.Column) values.Column {
 	streamed := sh.Relation.Columns[index]
-	column := values.Column{Name: streamed.Name, Type: c.TypeOf(streamed.Type), Modifier: streamed.Modifier, IsNullable: true}
+	column := values.Column{Name: streamed.Name, Type: c.sentTypeOf(sh.Relation, index), Modifier: streamed.Modifier, IsNullable: true}
 	column.IsJSONArray = c.isJSONArray(sh.Relation, index) || column.Type.IsArray() && slices.Contains(sh.JSONArrays, column.Name)
 
 	if details != nil {
@@ -251,11 +249,6 @@ func DescribeWeakKey(sh shapes.Shape, c *Capture) string {
 			"were read. Resync the table", c.Events.ID)
 	}
 
-	if d.IsKeyDeferrable && slices.Equal(c.Key, d.Names(d.Key)) {
-		return fmt.Sprintf("the key of table %s is DEFERRABLE. If two rows have the same key for a moment, as in UPDATE SET id = id + 1, "+
-			"consumers lose one of them. Choose other columns with message.key.columns, or use a pipeline (docs/pipelines/README.md)",
-			c.Events.ID)
-	}
 	return ""
 }
 

@@ -25,7 +25,8 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 			"unavailable.value.placeholder", "message.prefix.include.list", "message.prefix.exclude.list", "logical.message.max.bytes",
 			"slot.drop.on.stop", "slot.failover", "slot.stream.params", "slot.retained.warn.bytes", "status.update.interval.ms",
 			"lsn.flush.mode", "flush.lsn.source", "offset.mismatch.strategy", "xmin.fetch.interval.ms",
-			"publication.autocreate.mode", "replica.identity.autoset.values"),
+			"publication.autocreate.mode", "replica.identity.autoset.values", "table.insert.only.list",
+			"reload.after.schema.change", "event.processing.failure.handling.mode"),
 
 		when(s.PublicationMode != "all_tables", "without publication.autocreate.mode=all_tables", "publication.allow.breaking"),
 		when(!s.SendsTransactions, "without provide.transaction.metadata=true", "transaction.id.style"),

@@ -23,7 +23,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		provide.transaction.metadata extended.headers.enabled heartbeat.interval.ms snapshot.select.statement.overrides
 		snapshot.max.threads snapshot.delay.ms signal.enabled.channels notification.enabled.channels decimal.handling.mode
 		time.precision.mode binary.handling.mode hstore.handling.mode interval.handling.mode money.fraction.digits
-		table.independent.list include.unknown.datatypes text.fallback date.infinity.mode array.json.columns`
+		table.independent.list include.unknown.datatypes text.fallback date.infinity.mode array.json.columns text.columns`
 	s := &Settings{Settings: &relational.Settings{Settings: &cdc.Settings{}}, Target: &server.Target{}}
 
 	undecided, err := idlekeystest.Undecided[Config](s.keyConditions(), always)

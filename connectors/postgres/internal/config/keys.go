@@ -33,9 +33,10 @@ type Options struct {
 	SchemaInclude   string `connect:"schema.include.list,old_name=schema.whitelist,default=,selects,affects=rows" doc:"Regular expressions of schemas to capture."`
 	SchemaExclude   string `connect:"schema.exclude.list,old_name=schema.blacklist,default=,selects,affects=rows" doc:"Regular expressions of schemas not to capture."`
 	IgnoresBuiltin  bool   `connect:"table.ignore.builtin,default=true,importance=low,affects=rows" doc:"Whether PostGIS's table spatial_ref_sys is left out. The server's own tables always are."`
+	InsertOnly      string `connect:"table.insert.only.list,default=,selects,affects=rows" doc:"Regular expressions of the tables of which only inserts are sent if they have no replica identity. Any other such table fails the task."`
 	PrefixInclude   string `connect:"message.prefix.include.list,default=,selects,importance=low" doc:"Regular expressions of the prefixes of logical messages that are sent to the topic <prefix>.message."`
 	PrefixExclude   string `connect:"message.prefix.exclude.list,default=,selects,importance=low" doc:"The same for those that are not."`
-	MaxMessageBytes int    `connect:"logical.message.max.bytes,default=700000,min=0,importance=low" doc:"Size above which a logical message is left out, with a warning. One that the broker refuses would stop the task."`
+	MaxMessageBytes int    `connect:"logical.message.max.bytes,default=700000,min=0,importance=low" doc:"Size above which a logical message fails the task. If you set this, such a message is left out, with a warning."`
 
 	Plugin          string        `connect:"plugin.name,default=pgoutput,suggest=pgoutput|decoderbufs,importance=low" doc:"Output plugin of the slot. It is always pgoutput."`
 	Slot            string        `connect:"slot.name,default=,importance=high,affects=connection" doc:"Replication slot. Each connector needs its own. Default: topic.prefix in lower case, with _ for other characters than letters and digits; under Debezium's class name, debezium."`
@@ -66,6 +67,7 @@ type Options struct {
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|configuration_based|never" doc:"When the tables are read."`
 	IsConcurrent      bool          `connect:"snapshot.concurrent,default=false" doc:"Whether the first snapshot reads tables with a key incrementally, while changes are sent. It is slower, but the server need not keep its WAL meanwhile."`
 	NewTables         string        `connect:"snapshot.new.tables,default=auto,suggest=auto|off" doc:"Whether a table that is captured or published later is read, so that its earlier rows are sent too."`
+	ReloadsTables     string        `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true if the first snapshot has the table. An outbox is never sent again."`
 	LockingMode       string        `connect:"snapshot.locking.mode,default=none,suggest=none|shared,importance=low" doc:"Whether a snapshot keeps others from altering a table only while it reads a chunk of it, or from start to end. Writers never wait."`
 	LockTimeout       time.Duration `connect:"snapshot.lock.timeout.ms,default=10000,min=0,importance=low" doc:"How long a snapshot waits for a lock before it says so and tries again."`
 	SnapshotChunkRows int           `connect:"snapshot.chunk.size,default=0,min=0,importance=low" doc:"Rows after which a snapshot can be resumed; 0: about 8 MB."`
@@ -74,10 +76,11 @@ type Options struct {
 	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the slot is read."`
 	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost slot leads to a new snapshot."`
 
-	ToastMode      string `connect:"toast.mode,default=placeholder,suggest=placeholder|fetch|omit,affects=values" doc:"What is sent for an unchanged TOAST value: the placeholder, the value that the table has now, or null. If the key has changed, it is always the table's value."`
-	OnBadValue     string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
-	SendsComments  bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of columns are sent."`
-	TransactionIDs string `connect:"transaction.id.style,default=event,suggest=event|commit,importance=low" doc:"Whether the id of a transaction has the position of each event, as in Debezium, or that of its commit, which is the same for all its events."`
+	ToastMode       string `connect:"toast.mode,default=placeholder,suggest=placeholder|fetch|omit,affects=values" doc:"What is sent for an unchanged TOAST value: the placeholder, the value that the table has now, or null. If the key has changed, it is always the table's value."`
+	OnBadValue      string `connect:"event.converting.failure.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its field can't hold fails the task, or is replaced."`
+	OnMissedChanges string `connect:"event.processing.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Whether the task fails if the WAL lacks changes of a captured table, or goes on with a warning."`
+	SendsComments   bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of columns are sent."`
+	TransactionIDs  string `connect:"transaction.id.style,default=event,suggest=event|commit,importance=low" doc:"Whether the id of a transaction has the position of each event, as in Debezium, or that of its commit, which is the same for all its events."`
 }
 
 // OtherKeys describes Debezium's keys for PostgreSQL that are not fields of Config.
@@ -102,7 +105,6 @@ var OtherKeys = []connectapi.OtherKey{
 	{Pattern: `snapshot\.isolation\.mode`, Ignored: "a snapshot always sees the tables at one position of the WAL"},
 	{Pattern: `slot\.(max\.retries|retry\.delay\.ms)`, Ignored: "errors.max.retries limits how often a slot is tried"},
 	{Pattern: `lsn\.flush\.timeout\.(ms|action)`, Ignored: "nothing waits while the slot is confirmed"},
-	{Pattern: `event\.processing\.failure\.handling\.mode`, Ignored: "no change is ever left out"},
 	{
 		Pattern: `driver\..*|memory\.management\..*|database\.(ApplicationName|loginTimeout|connectTimeout|socketTimeout)`,
 		Ignored: "it concerns Debezium's Java process or its driver",

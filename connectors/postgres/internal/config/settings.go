@@ -33,6 +33,8 @@ type Settings struct {
 	schemas       cdc.Filter
 	Prefixes      cdc.Filter
 	IsJSONArray   cdc.Matcher
+	IsTextColumn  cdc.Matcher
+	IsInsertOnly  cdc.Matcher
 	IdentityRules []IdentityRule
 
 	IsSlotOfPrefix bool // the slot has its name from topic.prefix
@@ -52,6 +54,7 @@ type IdentityRule struct {
 
 // replicaDefaults are the defaults with which table streams lose nothing, and soon notice schema changes.
 var replicaDefaults = map[string]string{
+	cdc.UnfitValuesKey:           "warn", // their sinks decide
 	"include.unknown.datatypes":  "true",
 	"text.fallback":              "true",
 	"interval.handling.mode":     "string",
@@ -76,6 +79,11 @@ func New(raw map[string]string) (*Settings, error) {
 		Prefixes: common.NewFilter("message.prefix.include.list", "message.prefix.exclude.list"),
 	}
 	s.IsJSONArray = s.NewMatcher(JSONArraysKey, cfg.JSONArrays)
+	s.IsTextColumn = s.NewMatcher("text.columns", cfg.TextColumns)
+	s.IsInsertOnly = s.NewMatcher("table.insert.only.list", cfg.InsertOnly)
+	if s.IsReplica && s.IsSet("text.columns") {
+		return nil, connectapi.ConfigErrorf("text.columns", "text.columns does not apply to table streams, which keep each value. Remove it")
+	}
 	s.FlushesLSN = s.FlushesLSN && s.FlushMode != "manual"
 	s.expandSnapshotMode()
 
@@ -84,6 +92,8 @@ func New(raw map[string]string) (*Settings, error) {
 	s.Values, valuesErr = values.NewOptions(cfg.ValueConfig)
 	if s.IsReplica && valuesErr == nil {
 		s.Values = s.Values.WithExactText()
+	} else if valuesErr == nil {
+		s.Values = s.Values.WithChecks(s.Accepts)
 	}
 	s.BinaryMode, _ = types.ParseBinaryMode(cfg.Binary) // valuesErr has the same error
 
@@ -204,7 +214,14 @@ func (s *Settings) InsertPublication() string {
 
 // IsSet reports whether the user has given a key a value.
 func (s *Settings) IsSet(key string) bool {
-	return strings.TrimSpace(s.Raw[key]) != ""
+	return s.HasWritten(cdc.Choice{Key: key})
+}
+
+// LossOfChanges returns the loss of changes that the WAL lacks. Some choices may accept it besides the mode for such failures.
+func LossOfChanges(keep, instead string, acceptedBy ...cdc.Choice) cdc.Loss {
+	const key = "event.processing.failure.handling.mode"
+	modes := []cdc.Choice{{Key: key, Value: "warn"}, {Key: key, Value: "skip"}, {Key: key, Value: "ignore"}}
+	return cdc.Loss{Keep: keep, Instead: instead, AcceptedBy: append(modes, acceptedBy...)}
 }
 
 // Connect opens a session for a call of the worker, which has to know whether the server is only away.

@@ -42,6 +42,7 @@ type Extension struct {
 
 	Publications []string             `json:"publications,omitempty"` // that the stream names
 	Tables       StreamedTables       `json:"tables,omitzero"`
+	Contents     Contents             `json:"contents,omitzero"`
 	Hidden       shapes.HiddenColumns `json:"hidden,omitempty"`
 	MadeSlot     string               `json:"made_slot,omitzero"` // the name of the slot, if the connector has created it
 

@@ -28,6 +28,10 @@ type StreamedTables struct {
 	// Filters is a checksum of the keys that choose the tables.
 	Filters uint32 `json:"filters,omitempty"`
 
+	// These are the [server.Publication.Writer] of the main publication, and a checksum of its options.
+	PublicationWriter  uint32 `json:"publication_writer,omitempty"`
+	PublicationOptions uint32 `json:"publication_options,omitempty"`
+
 	// Former has the OIDs of tables of which rows were sent, and that are not streamed now.
 	Former []uint32 `json:"former,omitempty"`
 }

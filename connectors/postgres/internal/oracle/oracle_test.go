@@ -120,6 +120,15 @@ func (db *database) newConnector(config map[string]string) *pgtest.Connector {
 		"name":            "oracle",
 		"connector.class": "io.debezium.connector.postgresql.PostgresConnector",
 		"plugin.name":     "pgoutput",
+
+		// Debezium loses these by default, and our connector only if it is told to.
+		"skipped.operations":                     "t",
+		"reload.after.schema.change":             "false",
+		"event.converting.failure.handling.mode": "warn",
+		"event.processing.failure.handling.mode": "warn",
+		"include.unknown.datatypes":              "false",
+		"text.fallback":                          "false",
+		"table.insert.only.list":                 ".*",
 	})
 	maps.Copy(connector.Config, config)
 	return connector

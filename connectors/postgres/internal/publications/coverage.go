@@ -123,7 +123,7 @@ func (c *Coverage) Missing() (forMain, forInserts []*server.Table) {
 		case !isKeyedRoot && !c.wants(t) && !c.settings.IsSignalTable(t.ID):
 		case t.HasIdentity():
 			forMain = append(forMain, t)
-		case !c.Inserts.Covers(t) && !c.settings.IsReplica:
+		case !c.Inserts.Covers(t) && !c.settings.IsReplica && (!c.wants(t) || c.mayLackIdentity(t)):
 			forInserts = append(forInserts, t)
 		}
 	}

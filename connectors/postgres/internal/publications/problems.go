@@ -71,6 +71,12 @@ func (c *Coverage) DescribeUnpublished() Problem {
 		texts = append(texts, fmt.Sprintf("no changes are sent of %s, since the publication sends them under the name of their "+
 			"partitioned table. Capture that one", NameSome(hidden)))
 	}
+	texts = append(texts, c.describeRoots()...)
+	return Problem{strings.Join(texts, ". Also, "), strings.Join(statements, "; ")}
+}
+
+// describeRoots returns the problems with the captured partitioned tables whose changes are not sent, or not whole.
+func (c *Coverage) describeRoots() (texts []string) {
 	if roots := c.silentRoots(); len(roots) > 0 {
 		texts = append(texts, fmt.Sprintf("no rows are sent of %s, since they come under the names of the partitions. Capture "+
 			"those, or set publish.via.partition.root=true; if the publication exists, also run ALTER PUBLICATION %s SET "+
@@ -81,7 +87,7 @@ func (c *Coverage) DescribeUnpublished() Problem {
 			"old rows than the partitioned table names. Give it and its partitions, such as %s, the same key and replica identity",
 			NameSome(roots), roots[0].MismatchedPartition().ID))
 	}
-	return Problem{strings.Join(texts, ". Also, "), strings.Join(statements, "; ")}
+	return texts
 }
 
 // DescribeRefusedUpdates returns the problem with the tables whose updates the publication makes fail.
@@ -125,6 +131,6 @@ func (c *Coverage) DescribeMissingOperations() Problem {
 
 	statement := "ALTER PUBLICATION " + server.QuoteName(p.Name) + " SET (publish = 'insert, update, delete, truncate')"
 	text := fmt.Sprintf("publication %s leaves out inserts, updates, deletes or truncates. If that is meant, list them in "+
-		"skipped.operations. Otherwise run %s", p.Name, statement)
+		"skipped.operations, as c, u, d or t. Otherwise run %s", p.Name, statement)
 	return Problem{text, statement}
 }

@@ -191,6 +191,18 @@ func (d *Definition) Relation(t *Table, p *Publication) *pgoutput.Relation {
 	return r
 }
 
+// UnsentColumns returns the generated columns that the stream lacks. If the publication lists columns, its owner has chosen them.
+func (d *Definition) UnsentColumns(t *Table, p *Publication) []Column {
+	if p == nil || len(p.Members[t.OID].Columns) > 0 {
+		return nil
+	}
+
+	sent := d.Relation(t, p).Columns
+	return slices.DeleteFunc(slices.Clone(d.Columns), func(c Column) bool {
+		return slices.ContainsFunc(sent, func(other pgoutput.Column) bool { return other.Name == c.Name })
+	})
+}
+
 // InputNamesOf returns the names of the columns that a generated one is made of.
 func (d *Definition) InputNamesOf(generated *Column) (names []string) {
 	for _, c := range d.Columns {

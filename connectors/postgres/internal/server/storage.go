@@ -36,6 +36,7 @@ func (s *Storage) Hash() uint64 {
 // StoredColumn is a column of a [Storage].
 type StoredColumn struct {
 	Name       string
+	Type       uint32
 	Writer     uint32 // the transaction that has last changed its definition
 	HasMissing bool   // it was added with a default, which older rows show without having it
 	Enum       uint32 // its type, or that of its elements, if that is an enum
@@ -79,7 +80,7 @@ LEFT JOIN pg_enum e ON e.enumtypid = y.oid
 HAVING bool_or(y.typtype = 'c')`
 
 const storedColumnsQuery = `
-SELECT a.attrelid, a.attnum, a.attname, a.xmin, a.atthasmissing, CASE WHEN a.atttypid >= 16384 THEN (
+SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.xmin, a.atthasmissing, CASE WHEN a.atttypid >= 16384 THEN (
 	WITH RECURSIVE chain(oid) AS (SELECT a.atttypid UNION SELECT greatest(typbasetype, typelem) FROM chain JOIN pg_type USING (oid))
 	SELECT min(oid::int8) FROM chain JOIN pg_type USING (oid) WHERE typtype = 'e') END,
 	CASE WHEN a.atttypid >= 16384 THEN (` + compositesQuery + `) END, missing.type, missing.text
@@ -118,7 +119,7 @@ func (c *Conn) readStorage(oids []uint32) (map[uint32]*Storage, error) {
 			f := fields(row)
 			if s, number := storage[f.oid()], f.number(); s != nil {
 				s.Columns[number] = StoredColumn{
-					Name: f.text(), Writer: f.xid(), HasMissing: f.flag(), Enum: f.oid(), Composites: f.text(),
+					Name: f.text(), Type: f.oid(), Writer: f.xid(), HasMissing: f.flag(), Enum: f.oid(), Composites: f.text(),
 					Missing: MissingValue{Type: f.oid(), Text: f.text()},
 				}
 			}

@@ -132,6 +132,11 @@ type Publication struct {
 
 	HasInserts, HasUpdates, HasDeletes, HasTruncates bool
 
+	// Writer is the transaction that has last set its options, and Options has them all, with its OID. If only the former
+	// changes, the publication may have been narrowed for a while.
+	Writer  uint32
+	Options string
+
 	Members map[uint32]Member // the tables that were added by name
 	schemas map[string]uint32 // the OIDs of their memberships
 }
@@ -261,7 +266,7 @@ ORDER BY n.nspname, c.relname`
 // Columns that only later versions have are taken from the row as JSON.
 const publicationsQuery = `
 SELECT p.oid, p.pubname, obj_description(p.oid, 'pg_publication'), pg_has_role(p.pubowner, 'USAGE'), p.puballtables, p.pubviaroot,
-	to_jsonb(p) ->> 'pubgencols' = 's', p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate
+	to_jsonb(p) ->> 'pubgencols' = 's', p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate, p.xmin, to_jsonb(p)
 FROM pg_publication p WHERE p.pubname IN (%s)`
 
 // Survey reads all tables, and those of the named publications that exist. main is the one for updates and deletes.
@@ -389,6 +394,8 @@ func (c *Conn) surveyPublications(s *Survey, names []string) error {
 			HasUpdates:     f.flag(),
 			HasDeletes:     f.flag(),
 			HasTruncates:   f.flag(),
+			Writer:         f.xid(),
+			Options:        f.text(),
 			Members:        map[uint32]Member{},
 			schemas:        map[string]uint32{},
 		}

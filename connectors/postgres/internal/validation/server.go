@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -32,6 +33,10 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	defer conn.Close()
 
 	c := &checker{Settings: s, conn: conn, shape: connectapi.ShapeOf(ctx)}
+	if s.ReloadTables != "" {
+		return c.checkReload()
+	}
+
 	c.checkServer()
 	c.checkConnection()
 
@@ -52,6 +57,7 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	if c.coverage, err = publications.Survey(s, conn, nil); c.Succeeded(err) && c.Succeeded(c.coverage.CheckTableCount()) {
 		if s.Streams {
 			c.checkPublication(slot)
+			c.Findings = append(c.Findings, s.WarnOfMoreEvents(s.ReadsRows)...)
 		}
 		c.checkSignalTable()
 		c.checkTables()
@@ -308,6 +314,10 @@ func (c *checker) checkPublication(slot *server.Slot) {
 		return
 	}
 	c.checkPublishingRights()
+	losses := cov.Losses()
+	for _, err := range losses {
+		c.Findings = append(c.Findings, cdc.WarnOfFailure(err))
+	}
 
 	if p == nil {
 		if slot != nil {
@@ -318,7 +328,7 @@ func (c *checker) checkPublication(slot *server.Slot) {
 			return
 		}
 	}
-	if !c.IsReplica && (c.PublicationMode != "all_tables" || p != nil) {
+	if !c.IsReplica && len(losses) == 0 && (c.PublicationMode != "all_tables" || p != nil) {
 		if text := cov.DescribeUnpublished().Text; text != "" {
 			c.Warn("table.include.list", "%s", text)
 		}
@@ -330,7 +340,7 @@ func (c *checker) checkPublication(slot *server.Slot) {
 	if text := cov.DescribeRefusedUpdates().Text; text != "" {
 		c.Warn(key, "%s", text)
 	}
-	if text := cov.DescribeMissingOperations().Text; text != "" {
+	if text := cov.DescribeMissingOperations().Text; text != "" && len(losses) == 0 {
 		c.Warn(key, "%s", text)
 	}
 	if p.IsViaRoot != c.IsViaRoot && c.IsSet("publish.via.partition.root") {

@@ -34,6 +34,30 @@ type tableChecker struct {
 	columns map[cdc.TableID][]string // of the tables that were checked
 	types   []string                 // of those columns, as schema.table.type
 	topics  map[string]cdc.TableID
+	risks   cdc.Risks
+}
+
+// checkReload returns an error if a reload can't read its tables.
+func (c *checker) checkReload() error {
+	coverage, err := publications.Survey(c.Settings, c.conn, nil)
+	if err != nil {
+		return err
+	}
+	var captured []cdc.TableID
+	for _, table := range coverage.Readable() {
+		captured = append(captured, table.ID)
+	}
+
+	return c.CheckReload(captured, func(id cdc.TableID) (bool, error) {
+		table := coverage.TableNamed(id)
+		if table.HasKey {
+			return true, nil
+		}
+
+		definitions, err := c.conn.Definitions(table.OID)
+		relation := cmp.Or(definitions[table.OID], &server.Definition{}).Relation(table, nil)
+		return len(c.ConfiguredKey(id, shapes.Shape{Relation: relation}.Names())) > 0, err
+	})
 }
 
 func (c *checker) checkSignalTable() {
@@ -94,6 +118,7 @@ func (c *checker) checkTables() {
 			t.checkColumns(table, definition, facts[table.OID])
 		}
 	}
+	c.Findings = append(c.Findings, t.risks.Warnings(c.Settings.Settings.Settings)...)
 	if c.IsReplica {
 		t.checkReplicas(definitions)
 	}
@@ -210,8 +235,14 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	}
 
 	if t.IsReplica {
-		t.checkTypes(c, relation, d)
+		t.checkTypes(c, d)
 		return
+	}
+
+	for _, err := range t.factory.FindLosses(c, sh, d.UnsentColumns(table, publication)) {
+		if t.admit("loss of " + connectapi.AsError(err).Key) {
+			t.Findings = append(t.Findings, cdc.WarnOfFailure(err))
+		}
 	}
 
 	t.checkNames(c.Events)
@@ -219,7 +250,7 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	if weakKey != "" && t.Streams && t.admit("weak key") {
 		t.checker.Warn("message.key.columns", "%s", weakKey)
 	}
-	t.checkTypes(c, relation, d)
+	t.checkTypes(c, d)
 	if t.Streams && !table.IsUnlogged && weakKey == "" {
 		t.checkIdentity(table, c, d, facts)
 		t.checkMember(table, publication.Members[table.OID], d)
@@ -267,27 +298,17 @@ func (t *tableChecker) checkNames(events *cdc.Table) {
 	t.topics[strings.ToLower(topic)] = id
 }
 
-func (t *tableChecker) checkTypes(c *captures.Capture, r *pgoutput.Relation, d *server.Definition) {
+func (t *tableChecker) checkTypes(c *captures.Capture, d *server.Definition) {
 	id := c.Events.ID
 	for _, column := range d.Columns {
 		t.columns[id] = append(t.columns[id], column.Name)
-		isStreamed := slices.ContainsFunc(r.Columns, func(other pgoutput.Column) bool { return other.Name == column.Name })
-
-		switch {
-		case !c.Rules.Sends(column.Name) || slices.Contains(c.Names(), column.Name):
-		case isStreamed:
-			t.Warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
-				"include.unknown.datatypes=true", id, column.Name, t.factory.TypeOf(column.Type).Name)
-		case t.IsReplica: // the running task names what it leaves out
-		case column.Generated == 'v':
-			t.Warn("table.include.list", "column %s.%s is left out, since the WAL has no virtual columns", id, column.Name)
-		case column.Generated == 's':
-			t.Warn("table.include.list", "column %s.%s is left out, since it is generated. From PostgreSQL 18 on, it is sent after "+
-				"%s", id, column.Name, publications.GeneratedColumnsSQL(t.Publication))
-		}
 	}
 
 	for _, column := range c.Columns {
+		if r := column.Risk; r != nil {
+			t.risks.Add(r.Value, r.Loss, id.String()+"."+column.Name)
+		}
+
 		described := column.Describe()
 		t.types = append(t.types, id.String()+"."+described.TypeName)
 		isDecimal := strings.HasSuffix(described.Schema.Name(), "Decimal")
@@ -306,13 +327,10 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *captures.Capture, d
 	}
 
 	// It is the replica identity of a partition that counts, even if its changes are sent under the name of the root.
-	withoutIdentity := table.FirstLeaf(func(leaf *server.Table) bool { return !leaf.HasIdentity() })
 	notFull := table.FirstLeaf(func(leaf *server.Table) bool { return leaf.Identity != pgoutput.IdentityFull })
 
 	switch {
-	case withoutIdentity != nil:
-		t.Warn(key, "table %s has no replica identity, so only its inserts can be sent. %s",
-			withoutIdentity.ID, t.coverage.IdentityAdvice(withoutIdentity))
+	case !table.HasIdentity(): // the task fails, or the user wants only its inserts
 	case table.Identity == pgoutput.IdentityFull && notFull != nil:
 		t.Warn(key, "table %s has REPLICA IDENTITY FULL, but its partition %s does not, so old rows have only their keys. Run %s",
 			table.ID, notFull.ID, publications.FullIdentitySQL(notFull))

@@ -59,6 +59,8 @@ type Codec struct {
 	// Rounding is like Loss, where different values hardly ever get the same event.
 	Rounding string
 
+	Risk *Risk // of its type, whether that is accepted or not; nil for most types
+
 	// Binary takes values in PostgreSQL's binary format instead of texts. It is nil for most types.
 	Binary *Codec
 
@@ -101,8 +103,14 @@ func (o *Options) NewCodec(c Column) *Codec {
 	defaultValue := encodeDefault(c, m.encode)
 	schema := buildSchema(c, m.schema, defaultValue)
 
+	risk := o.riskOf(c) // only now, since a default is no value of a row
+	m.encode = o.withCheck(risk, m.encode)
+	if c.Type.IsArray() {
+		m.encode = o.withCheck(boundsRisk, m.encode)
+	}
+
 	codec := &Codec{Loss: o.lossOf(c), description: describe(c, schema), encode: m.encode, isOptional: schema.Optional()}
-	codec.Rounding = o.roundingOf(c)
+	codec.Rounding, codec.Risk = o.roundingOf(c), risk
 	codec.replacement = connectapi.AppendNull(nil)
 	if !c.IsNullable {
 		codec.replacement = codec.asField(m.encodeZero(schema))

@@ -18,13 +18,14 @@ type Config struct {
 	TimePrecision   string `connect:"time.precision.mode,default=adaptive,suggest=adaptive|adaptive_time_microseconds|connect|isostring|microseconds|nanoseconds,affects=values" doc:"How dates and times are sent."`
 	Binary          string `connect:"binary.handling.mode,default=bytes,suggest=bytes|base64|base64-url-safe|hex,importance=low,affects=values" doc:"How bytes are sent."`
 	Hstore          string `connect:"hstore.handling.mode,default=json,suggest=json|map,importance=low,affects=values" doc:"How hstore is sent."`
-	Interval        string `connect:"interval.handling.mode,default=numeric,suggest=numeric|string,importance=low,affects=values" doc:"Whether an interval is sent as microseconds, with 30.4375 days for a month, or as an exact string."`
-	MoneyDigits     int    `connect:"money.fraction.digits,default=2,importance=low,affects=values" doc:"To how many digits after the point values of the type money are rounded."`
-	IncludesUnknown bool   `connect:"include.unknown.datatypes,default=false,importance=low,affects=values" doc:"Whether columns of types that have no mapping are sent as the bytes of their text. Otherwise they are left out."`
+	Interval        string `connect:"interval.handling.mode,default=numeric,suggest=numeric|string,importance=low,affects=values" doc:"Whether an interval is sent as microseconds or as an exact string. One with months fails the task, unless you set this: numeric counts 30.4375 days for a month."`
+	MoneyDigits     int    `connect:"money.fraction.digits,default=2,importance=low,affects=values" doc:"Digits after the point in values of the type money. An amount with more fails the task. If you set this, it is rounded."`
+	IncludesUnknown bool   `connect:"include.unknown.datatypes,default=false,importance=low,affects=values" doc:"Whether columns of types that have no mapping are sent as the bytes of their text. Such a column fails the task, unless you set this: false leaves it out."`
 	FallsBackToText bool   `connect:"text.fallback,default=false,importance=low,affects=values" doc:"Whether some types that Debezium leaves out are sent as strings: multiranges, pg_lsn, xid8, tsquery, jsonpath, and the elements of arrays of bit, interval, money, name, point and xml."`
-	DateInfinity    string `connect:"date.infinity.mode,default=debezium,suggest=debezium|null|fail,importance=low,affects=values" doc:"Whether an infinite date or timestamp is sent as Debezium sends it, becomes null, or fails the task."`
+	DateInfinity    string `connect:"date.infinity.mode,default=debezium,suggest=debezium|null|fail,importance=low,affects=values" doc:"Whether an infinite date or timestamp is sent as Debezium sends it, becomes null, or fails the task. If it is not set, the task fails, except for a timestamptz."`
 	Placeholder     string `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,affects=values" doc:"What stands for an unchanged TOAST value, which is not in the WAL. After the prefix hex: it is read as hexadecimal bytes."`
 	JSONArrays      string `connect:"array.json.columns,default=,importance=low,affects=values" doc:"Regular expressions of the array columns that are sent as JSON text, which can have several dimensions. A column is named schema.table.column."`
+	TextColumns     string `connect:"text.columns,default=,importance=low,affects=values" doc:"Regular expressions of the columns that are sent as strings, exactly as PostgreSQL prints them. A column is named schema.table.column."`
 }
 
 // infinityMode is a value of date.infinity.mode.
@@ -52,6 +53,8 @@ type Options struct {
 	fallsBackToText  bool
 	hasExactText     bool // see WithExactText
 	placeholder      []byte
+
+	accepts func(cdc.Loss) bool // see WithChecks; nil: all
 }
 
 // NewOptions checks a configuration and returns its options. An empty mode means the default.

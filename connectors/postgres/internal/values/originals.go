@@ -115,8 +115,8 @@ func (o *Options) detailCheckOf(c Column) func(text []byte) bool {
 		dropped = longNumberPattern
 	case name == "interval":
 		dropped = monthsPattern
-	case name == "money": // one of the last digits is not zero
-		dropped = regexp.MustCompile(fmt.Sprintf(`[1-9]\d{0,%d}\D*$`, t.currencyDigits-o.moneyDigits-1))
+	case name == "money":
+		dropped = o.roundedMoneyPattern(t.currencyDigits)
 	default:
 		dropped = microsecondsPattern
 	}

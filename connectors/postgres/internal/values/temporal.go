@@ -106,6 +106,9 @@ func (o *Options) appendFiniteTimestamp(dst []byte, t types.DateTime, digits int
 	if err != nil {
 		return dst, err
 	}
+	if t.Year > lastExactYear && o.refuses(farYearRisk) {
+		return nil, farYearRisk
+	}
 	return dst, o.ifExact(t.Year > lastExactYear, errInexact)
 }
 

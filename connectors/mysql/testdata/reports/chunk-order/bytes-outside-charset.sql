@@ -1,6 +1,7 @@
 -- Keys have bytes to which their character set gives no meaning.
 -- Derived from: https://github.com/julien-duponchelle/python-mysql-replication/issues/334
 
+-- @config event.converting.failure.handling.mode=warn
 -- @config snapshot.chunk.size=1
 SET sql_mode = '';
 CREATE TABLE a (v INT, k VARCHAR(4) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY);

@@ -1,6 +1,7 @@
 -- Each row ends a chunk, and the key (partitioned-date) may sort otherwise than it compares.
 -- Derived from: https://github.com/estuary/connectors/issues/1343
 
+-- @config event.converting.failure.handling.mode=warn
 -- @no-replica only the rows are counted
 -- @config snapshot.chunk.size=1
 SET sql_mode = '';

@@ -1,6 +1,7 @@
 -- Defaults have an introducer, double quotes and spaces.
 -- Report: https://github.com/apache/flink-cdc/pull/4464
 
+-- @config event.converting.failure.handling.mode=warn
 SET sql_mode = '';
 -- @start
 CREATE TABLE t (id INT PRIMARY KEY, a TINYINT DEFAULT _UTF8MB4" 0 ", b DECIMAL(4,1) DEFAULT _utf8mb4' 1.5 ',

@@ -1,6 +1,7 @@
 -- A default is a date whose day is zero.
 -- Report: https://github.com/debezium/debezium/pull/646
 
+-- @config event.converting.failure.handling.mode=warn
 -- @start
 
 SET sql_mode = '';

@@ -1,6 +1,7 @@
 -- Defaults of times are written in short forms. The table is gone when that is read.
 -- Report: https://github.com/debezium/debezium/pull/1049
 
+-- @config event.converting.failure.handling.mode=warn
 -- @no-replica the table is dropped
 -- @start
 -- @stop

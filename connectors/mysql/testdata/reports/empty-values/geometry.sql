@@ -1,6 +1,7 @@
 -- Old rows have no bytes in spatial columns that were added as NOT NULL.
 -- Report: https://github.com/zendesk/maxwell/issues/667
 
+-- @config event.converting.failure.handling.mode=warn
 -- @only mariadb
 CREATE TABLE t (id INT PRIMARY KEY, v INT);
 INSERT INTO t VALUES (1, 1);

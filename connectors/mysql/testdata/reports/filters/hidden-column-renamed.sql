@@ -9,4 +9,4 @@ ALTER TABLE t RENAME COLUMN secret TO other;
 INSERT INTO t VALUES (1, 7);
 -- @expect c t id=1
 -- @warning stay hidden shop.t.other column.exclude.list
--- @config column.exclude.list=shop.t.secret,shop.t.other
+-- @config column.exclude.list=shop.t.other

@@ -1,6 +1,7 @@
 -- ALTER TABLE sets defaults of timestamps in the session's zone, and leaves another alone.
 -- Manual: time_zone
 
+-- @config event.converting.failure.handling.mode=warn
 CREATE TABLE t (id INT PRIMARY KEY, a TIMESTAMP NOT NULL DEFAULT '2020-01-01 00:00:00', b TIMESTAMP NOT NULL);
 -- @start
 SET time_zone = '-03:30', sql_mode = '';

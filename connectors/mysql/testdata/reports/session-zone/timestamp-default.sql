@@ -1,6 +1,7 @@
 -- A default of a TIMESTAMP is written in the session's zone. It stands in for a zero date.
 -- Derived from: https://github.com/pingcap/tiflow/pull/6188
 
+-- @config event.converting.failure.handling.mode=warn
 -- @start
 SET time_zone = '+08:00', sql_mode = '';
 CREATE TABLE t (id INT PRIMARY KEY, v TIMESTAMP NOT NULL DEFAULT '2020-01-01 08:00:00');

@@ -1,6 +1,7 @@
 -- Keys are dates that do not exist.
 -- Manual: ALLOW_INVALID_DATES
 
+-- @config event.converting.failure.handling.mode=warn
 -- @config snapshot.chunk.size=1
 SET sql_mode = 'ALLOW_INVALID_DATES';
 CREATE TABLE t (id INT, k DATE, PRIMARY KEY (k, id));

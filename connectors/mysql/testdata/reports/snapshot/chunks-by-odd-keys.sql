@@ -1,6 +1,7 @@
 -- Chunks end at keys of unusual types.
 -- Derived from: https://github.com/vitessio/vitess/issues/9546
 
+-- @config event.converting.failure.handling.mode=warn
 -- @config snapshot.chunk.size=1
 SET sql_mode = '';
 CREATE TABLE t (id INT, a YEAR, b BIT(64), c TIME(3), d FLOAT(7,2), e TIMESTAMP(2), PRIMARY KEY (a, b, c, d, e));

@@ -1,6 +1,7 @@
 -- A session's setting makes a TIMESTAMP column NOT NULL although the DDL does not say so.
 -- Manual: explicit_defaults_for_timestamp
 
+-- @config event.converting.failure.handling.mode=warn
 -- @start
 
 SET explicit_defaults_for_timestamp = OFF, sql_mode = '';

@@ -1,6 +1,7 @@
 -- The first moment of 1970 is a real value, unlike a zero date.
 -- Report: https://github.com/shyiko/mysql-binlog-connector-java/issues/210
 
+-- @config event.converting.failure.handling.mode=warn
 SET sql_mode = '';
 CREATE TABLE t (id INT PRIMARY KEY, a DATETIME, b DATETIME);
 -- @start

@@ -1,6 +1,7 @@
 -- ALLOW_INVALID_DATES stores days that their month does not have. They must not roll over.
 -- Report: https://github.com/debezium/debezium/pull/3623
 
+-- @config event.converting.failure.handling.mode=warn
 SET sql_mode = 'ALLOW_INVALID_DATES';
 CREATE TABLE t (id INT PRIMARY KEY, d DATE, dt DATETIME, n DATE NOT NULL);
 -- @start

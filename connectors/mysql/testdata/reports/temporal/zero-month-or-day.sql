@@ -1,6 +1,7 @@
 -- Only the month or the day of a date is zero.
 -- Report: https://github.com/apache/shardingsphere/pull/39676
 
+-- @config event.converting.failure.handling.mode=warn
 SET sql_mode = '';
 CREATE TABLE t (id INT PRIMARY KEY, d DATE, dt DATETIME);
 -- @start

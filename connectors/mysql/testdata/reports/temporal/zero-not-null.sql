@@ -1,6 +1,7 @@
 -- Zero dates in columns that can't be null become the epoch.
 -- Report: https://github.com/airbytehq/airbyte/issues/81630
 
+-- @config event.converting.failure.handling.mode=warn
 SET sql_mode = '';
 CREATE TABLE t (id INT PRIMARY KEY, d DATE NOT NULL, dt DATETIME NOT NULL, ts TIMESTAMP NOT NULL);
 -- @start

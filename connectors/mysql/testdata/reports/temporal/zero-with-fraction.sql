@@ -1,6 +1,7 @@
 -- A zero date with a fraction stands before another column.
 -- Report: https://github.com/julien-duponchelle/python-mysql-replication/pull/228
 
+-- @config event.converting.failure.handling.mode=warn
 SET sql_mode = '';
 CREATE TABLE t (id INT PRIMARY KEY, a DATETIME(6), b DATETIME(6));
 -- @start

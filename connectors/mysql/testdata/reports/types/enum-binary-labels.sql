@@ -1,6 +1,7 @@
 -- A binary ENUM has labels outside ASCII.
 -- Manual: ENUM
 
+-- @config event.converting.failure.handling.mode=warn
 CREATE TABLE t (id INT PRIMARY KEY, e ENUM('é', 'b ', X'FF') CHARSET binary);
 -- @start
 

@@ -1,6 +1,7 @@
 -- The end of time does not fit into 64 bits of nanoseconds. It must not wrap around.
 -- Report: https://github.com/debezium/debezium/pull/7529
 
+-- @config event.converting.failure.handling.mode=warn
 -- @config time.precision.mode=nanoseconds
 CREATE TABLE t (id INT PRIMARY KEY, at DATETIME(6));
 INSERT INTO t VALUES (1, '9999-12-31 23:59:59');

@@ -1,6 +1,7 @@
 -- A virtual column makes a date of a text that is none. For the application that is null.
 -- Derived from: https://github.com/pingcap/tidb/issues/40066
 
+-- @config event.converting.failure.handling.mode=warn
 CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(10), y INT AS (YEAR(s)) VIRTUAL);
 INSERT IGNORE INTO t (id, s) VALUES (1, '2023-02-30');
 -- @start

@@ -1,6 +1,7 @@
 -- An incremental snapshot computes virtual columns in the server's time zone. TIMESTAMP values must not change with it.
 -- Derived from: https://github.com/github/gh-ost/issues/161
 
+-- @config event.converting.failure.handling.mode=warn
 -- @except 11.8 generated columns are not in row images
 -- @global time_zone='-08:00'
 -- @config signal.data.collection=shop.signals

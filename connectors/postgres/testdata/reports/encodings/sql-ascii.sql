@@ -1,6 +1,7 @@
 -- A byte that is not UTF-8, in a database with the encoding SQL_ASCII, failed the copy of its table.
 -- Report: https://github.com/dimitri/pgcopydb/issues/874
 
+-- @config event.converting.failure.handling.mode=warn
 -- @database ENCODING 'SQL_ASCII' LOCALE 'C'
 CREATE TABLE t (id int PRIMARY KEY, v text);
 INSERT INTO t VALUES (1, 'a' || chr(255));

@@ -1,6 +1,7 @@
 -- A deferrable primary key is no replica identity, so updates and deletes were left out in silence.
 -- Report: https://github.com/eulerto/wal2json/issues/62
 
+-- @config table.insert.only.list=public.t
 -- @no-replica the update is not published
 CREATE TABLE t (id int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, v int);
 -- @start

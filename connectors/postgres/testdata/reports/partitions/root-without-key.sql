@@ -1,6 +1,7 @@
 -- The ranges of pages for a table without a key were wrong for a partitioned one, which has no pages itself.
 -- Report: https://github.com/estuary/connectors/pull/2890
 
+-- @config table.insert.only.list=public.t
 -- @config publish.via.partition.root=true
 -- @config snapshot.max.threads=2
 CREATE TABLE t (v int) PARTITION BY HASH (v);

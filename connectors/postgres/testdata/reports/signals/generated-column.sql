@@ -1,6 +1,7 @@
 -- An incremental snapshot failed on a table with a generated column.
 -- Report: https://github.com/debezium/debezium/pull/8051
 
+-- @config column.exclude.list=public.t.twice
 -- @config snapshot.mode=no_data
 -- @config signal.data.collection=public.signals
 CREATE TABLE signals (id text PRIMARY KEY, type text NOT NULL, data text);

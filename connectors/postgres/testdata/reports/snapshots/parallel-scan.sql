@@ -1,6 +1,7 @@
 -- The server read a table without a key with parallel workers, whose rows come in no order.
 -- Report: https://github.com/estuary/connectors/pull/1031
 
+-- @config table.insert.only.list=public.t
 -- @config snapshot.max.threads=2
 ALTER DATABASE $db SET min_parallel_table_scan_size = 0;
 ALTER DATABASE $db SET parallel_setup_cost = 0;

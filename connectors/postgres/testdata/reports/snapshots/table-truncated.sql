@@ -1,6 +1,7 @@
 -- A table that is truncated and filled again looks empty to an older snapshot.
 -- Derived from: https://github.com/greenplum-db/gpdb/issues/10216
 
+-- @config table.insert.only.list=public.without_key
 -- @config skipped.operations=none
 -- @allow-repeats changes come before the rows of the snapshot
 CREATE TABLE t (id int PRIMARY KEY);

@@ -1,7 +1,8 @@
 -- A TRUNCATE failed the reader at each start, with "message not supported".
 -- Report: https://github.com/supabase/etl/issues/99
 
--- @no-replica truncations are skipped by default
+-- @config skipped.operations=t
+-- @no-replica truncations are skipped
 CREATE TABLE t (id int PRIMARY KEY);
 -- @start
 TRUNCATE t;

@@ -6,6 +6,7 @@ INSERT INTO t (id, v) VALUES (1, 1);
 -- @config publication.autocreate.mode=disabled
 CREATE PUBLICATION dbz_publication FOR TABLE t;
 -- @invalid public.t twice
+-- @config column.exclude.list=public.t.twice
 -- @start
 UPDATE t SET v = 2;
 -- @expect r t id=1 v=1

@@ -1,6 +1,7 @@
 -- A published table lost its replica identity in a deployment, and then refused updates.
 -- Derived from: https://github.com/Schema-Smith/SchemaSmith/issues/407
 
+-- @config table.insert.only.list=public.t
 -- @no-replica the update is not published
 CREATE TABLE t (id int PRIMARY KEY, v int);
 -- @start

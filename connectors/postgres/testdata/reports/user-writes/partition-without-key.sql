@@ -7,6 +7,7 @@ CREATE TABLE t (id int, v int) PARTITION BY RANGE (id);
 CREATE TABLE t_1 PARTITION OF t DEFAULT;
 ALTER TABLE t REPLICA IDENTITY FULL;
 -- @invalid ALTER TABLE "public"."t_1" IDENTITY FULL
+-- @config table.insert.only.list=public.t
 -- @start
 INSERT INTO t VALUES (1, 1);
 UPDATE t SET v = 2;
