@@ -35,12 +35,12 @@ func (m *model) createFamily() {
 
 func (m *model) growFamily() {
 	shop, order, code, person := m.IntN(5), m.IntN(3), m.IntN(20), m.IntN(20)
-	m.try("INSERT INTO shops VALUES (%d, 0)", shop)
+	m.try("INSERT INTO shops (id, n) VALUES (%d, 0)", shop)
 	m.try("INSERT INTO orders VALUES (%d, %d, %d)", shop, order, code)
-	m.try("INSERT INTO items VALUES (%d, %d, %d, %d)", shop, order, m.IntN(3), m.IntN(100))
+	m.try("INSERT INTO items (shop, sale, id, n) VALUES (%d, %d, %d, %d)", shop, order, m.IntN(3), m.IntN(100))
 	m.try("INSERT INTO notes VALUES (%d, %d)", m.IntN(50), code)
 	for _, boss := range []string{strconv.Itoa(m.IntN(20)), strconv.Itoa(m.IntN(20)), "NULL"} {
-		m.try("INSERT INTO staff VALUES (%d, %s, %d)", person, boss, shop)
+		m.try("INSERT INTO staff (id, boss, shop) VALUES (%d, %s, %d)", person, boss, shop)
 	}
 }
 
