@@ -189,6 +189,11 @@ func (r *Replicator) SetForeignKeys(keys []ForeignKey) {
 	r.engine.Cascades.SetForeignKeys(convertAll(keys, ForeignKey.forCascades))
 }
 
+// RepairOnlyDocuments says that the source itself sends the rows that those foreign keys change in tables.
+func (r *Replicator) RepairOnlyDocuments() {
+	r.engine.Cascades.RepairsOnlyDocuments = true
+}
+
 // NoteMigrated says that an online migration has replaced a table by a copy that should have the same rows. The table is
 // verified while it streams, or else resynced. Define must follow.
 func (r *Replicator) NoteMigrated(id TableID) {

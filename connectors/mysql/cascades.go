@@ -76,9 +76,12 @@ func (t *task) readForeignKeys() error {
 		}
 	}
 
-	t.foreignKeys, t.linkedTables = read, linked
+	t.foreignKeys, t.linkedTables, t.deniedTables = read, linked, denied
 	if t.isRepairedByWorker() {
 		t.replicas.SetForeignKeys(all)
+		if t.settings.KeepsChildKeys() {
+			t.replicas.RepairOnlyDocuments()
+		}
 	}
 	for _, id := range denied {
 		if err := t.failDescendants(id, all); err != nil {
@@ -176,7 +179,7 @@ func (s *sender) followForeignKeys(query binlog.Query) error {
 		return err
 	}
 
-	isNamed := func(id schema.TableID) bool { return slices.Contains(query.Tables, id) }
+	isNamed := func(id schema.TableID) bool { return slices.Contains(query.Tables, id) || query.MayChange(id) }
 	hasNamedParent := func(keys []schema.ForeignKey) bool {
 		return slices.ContainsFunc(keys, func(key schema.ForeignKey) bool { return isNamed(key.Parent) })
 	}
@@ -188,7 +191,9 @@ func (s *sender) followForeignKeys(query binlog.Query) error {
 		return nil
 	}
 	if err := s.readForeignKeys(); err != nil {
-		s.foreignKeys = before
+		for i := 0; s.isRepairedByWorker() && i < len(query.Tables); i++ { // the statement is not read again
+			s.replicas.Recheck(s.replicaName(query.Tables[i]))
+		}
 		return err
 	}
 
@@ -220,7 +225,7 @@ func mayDropUnknownKey(statement *schema.Statement, before, after []schema.Forei
 // followUnlinkedTables handles a statement whose tables are in no cascade, before it and now, and reports whether it has.
 // Unlike readForeignKeys, it does not go through all tables.
 func (s *sender) followUnlinkedTables(query binlog.Query) (isDone bool, _ error) {
-	if aboutForeignKeys.MatchString(query.Text) {
+	if isAboutDatabase := len(query.Tables) == 0; isAboutDatabase || aboutForeignKeys.MatchString(query.Text) {
 		return false, nil
 	}
 

@@ -150,7 +150,7 @@ func TestARunningConnectorReadsTheKeysForANewForeignKey(t *testing.T) {
 	f.wantChanges("d a id=1; d b id=1", "DELETE FROM a WHERE id = 1")
 
 	f.Stop()
-	f.DeleteTopic(f.Config["topic.prefix"] + ".child-keys")
+	f.DeleteTopic(f.Config["topic.prefix"] + "-child-keys")
 	f.session.Exec("DELETE FROM a")
 	f.run()
 	f.AwaitCondition("cascade-missed", connectapi.Subject{Table: f.database + ".b"})
@@ -232,4 +232,32 @@ func TestRandomCascadesWithCrashes(t *testing.T) {
 		f.run()
 		f.wantExactCascades()
 	}
+}
+
+func TestStatementsThatLeaveAChildAloneKeepItsKeys(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, mysqltest.StartServer(t, mysqltest.MySQL, "--loose-innodb-native-foreign-keys=ON"))
+	const child = "CREATE TABLE IF NOT EXISTS b (id INT PRIMARY KEY, a INT, FOREIGN KEY (a) REFERENCES a (id) ON DELETE CASCADE ON UPDATE SET NULL)"
+	f.session.Exec("CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1), (2)", child, "INSERT INTO b SELECT id, id FROM a",
+		"CREATE DATABASE tenant", f.expand("CREATE TABLE tenant.c (a INT, FOREIGN KEY (a) REFERENCES $db.a (id) ON DELETE CASCADE)"))
+	f.run("database.include.list", "$db,tenant")
+
+	f.Stop()
+	f.session.Exec(child, "CREATE INDEX plain ON b (id, a)", "DELETE FROM a WHERE FALSE")
+	f.run()
+	f.session.Exec("DROP DATABASE tenant", child, "DELETE FROM a WHERE id = 1", "UPDATE a SET id = 3")
+
+	f.wantExactCascades()
+}
+
+func TestAKeyThatIsAddedOnAdviceLetsAConnectorGoOn(t *testing.T) {
+	f := newCascadeFixture(t, "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1)",
+		"CREATE TABLE b (a INT NOT NULL REFERENCES a (id)"+bothWays+")")
+	f.run()
+	f.Stop()
+
+	f.session.Exec("DELETE FROM a", "ALTER TABLE b ADD PRIMARY KEY (a)")
+	f.run()
+
+	f.AwaitCondition("cascade-missed", connectapi.Subject{Table: f.database + ".b"})
 }

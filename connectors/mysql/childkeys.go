@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -66,6 +67,10 @@ func (t *task) openChildKeys(ctx context.Context) (err error) {
 	if t.childKeys != nil {
 		return nil
 	}
+	if t.hadChildKeys && t.offset.Partial.Rows > 0 && strings.EqualFold(t.settings.Raw["transaction.boundary"], "connector") {
+		// A reader of the topic would wait for the task's own transaction.
+		return connectapi.Retry(errors.New("a transaction was interrupted, so the task has to begin it again"), 0)
+	}
 	t.status.SetWaiting("the keys of child rows")
 	defer t.status.SetWaiting("")
 
@@ -82,7 +87,7 @@ func (t *task) openChildKeys(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		return fmt.Errorf("reading the keys of child rows from topic %s%s: %w. To do without them, and without the rows that "+
-			"foreign keys change, put the child tables into %s", t.settings.Prefix, config.ChildKeysSuffix, err, config.CascadesExcludeKey)
+			"foreign keys change, set %s=.*", t.settings.Prefix, config.ChildKeysSuffix, err, config.CascadesExcludeKey)
 	}
 	t.hadChildKeys = true
 	return nil
@@ -111,7 +116,9 @@ func (t *task) rollBackChildKeys() {
 // trackChildTables opens the store if it is needed, and adds the tables that it lacks. Their foreign keys may be ahead of the
 // stream, so they are doubtful until the tables are read.
 func (t *task) trackChildTables(ctx context.Context) error {
-	if !t.settings.KeepsChildKeys() || t.foreignKeys == nil {
+	isWanted := func(table *schema.Table) bool { return t.wantsCascadesInto(table.ID) }
+	isTurnedOff := t.settings.CascadesExclude != "" && !slices.ContainsFunc(t.tables.Catalog.Tables(), isWanted)
+	if !t.settings.KeepsChildKeys() || t.foreignKeys == nil || isTurnedOff {
 		t.closeChildKeys()
 		t.offset.ChildKeys = childkeys.Position{}
 		return nil
@@ -147,28 +154,29 @@ func linksOf(keys []schema.ForeignKey) (links []childkeys.Link) {
 	return links
 }
 
-// followChildTables changes the store as a statement has changed the tables. The task has read the server's foreign keys since.
-func (s *sender) followChildTables(ctx context.Context, query binlog.Query, changes []schema.Change) error {
-	if !s.settings.KeepsChildKeys() || s.foreignKeys == nil {
+// openChildKeysFor opens the store if a statement gives the first foreign key to a table that it needs.
+func (s *sender) openChildKeysFor(ctx context.Context, statement *schema.Statement) error {
+	addsLinks := len(linksOf(statement.AddedForeignKeys())) > 0
+	if !addsLinks || !s.settings.KeepsChildKeys() || s.foreignKeys == nil || !slices.ContainsFunc(statement.Tables, s.wantsCascadesInto) {
 		return nil
 	}
-	statement := query.Statement
-	if len(linksOf(statement.AddedForeignKeys())) > 0 {
-		if err := s.openChildKeys(ctx); err != nil {
-			return err
-		}
+	return s.openChildKeys(ctx)
+}
+
+func (t *task) wantsCascadesInto(id schema.TableID) bool {
+	return t.settings.IsCaptured(id) && !t.settings.IgnoresCascadesInto(id)
+}
+
+// followChildTables changes the store as a statement has changed the tables, and reports whether it has.
+func (s *sender) followChildTables(query binlog.Query, changes []schema.Change) (hasChanged bool) {
+	if s.childKeys == nil {
+		return false
 	}
 
-	if s.childKeys != nil {
-		version := s.childKeys.Version()
-		s.applyToChildTables(query, changes)
-		s.childKeys.Commit()
-		if version == s.childKeys.Version() && !slices.ContainsFunc(statement.Tables, s.isLinked) {
-			return nil
-		}
-	}
-	s.childReads.request()
-	return s.trackChildTables(ctx)
+	version := s.childKeys.Version()
+	s.applyToChildTables(query, changes)
+	s.childKeys.Commit()
+	return version != s.childKeys.Version()
 }
 
 func (t *task) isLinked(id schema.TableID) bool {
@@ -204,7 +212,9 @@ func (s *sender) applyToChildTables(query binlog.Query, changes []schema.Change)
 	}
 
 	for _, id := range statement.Tables {
-		if table := store.Table(id); table != nil && !isExplained[id] {
+		delete(s.unkeptChildren, id)
+		hasDoneNothing := statement.IsConditionalCreate() && s.tables.Catalog.Table(id) != nil
+		if table := store.Table(id); table != nil && !isExplained[id] && !hasDoneNothing {
 			store.Doubt(table)
 		}
 	}

@@ -124,7 +124,7 @@ func (s *stream) passChildView() {
 	for _, table := range s.childKeys.Tables() {
 		if table.Layout != nil && table.Layout.IsAhead {
 			table.Layout.IsAhead = false
-			s.childKeys.Save(table)
+			s.childKeys.SaveLayout(table)
 		}
 	}
 	s.childKeys.Commit()
@@ -135,9 +135,9 @@ func (s *stream) passChildView() {
 	}
 }
 
-// resumeChildReads is called at the start of a stream. It continues after the view of a snapshot, or else begins anew.
+// resumeChildReads is called at the start of a stream. It begins the steps anew.
 func (t *task) resumeChildReads() {
-	if t.childKeys == nil || t.childReads.phase == passingView {
+	if t.childKeys == nil {
 		return
 	}
 
@@ -154,13 +154,18 @@ func (t *task) resumeChildReads() {
 // areChildTablesOutdated reports whether the store lacks something that the server's foreign keys need.
 func (t *task) areChildTablesOutdated() bool {
 	return slices.ContainsFunc(t.childKeys.Tables(), func(table *childkeys.Table) bool {
-		if !reflect.DeepEqual(table.Links, linksOf(t.foreignKeys[table.ID])) {
-			return true
-		}
 		definition := t.tables.Catalog.Table(table.ID)
-		if definition == nil { // it is not captured
-			return table.Layout == nil && !t.lacksUsableKey[table.ID]
+		switch {
+		case slices.Contains(t.deniedTables, table.ID): // it keeps what the binlog has told
+			return false
+		case !reflect.DeepEqual(table.Links, linksOf(t.foreignKeys[table.ID])):
+			return true
+		case t.unkeptChildren[table.ID]:
+			return false
+		case definition == nil: // it is not captured
+			return table.Layout == nil
 		}
+
 		wanted := t.layoutFor(definition, table.Links)
 		return wanted != nil && !table.Layout.Covers(wanted)
 	})
@@ -178,7 +183,8 @@ func (t *task) readChildTables(ctx context.Context, v *view) error {
 	for _, table := range t.childKeys.Tables() {
 		links := linksOf(t.foreignKeys[table.ID])
 		isParentChanged := func(link childkeys.Link) bool { return later.Affect(link.Parent) }
-		if later.Affect(table.ID) || slices.ContainsFunc(slices.Concat(table.Links, links), isParentChanged) {
+		isChanged := later.Affect(table.ID) || slices.ContainsFunc(slices.Concat(table.Links, links), isParentChanged)
+		if isChanged || slices.Contains(t.deniedTables, table.ID) {
 			continue
 		}
 
@@ -193,9 +199,15 @@ func (t *task) readChildTables(ctx context.Context, v *view) error {
 	t.childKeys.Commit()
 
 	for _, table := range settled {
-		if err := t.readChildTable(ctx, v, table); server.IsTransient(err) || ctx.Err() != nil {
+		switch err := t.readChildTable(ctx, v, table); {
+		case err == nil:
+		case server.IsTransient(err) || ctx.Err() != nil:
 			return err
-		} else if err != nil {
+		case t.replicas != nil && server.Code(err) != 0:
+			t.log.Warn("the keys of a child table can't be read, so each cascade into it leads to a resync",
+				"table", table.ID.String(), "code", server.Code(err))
+			t.unkeptChildren[table.ID] = true
+		default:
 			return fmt.Errorf("reading the keys of table %s: %w. %s", table.ID, err, config.CascadesAdvice(table.ID))
 		}
 		t.childKeys.Commit()
@@ -216,7 +228,7 @@ func (t *task) readChildTable(ctx context.Context, v *view, table *childkeys.Tab
 		definition = present.Table
 	}
 	layout := t.layoutFor(definition, table.Links)
-	if t.lacksUsableKey[table.ID] = layout == nil; layout == nil || table.Layout.Covers(layout) {
+	if t.unkeptChildren[table.ID] = layout == nil; layout == nil || table.Layout.Covers(layout) {
 		return nil
 	}
 
@@ -229,7 +241,7 @@ func (t *task) readChildTable(ctx context.Context, v *view, table *childkeys.Tab
 		t.childKeys.SetLayout(table, nil)
 		return ignoreOutdatedView(err)
 	}
-	t.childKeys.Save(table)
+	t.childKeys.SaveLayout(table)
 	t.log.Info("the keys of a child table were read", "table", table.ID.String(), "rows", layout.Rows)
 	return nil
 }
@@ -295,9 +307,9 @@ func (t *task) readChildTablesIn(ctx context.Context, v *view) (err error) {
 		return err
 	}
 
+	// Consumers get the rows of this very view, so the store is not ahead of them, whatever changes the view has.
 	t.resumeChildReads()
-	t.childReads.phase, t.childReads.until = passingView, v.latest
-	return t.readChildTables(ctx, v)
+	return t.readChildTables(ctx, &view{readers: v.readers, position: v.position, latest: v.position})
 }
 
 // layoutFor returns what the store has to keep of a table with some links. It returns nil if the table has no key, or if a

@@ -224,7 +224,7 @@ type childUpdate struct {
 func (u *childUpdate) key() childkeys.Row { return u.after[:u.layout.KeySize] }
 
 // captureOf returns nil if the changes of a table are not sent.
-func (c *cascadeSender) captureOf(table *childkeys.Table) (*captures.Capture, error) {
+func (c *cascadeSender) captureOf(table *childkeys.Table, layout *childkeys.Layout) (*captures.Capture, error) {
 	if !c.wantsRows || !c.settings.IsCaptured(table.ID) || c.replicas != nil && !c.replicas.Wants(c.replicaName(table.ID), 0) {
 		return nil, nil
 	}
@@ -233,14 +233,36 @@ func (c *cascadeSender) captureOf(table *childkeys.Table) (*captures.Capture, er
 	if definition == nil {
 		return nil, c.Missed(table)
 	}
-	return c.tables.CaptureOf(definition)
+	capture, err := c.tables.CaptureOf(definition)
+	if err != nil {
+		return nil, c.skipRows(table.ID, err)
+	}
+
+	// A delete must not name another row. The user may have chosen another key since the table was read.
+	if c.replicas == nil && !layout.HasColumns(capture.Events.KeyNames) {
+		return nil, c.Missed(table)
+	}
+	return capture, nil
+}
+
+// skipRows handles an error about the changed rows of one table, as one about rows in the binlog would be.
+func (c *cascadeSender) skipRows(id schema.TableID, err error) error {
+	switch {
+	case server.IsTransient(err) || c.ctx.Err() != nil, c.replicas == nil && connectapi.KindOf(err) == connectapi.Config:
+		return err
+	case c.replicas != nil:
+		c.placeChange(c.event, c.row)
+		c.skipReplicaRows(id, err)
+		return nil
+	}
+	return c.skipOrFail(c.origin.position, fmt.Errorf("a foreign key has changed rows of table %s: %w. %s", id, err, config.CascadesAdvice(id)))
 }
 
 // Changed implements [childkeys.Effects].
 func (c *cascadeSender) Changed(table *childkeys.Table, before, after childkeys.Row) error {
 	const maxUpdates = 500
 	if after == nil {
-		capture, err := c.captureOf(table)
+		capture, err := c.captureOf(table, table.Layout)
 		if err != nil {
 			return err
 		}
@@ -261,7 +283,7 @@ func (c *cascadeSender) send(capture *captures.Capture, layout *childkeys.Layout
 	if capture != nil && !c.sent.Covers(c.event, row) {
 		old, err := capture.Values.RowOfKeyTexts(layout.Names(), before)
 		if err != nil {
-			return err
+			return c.skipRows(capture.Definition.ID, err)
 		}
 
 		c.origin.table = capture.Definition.ID
@@ -305,7 +327,7 @@ func (c *cascadeSender) sendUpdates() error {
 }
 
 func (c *cascadeSender) sendUpdatesOfTable(updates []childUpdate) error {
-	capture, err := c.captureOf(updates[0].table)
+	capture, err := c.captureOf(updates[0].table, updates[0].layout)
 	if capture != nil {
 		err = c.readUpdates(capture, updates)
 	}
@@ -339,26 +361,31 @@ func (c *cascadeSender) hasNewKey(definition *schema.Table, u childUpdate) bool 
 // readUpdates sets the present rows. If the table has been altered since the transaction, it is sent again instead.
 func (c *cascadeSender) readUpdates(capture *captures.Capture, updates []childUpdate) error {
 	id := capture.Definition.ID
-	present, readErr := c.selectUpdated(capture, updates)
-	if server.IsTransient(readErr) {
-		return readErr
-	}
-	effect, err := c.effectAfter(c.ctx, id, c.commit.End)
-
-	switch {
-	case err != nil:
+	present, err := c.selectUpdated(capture, updates)
+	if server.IsTransient(err) {
 		return err
+	}
+
+	hasAll := err == nil
+	for i := range updates {
+		updates[i].present = present[tablescan.TupleOf(updates[i].key()...)]
+		hasAll = hasAll && updates[i].present != nil
+	}
+	if hasAll {
+		return nil
+	}
+
+	switch effect, searchErr := c.effectAfter(c.ctx, id, c.commit.End); {
+	case searchErr != nil:
+		return searchErr
 	case effect == server.Changed:
 		c.resend(capture.Definition, "a foreign key has changed rows that can't be read, since the table has been altered")
-	case server.Code(readErr) != 0: // the server's text may quote the key, which may be masked
-		return fmt.Errorf("reading the rows of table %s that a foreign key has changed: the server has responded with error %d. %s",
-			id, server.Code(readErr), config.CascadesAdvice(id))
-	case readErr != nil:
-		return readErr
-	default:
-		for i := range updates {
-			updates[i].present = present[tablescan.TupleOf(updates[i].key()...)]
-		}
+	case server.IsDenied(err):
+		return c.skipRows(id, fmt.Errorf("the user may not read them. Run %s", c.conn.Grant("SELECT", server.QuoteTable(id))))
+	case server.Code(err) != 0: // the server's text may quote the key, which may be masked
+		return c.skipRows(id, fmt.Errorf("the server has responded to their query with error %d", server.Code(err)))
+	case err != nil:
+		return c.skipRows(id, err)
 	}
 	return nil
 }
@@ -418,7 +445,7 @@ func (c *cascadeSender) Missed(table *childkeys.Table) error {
 	c.isMissed[table] = true
 
 	definition := c.tables.Catalog.Table(table.ID)
-	lacksKey := c.lacksUsableKey[table.ID] || definition != nil && c.layoutFor(definition, table.Links) == nil
+	lacksKey := c.unkeptChildren[table.ID] || definition != nil && c.layoutFor(definition, table.Links) == nil
 	if !lacksKey {
 		c.childReads.request()
 	}
@@ -430,7 +457,7 @@ func (c *cascadeSender) Missed(table *childkeys.Table) error {
 	case c.replicas != nil:
 		c.placeChange(c.event, c.row)
 		c.replicas.Rewrite(id, 0, "a foreign key may have changed rows that the binlog does not have")
-	case lacksKey:
+	case lacksKey && !c.hasUsableKeyByNow(table):
 		return connectapi.ConfigErrorf(config.CascadesExcludeKey, "a foreign key may have changed rows of table %s. %s",
 			table.ID, config.KeylessChildAdvice(table.ID))
 	case c.settings.IsCaptured(table.ID) && !isUnread:
@@ -438,6 +465,12 @@ func (c *cascadeSender) Missed(table *childkeys.Table) error {
 			"a foreign key may have changed its rows while the connector did not have their keys")
 	}
 	return nil
+}
+
+// hasUsableKeyByNow reports whether the server's table has a key. The user may have added one, as the error advises.
+func (c *cascadeSender) hasUsableKeyByNow(table *childkeys.Table) bool {
+	present, err := c.conn.DefinitionOf(table.ID)
+	return err == nil && c.layoutFor(present.Table, table.Links) != nil
 }
 
 // AreEqual implements [childkeys.Effects].

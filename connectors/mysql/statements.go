@@ -60,17 +60,24 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 	case schema.Definition:
 		s.warnOfDroppedRows(query.Statement)
 
+		if err := s.openChildKeysFor(ctx, query.Statement); err != nil {
+			return err
+		}
 		changes, err := s.handleDefinition(ctx, query)
 		if err != nil {
 			return err
 		}
-		s.noteSent(index+1, 0)
+		changesLinks := s.followChildTables(query, changes)
+		s.noteSent(index+1, 0) // the statement is not read again after a later error
 		s.noteAltered(query.Statement)
 		if err := s.followForeignKeys(query); err != nil {
 			return err
 		}
-		if err := s.followChildTables(ctx, query, changes); err != nil {
-			return err
+		if changesLinks || slices.ContainsFunc(query.Tables, s.isLinked) {
+			s.childReads.request()
+			if err := s.trackChildTables(ctx); err != nil {
+				return err
+			}
 		}
 		return s.verifyDoubtful(ctx, query, changes)
 	}

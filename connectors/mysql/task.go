@@ -49,12 +49,13 @@ type task struct {
 
 	definedCatalog *schema.Catalog                        // see defineCatalog
 	foreignKeys    map[schema.TableID][]schema.ForeignKey // that change rows; nil if the binlog has those rows
+	deniedTables   []schema.TableID                       // whose foreign keys the user may not read
 	linkedTables   map[schema.TableID]bool                // the children and parents in foreignKeys
 
 	childKeys      *childkeys.Store // nil while it is closed, or not needed
 	hadChildKeys   bool
 	childReads     childReads
-	lacksUsableKey map[schema.TableID]bool // as the last read of each child table has found
+	unkeptChildren map[schema.TableID]bool // that the last read has found to lack a usable key, or has failed to read
 
 	schemaChanges   int64 // that were read from the log
 	retentionReadAt time.Time
@@ -105,7 +106,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		replicaID: uint32(s.ServerID),
 		source:    newSourceFormat(name, s.Prefix),
 
-		lacksUsableKey: map[schema.TableID]bool{},
+		unkeptChildren: map[schema.TableID]bool{},
 	}
 	t.driver = cdc.NewDriver(host, s.Settings.Settings, t, cdc.Options{
 		Connector:       name,
@@ -177,7 +178,8 @@ func (t *task) Connect(ctx context.Context) (err error) {
 // Disconnect implements [cdc.Database].
 func (t *task) Disconnect() {
 	t.childReads.close()
-	t.childReads = childReads{} // the next connection may be to another server
+	t.childReads, t.foreignKeys = childReads{}, nil // the next connection may be to another server
+	clear(t.unkeptChildren)
 	t.conn.Close()
 }
 

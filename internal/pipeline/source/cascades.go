@@ -21,6 +21,8 @@ import (
 // the log's changes to package cascades, and implements [cascades.Tables]. cascadesession.go handles the worker's requests.
 type Cascades struct {
 	cascades.Queue
+	RepairsOnlyDocuments bool // the source sends the changed rows of tables
+
 	scheduler *load.Scheduler
 	state     *taskState
 	status    *connectapi.Status
@@ -104,7 +106,7 @@ func (cs *Cascades) Replicated(id cascades.TableID) *cascades.Table {
 
 // TopicOf implements [cascades.Tables].
 func (cs *Cascades) TopicOf(id cascades.TableID) string {
-	if t := cs.sourceOf(id); t != nil && !t.stream.isSilent {
+	if t := cs.sourceOf(id); t != nil && !t.stream.isSilent && !cs.RepairsOnlyDocuments {
 		return t.stream.route.Topic
 	}
 	if d := cs.documentWithID(id); d != nil && !d.IsHalted() {

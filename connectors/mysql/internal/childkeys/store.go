@@ -52,6 +52,11 @@ const (
 func Open(ctx context.Context, cfg Config) (_ *Store, err error) {
 	if cfg.Position.Salt == "" {
 		*cfg.Position = Position{Salt: rand.Text(), Chain: newChain()}
+		defer func() {
+			if err != nil {
+				*cfg.Position = Position{}
+			}
+		}()
 	}
 	s := &Store{tables: map[schema.TableID]*Table{}, bySerial: map[uint32]*Table{}}
 	if s.journal, err = newJournal(cfg); err != nil {
@@ -130,10 +135,16 @@ func (s *Store) Version() int { return s.version }
 
 // Save stores a changed table. It removes a table without links.
 func (s *Store) Save(t *Table) {
+	s.SaveLayout(t)
+	s.register(t)
+}
+
+// SaveLayout is a cheaper Save for a table whose name and links have stayed.
+func (s *Store) SaveLayout(t *Table) {
 	encoded, _ := json.Marshal(t) // texts and numbers always can be
 	s.journal.add(saveTable, t.Serial, encoded)
 	s.cache.saveTable(t.Serial, encoded)
-	s.register(t)
+	s.version++
 }
 
 // Truncate removes all rows of a table.

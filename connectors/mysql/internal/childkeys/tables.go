@@ -107,6 +107,9 @@ func (l *Layout) HasKey(names []string) bool {
 	return slices.EqualFunc(l.Names()[:l.KeySize], names, strings.EqualFold)
 }
 
+// HasColumns reports whether the layout has all of some columns.
+func (l *Layout) HasColumns(names []string) bool { return len(find(l.Names(), names)) == len(names) }
+
 // Covers reports whether the layout, which may be nil, has the key, the columns and the indexes of another.
 func (l *Layout) Covers(wanted *Layout) bool {
 	if l == nil || !slices.Equal(l.Columns[:l.KeySize], wanted.Columns[:wanted.KeySize]) {
@@ -180,7 +183,7 @@ func (s *Store) SetLayout(t *Table, l *Layout) {
 		s.Truncate(t)
 	}
 	t.Layout = l
-	s.Save(t)
+	s.SaveLayout(t)
 }
 
 // Doubt notes that a table may have any other rows and links.
@@ -189,6 +192,7 @@ func (s *Store) Doubt(t *Table) {
 		t.Links[i].IsDoubtful = true
 	}
 	s.SetLayout(t, nil)
+	s.children = nil
 }
 
 // Rename gives a table another name, also in the links that refer to it.

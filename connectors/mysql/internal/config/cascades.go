@@ -10,8 +10,9 @@ import (
 // CascadesExcludeKey is the setting that lists the tables whose cascades are not followed.
 const CascadesExcludeKey = "cascades.exclude.list"
 
-// ChildKeysSuffix follows the prefix in the name of the topic with the keys of child rows.
-const ChildKeysSuffix = ".child-keys"
+// ChildKeysSuffix follows the prefix in the name of the topic with the keys of child rows. With a dot, the sinks that read all
+// topics of a prefix would get that topic too.
+const ChildKeysSuffix = "-child-keys"
 
 // KeepsChildKeys reports whether the source itself finds the rows that foreign keys change. Otherwise the worker finds them in a
 // target.

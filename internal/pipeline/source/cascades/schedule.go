@@ -30,25 +30,25 @@ type Taker interface {
 // which the repair of another may change, or for which an earlier one waits. But a cascade with values never waits for the
 // verification of a whole table, which may take much longer. [Queue.NoteRepaired] makes up for that.
 func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
-	byAny, byValues, verifications := map[TableID]bool{}, map[TableID]bool{}, 0
-	reserve := func(c *Cascade) {
+	forValues, forWhole, verifications := map[TableID]bool{}, map[TableID]bool{}, 0
+	reserve := func(c *Cascade, reserved map[TableID]bool) {
 		for _, l := range q.linksReachedBy(c) {
-			byAny[l.Table], byValues[l.Table] = true, byValues[l.Table] || !c.IsWhole()
+			reserved[l.Table] = true
 		}
 	}
-	isReserved := func(c *Cascade) bool {
-		return slices.ContainsFunc(q.linksReachedBy(c), func(l *Link) bool { return byValues[l.Table] || byAny[l.Table] && c.IsWhole() })
+	meets := func(c *Cascade, reserved map[TableID]bool) bool {
+		return slices.ContainsFunc(q.linksReachedBy(c), func(l *Link) bool { return reserved[l.Table] })
 	}
 
 	for _, c := range q.queue {
 		if c.taker != nil && c.taker.HasEnded() {
 			c.taker = nil
 		}
-		if c.taker != nil {
-			reserve(c)
-		}
 		if c.isBeingVerified() {
+			reserve(c, forWhole)
 			verifications++
+		} else if c.taker != nil {
+			reserve(c, forValues)
 		}
 	}
 
@@ -58,8 +58,10 @@ func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
 		switch {
 		case !isRipe && !isAwaited, now.Sub(c.failedAt) < retryPause, c.IsWhole() && verifications >= maxVerifications:
 		case slices.ContainsFunc(q.topicsReachedBy(tables, c), tables.IsLoading):
-		case isReserved(c):
-			reserve(c)
+		case c.IsWhole() && meets(c, forWhole):
+			reserve(c, forWhole)
+		case meets(c, forValues): // a verification keeps its place too, or steady cascades would never let it begin
+			reserve(c, forValues)
 		default:
 			return c
 		}

@@ -84,7 +84,7 @@ func ConnectorPrefix(prefix string) string { return prefix + ".source." }
 // ofPipeline matches the topics that any pipeline keeps for itself. Those of source connectors are missing, since a
 // name such as shop.production.source.orders may be a user's.
 var ofPipeline = regexp.MustCompile(
-	`^[\w-]+\.[a-z2-7]{10}(-signal|\.(([\w-]+\.)?(replica-state|child-keys)|events-state\..+|table\.[\w-]*\..+|keys\..+\.table\..+|` +
+	`^[\w-]+\.[a-z2-7]{10}(-signal|(\.[\w-]+)?-child-keys|\.(([\w-]+\.)?replica-state|events-state\..+|table\.[\w-]*\..+|keys\..+\.table\..+|` +
 		`[\w-]+\.table\.[\w-]*\..+))$`) // with several servers, the name of one follows the id
 
 // Selects reports whether a source with some patterns reads a topic, as far as the name of the topic tells.

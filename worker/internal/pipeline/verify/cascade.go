@@ -42,6 +42,9 @@ func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c 
 		followed: map[linkValue]bool{},
 		repaired: map[string]bool{},
 	}
+	if len(c.Values) > 0 { // a real cascade waits for no other
+		r.turn = wait.NewMutex()
+	}
 	if c.MayMoveRows {
 		r.distrusted, r.loading = slices.Clone(c.Loaded), c.Loading
 	}
