@@ -122,7 +122,7 @@ func TestMySQLTypes(t *testing.T) {
 		{"C015", "", []string{"fractions"}, nil, 1},
 		{"C016", "", []string{"hosts"}, nil, 1},
 		{"C019", "", []string{"calc"}, nil, 1},
-		{"C022", "", []string{"shift"}, nil, 1},
+		{"C022", "", []string{"shift"}, config{"bigint.unsigned.handling.mode": "long"}, 1},
 		{"C023", "", []string{"orders"}, config{"table.include.list": `c023\.orders`}, 1},
 		{"C024", "", []string{"stage"}, config{"skipped.operations": "t"}, 2},
 		{"C024", "none", []string{"stage"}, nil, 2},

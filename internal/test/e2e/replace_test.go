@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -21,7 +20,7 @@ func TestTheRemedyOfASourceRepairsAnIcebergTable(t *testing.T) {
 	awaitRows := func(want string) {
 		t.Helper()
 		testenv.Eventually(t, time.Minute, "the table has "+want, func() bool {
-			result, err := testenv.PyIceberg(filepath.Join(s.Dir, "warehouse", "mended_mended", "t"), nil)
+			result, err := testenv.PyIceberg(lakeTable(sh, "tables", "lake").Metadata, nil)
 			return err == nil && fmt.Sprint(result.Lines()) == want
 		})
 	}
@@ -31,7 +30,9 @@ func TestTheRemedyOfASourceRepairsAnIcebergTable(t *testing.T) {
 		"key.converter.schemas.enable":   "true",
 		"value.converter.schemas.enable": "true",
 	}))
-	s.Create(t, "lake", icebergSink(s, "mended.mended.t"))
+	lake := icebergSink(s, "mended.mended.t")
+	lake["key.converter"], lake["value.converter"] = jsonConverter, jsonConverter
+	s.Create(t, "lake", lake)
 	awaitRows("[1 2]")
 
 	db.Exec(t, "TRUNCATE mended.t; INSERT INTO mended.t VALUES (3)")
