@@ -56,7 +56,7 @@ func dueSnapshotPrefix(table string) string {
 
 // JobDone implements [cdc.JobObserver].
 func (t *task) JobDone(job cdc.Job) {
-	t.status.ResolveReplaced(job, conditions.RowsNotLogged)
+	t.status.ResolveReplaced(job, conditions.RowsNotLogged, conditions.CascadeMissed)
 
 	table := job.Table.String()
 	i := slices.Index(t.offset.DueSnapshots, table)
