@@ -49,7 +49,7 @@ func (r *TopicRules) Check(record *kgo.Record, maxBatchBytes int, now time.Time)
 	}
 	if r.NeedsKey && record.Key == nil {
 		return fmt.Errorf("%w: topic %s is compacted (cleanup.policy), so every record needs a key. A change event for "+
-			"a TRUNCATE has none: set cleanup.policy=delete for the topic, or skipped.operations=t for the source",
+			"a TRUNCATE has none: set cleanup.policy=delete for the topic, or have the source skip truncations",
 			kerr.InvalidRecord, record.Topic)
 	}
 	if record.Timestamp.IsZero() {

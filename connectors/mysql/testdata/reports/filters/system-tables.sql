@@ -1,6 +1,7 @@
 -- The server's own tables are captured, and the user may only lock tables one by one. Its log tables cannot be locked.
 -- Manual: table.ignore.builtin of Debezium
 
+-- @config event.converting.failure.handling.mode=warn
 -- @slow it reads the server's own tables
 -- @no-replica the server changes its own tables without the log
 CREATE USER cdc IDENTIFIED BY 'secret';
