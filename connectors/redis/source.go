@@ -27,16 +27,17 @@ const (
 type SourceConfig struct {
 	Connection
 
-	Stream    string        `connect:"redis.stream.name,required,selects" doc:"Key of the stream."`
-	Topic     string        `connect:"topic,default=${stream},importance=high,affects=topics" doc:"Topic for the entries. ${stream} stands for the stream's key."`
-	Start     string        `connect:"redis.stream.offset,default=0-0" doc:"ID after which a new consumer group begins; $: the end."`
-	Group     string        `connect:"redis.stream.consumer.group,default=kafka-consumer-group" doc:"Consumer group, which the tasks share."`
-	Consumer  string        `connect:"redis.stream.consumer.name,default=consumer-${task},importance=low" doc:"Name of a task in the group. ${task} stands for its number."`
-	Delivery  string        `connect:"redis.stream.delivery,default=at-least-once,one_of=at-least-once|at-most-once" doc:"Whether an entry is acknowledged when its record is durable, or when it is read."`
-	Block     time.Duration `connect:"redis.stream.block,default=100,min=1,importance=low" doc:"Milliseconds that a read waits for entries; at most a second is used."`
-	ClaimIdle time.Duration `connect:"redis.stream.claim.idle.ms,default=300000,min=0,importance=low" doc:"Time after which a task takes over pending entries, such as those of a task that is gone; 0: never."`
-	BatchSize int64         `connect:"batch.size,default=500,min=1,max=100000,importance=low" doc:"Most entries that are read at once."`
-	Task      int           `connect:"task.id,default=0,internal" doc:"Number of the task."`
+	Stream     string        `connect:"redis.stream.name,required,selects" doc:"Key of the stream."`
+	Topic      string        `connect:"topic,default=${stream},importance=high,affects=topics" doc:"Topic for the entries. ${stream} stands for the stream's key."`
+	Start      string        `connect:"redis.stream.offset,default=0-0" doc:"ID after which a new consumer group begins; $: the end."`
+	Group      string        `connect:"redis.stream.consumer.group,default=kafka-consumer-group" doc:"Consumer group, which the tasks share."`
+	Consumer   string        `connect:"redis.stream.consumer.name,default=consumer-${task},importance=low" doc:"Name of a task in the group. ${task} stands for its number."`
+	Delivery   string        `connect:"redis.stream.delivery,default=at-least-once,one_of=at-least-once|at-most-once" doc:"Whether an entry is acknowledged when its record is durable, or when it is read."`
+	Block      time.Duration `connect:"redis.stream.block,default=100,min=1,importance=low" doc:"Milliseconds that a read waits for entries; at most a second is used."`
+	ClaimIdle  time.Duration `connect:"redis.stream.claim.idle.ms,default=300000,min=0,importance=low" doc:"Time after which a task takes over pending entries, such as those of a task that is gone; 0: never."`
+	BatchSize  int64         `connect:"batch.size,default=500,min=1,max=100000,importance=low" doc:"Most entries that are read at once."`
+	OnBadValue string        `connect:"event.converting.failure.handling.mode,default=fail,one_of=fail|warn,importance=low" doc:"Whether a field that is not UTF-8 fails the task, or is sent with U+FFFD."`
+	Task       int           `connect:"task.id,default=0,internal" doc:"Number of the task."`
 }
 
 // StreamSource is the connector redis-stream-source.
@@ -180,7 +181,9 @@ func (r *streamReader) read(ctx context.Context, b *connectapi.Batch) error {
 	}
 
 	entries := streams[0].Messages
-	r.addEntries(b, entries)
+	if err := r.addEntries(b, entries); err != nil {
+		return err
+	}
 	if r.last = entries[len(entries)-1].ID; r.pendingAt != "" {
 		r.pendingAt = r.last
 	}
@@ -225,14 +228,20 @@ func (r *streamReader) claim(ctx context.Context, b *connectapi.Batch) error {
 		r.nextClaim = time.Now().Add(r.cfg.ClaimIdle / 2)
 	}
 
-	r.addEntries(b, entries)
+	if err := r.addEntries(b, entries); err != nil {
+		return err
+	}
 	for _, entry := range entries {
 		b.AckOnly(r.partition, connectapi.NewOffset("claimed", entry.ID))
 	}
 	return nil
 }
 
-func (r *streamReader) addEntries(b *connectapi.Batch, entries []goredis.XMessage) {
+func (r *streamReader) addEntries(b *connectapi.Batch, entries []goredis.XMessage) error {
+	if err := r.checkTexts(entries); err != nil {
+		return err
+	}
+
 	now := time.Now().UnixMilli()
 	for _, entry := range entries {
 		if len(entry.Values) == 0 {
@@ -248,6 +257,25 @@ func (r *streamReader) addEntries(b *connectapi.Batch, entries []goredis.XMessag
 		r.value = connectapi.AppendString(connectapi.AppendEnd(value), r.cfg.Stream)
 		b.AppendEncoded(r.route, now, []byte(entry.ID), r.value, connectapi.Headers{})
 	}
+	return nil
+}
+
+// checkTexts returns an error if an entry has a field that is not UTF-8, unless the user has asked for that to be replaced. With
+// at-most-once it is replaced too, since the entries are acknowledged already, and an error would lose them all.
+func (r *streamReader) checkTexts(entries []goredis.XMessage) error {
+	if r.cfg.OnBadValue == "warn" || r.cfg.Delivery == "at-most-once" {
+		return nil
+	}
+
+	for _, entry := range entries {
+		for name, value := range entry.Values {
+			if text, _ := value.(string); !utf8.ValidString(name) || !utf8.ValidString(text) {
+				return connectapi.DataError(fmt.Errorf("field %.100q of entry %s in stream %s is not UTF-8. To keep such values, encode "+
+					"them, as in base64. To send U+FFFD, set event.converting.failure.handling.mode=warn", name, entry.ID, r.cfg.Stream))
+			}
+		}
+	}
+	return nil
 }
 
 func (r *streamReader) appendText(dst []byte, text string) []byte {

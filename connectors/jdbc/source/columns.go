@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -117,13 +118,14 @@ type layout struct {
 	fields    []field
 	keyFields []int
 
-	onZeroDate func(column string) // called at the first one that a field sends as 1970; may be nil
+	settings      *cdc.Settings
+	onReplacement func(*field, *replacement) // called at the first of a kind that is accepted; may be nil
 }
 
 type field struct {
-	name        string
-	isOptional  bool
-	hasZeroDate bool
+	name       string
+	isOptional bool
+	accepted   *replacement // the last one
 	encoder
 }
 
@@ -133,12 +135,9 @@ type encoder struct {
 	append func(dst, text []byte) ([]byte, error)
 }
 
-// errZeroDate is returned for MySQL's 0000-00-00, along with the value for 1970. It is null where that is allowed.
-var errZeroDate = errors.New("the date is zero")
-
 // newLayout returns the layout for the columns of a table, or of the query if the name is empty.
 func newLayout(cfg Config, db *sqldb.DB, name string, table *sqldb.Table, columns []sqldb.Column) (*layout, error) {
-	l, value := &layout{}, connectapi.NewStruct(name)
+	l, value := &layout{settings: cfg.lossSettings()}, connectapi.NewStruct(name)
 	for _, c := range columns {
 		c = described(c, table, db.Dialect)
 		f := field{name: c.Name, isOptional: c.IsNullable, encoder: newEncoder(cfg, db, c)}
@@ -193,13 +192,11 @@ func (l *layout) findKey(cfg Config, name string, table *sqldb.Table) (*connecta
 func (l *layout) encode(key, value []byte, row [][]byte) (_, _ []byte, err error) {
 	for i := range l.fields {
 		f := &l.fields[i]
-		switch value, err = f.encode(value, row[i]); {
-		case err == nil:
-		case err != errZeroDate:
+		if value, err = f.encode(value, row[i]); err == nil {
+			continue
+		}
+		if err := l.checkReplacement(f, err); err != nil {
 			return nil, nil, fmt.Errorf("column %s: %w", f.name, err)
-		case !f.hasZeroDate && l.onZeroDate != nil:
-			f.hasZeroDate = true
-			l.onZeroDate(f.name)
 		}
 	}
 	for _, i := range l.keyFields {
@@ -221,8 +218,8 @@ func (f *field) encode(dst, text []byte) ([]byte, error) {
 		dst = connectapi.AppendNotNull(dst)
 	}
 	dst, err := f.append(dst, text)
-	if err == errZeroDate && f.isOptional {
-		return connectapi.AppendNull(dst[:start]), nil
+	if err != nil && f.isOptional && errors.Is(err, errZeroDate) {
+		return connectapi.AppendNull(dst[:start]), err
 	}
 	return dst, err
 }

@@ -5,11 +5,13 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 )
 
 // These are the codes of the conditions that a task reports.
 const (
 	codeInvalidDate      = "invalid-date"
+	codeValueReplaced    = "value-replaced"
 	codePollFailed       = "poll-failed"
 	codeRowsBeforeOffset = "rows-behind-offset"
 	codeUnusableTimes    = "timestamps-unreliable"
@@ -43,6 +45,20 @@ func (r *reader) showResult() {
 		Severity: connectapi.SeverityError,
 		Message:  strings.ReplaceAll(r.lastError.Error(), "\n", "; ") + ". It is tried again at each poll",
 	})
+}
+
+// showReplacement reports that a field has another value than its column, unless the user has asked for just that.
+func (r *reader) showReplacement(f *field, replaced *replacement) {
+	settings := r.cfg.lossSettings()
+	switch {
+	case !settings.HasWritten(cdc.Choice{Key: cdc.UnfitValuesKey, Value: "warn"}):
+	case replaced.loss.AcceptedBy[0] == inMilliseconds && settings.HasWritten(inMilliseconds):
+	case replaced == errZeroDate && !f.isOptional:
+		r.showZeroDate(f.name)
+	default:
+		r.showLoss(codeValueReplaced, f.name, fmt.Sprintf("%s has %s in column %s, which was replaced. To keep it, %s",
+			r, replaced.value, f.name, replaced.loss.Keep))
+	}
 }
 
 // showZeroDate reports that a column which can't be null has a zero date.

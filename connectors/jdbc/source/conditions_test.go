@@ -32,7 +32,7 @@ func TestZeroDateThatCannotBeNullIsReported(t *testing.T) {
 	db := newDatabase(t, sqldb.MariaDB)
 	db.exec("CREATE TABLE t (id INT PRIMARY KEY, d DATE NOT NULL)", "INSERT IGNORE INTO t VALUES (1, '0000-00-00')")
 
-	db.start(nil).awaitStatus("zero or impossible dates in column d")
+	db.start(nil, replaces).awaitStatus("zero or impossible dates in column d")
 }
 
 func TestRouterThatExpectsTheTablesOwnNameStillGetsIt(t *testing.T) {

@@ -52,8 +52,9 @@ type Config struct {
 	NumericMapping   string   `connect:"numeric.mapping,one_of=none|precision_only|best_fit|best_fit_eager_double,affects=values" doc:"When a NUMERIC is no Decimal. precision_only makes integers of those with up to 18 digits and no scale. best_fit also makes doubles of the others with up to 18 digits, and best_fit_eager_double of all with a scale."`
 	MapsPrecision    bool     `connect:"numeric.precision.mapping,default=false,importance=low,affects=values" doc:"The old way to say numeric.mapping=precision_only."`
 	UnboundedNumeric string   `connect:"numeric.unconstrained,default=string,one_of=string|variable_scale|scale_127,affects=values" doc:"What a NUMERIC without a precision becomes: a string, Debezium's VariableScaleDecimal, or a Decimal with the scale 127, as in Confluent's connector."`
-	Granularity      string   `connect:"timestamp.granularity,default=connect_logical,one_of=connect_logical|micros_long|micros_string|micros_iso_datetime_string|nanos_long|nanos_string|nanos_iso_datetime_string,affects=values" doc:"What a timestamp becomes. connect_logical is a Timestamp, which has milliseconds."`
+	Granularity      string   `connect:"timestamp.granularity,default=connect_logical,one_of=connect_logical|micros_long|micros_string|micros_iso_datetime_string|nanos_long|nanos_string|nanos_iso_datetime_string,affects=values" doc:"What a timestamp becomes. connect_logical is a Timestamp, which has milliseconds. A finer value fails the task unless this setting is written."`
 	Calendar         string   `connect:"date.calendar.system,default=LEGACY,one_of=LEGACY|PROLEPTIC_GREGORIAN,importance=low,affects=values" doc:"LEGACY reads dates before 15 October 1582 as Julian ones, but not for the numbers and strings of timestamp.granularity."`
+	OnBadValue       string   `connect:"event.converting.failure.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its field can't hold, such as a zero date, fails the task. With warn it is replaced with a condition, and with skip without one."`
 
 	TaskTables string `connect:"task.tables,internal,default=" doc:"The tables of a task, as JSON."`
 }

@@ -276,7 +276,8 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		connection.url connection.user connection.password dialect.name db.timezone topic.prefix mode
 		table.whitelist table.blacklist table.include.list table.exclude.list table.poll.interval.ms
 		query query.masked query.suffix poll.interval.ms batch.max.rows query.timeout.ms query.retry.attempts
-		key.columns numeric.unconstrained timestamp.granularity date.calendar.system task.tables`
+		key.columns numeric.unconstrained timestamp.granularity date.calendar.system task.tables
+		event.converting.failure.handling.mode`
 
 	undecided, err := idlekeystest.Undecided[Config](idleKeys(Config{}, sqldb.PostgreSQL), always)
 

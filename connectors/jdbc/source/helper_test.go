@@ -28,6 +28,9 @@ import (
 
 const patience = time.Minute
 
+// replaces is the setting with which a value that its field can't hold is replaced.
+const replaces = "event.converting.failure.handling.mode=warn"
+
 // asPlugin in the environment makes the test binary a plugin, which saves building one.
 const asPlugin = "PENSTOCK_TEST_AS_PLUGIN"
 
@@ -108,6 +111,7 @@ func connect(t testing.TB, name, url, user, password string) *database {
 	db := &database{t: t, name: name, settings: map[string]string{
 		"connection.url": url, "connection.user": user, "connection.password": password,
 		"mode": "bulk", "topic.prefix": "p.", "poll.interval.ms": "20",
+		"timestamp.granularity": "connect_logical", // most tables have the microseconds of the server's clock
 	}}
 	var err error
 	if db.DB, err = sqldb.Open(db.config().Config); err != nil {

@@ -254,7 +254,7 @@ func TestZeroDatesAreReadOnce(t *testing.T) {
 		db.SetMaxOpenConns(1)
 		db.exec("SET sql_mode = ''")
 		db.insert(1, 3, "0000-00-00")
-		settings := []string{"mode=timestamp+incrementing", "db.timezone=Europe/Berlin", "query.suffix=LIMIT 2", noWait}
+		settings := []string{"mode=timestamp+incrementing", "db.timezone=Europe/Berlin", "query.suffix=LIMIT 2", noWait, replaces}
 
 		first := db.start(nil, settings...)
 		first.await(2)

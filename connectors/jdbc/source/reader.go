@@ -235,7 +235,7 @@ func (c *cursor) begin(columns []sqldb.Column) (err error) {
 	if c.layout, err = newLayout(c.cfg, c.db, c.name.Table, c.plan.table, columns); err != nil {
 		return err
 	}
-	c.layout.route.Topic, c.layout.onZeroDate = c.topic, c.showZeroDate
+	c.layout.route.Topic, c.layout.onReplacement = c.topic, c.showReplacement
 	if c.route == nil || !c.route.Equal(c.layout.route) {
 		c.route = c.layout.route
 	}

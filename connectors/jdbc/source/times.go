@@ -3,6 +3,7 @@ package source
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -52,15 +53,24 @@ func instantOf(wall time.Time, zone *time.Location) time.Time {
 type moment struct {
 	wall      time.Time     // as if it were UTC; on 1970-01-01 if there is no date
 	offset    time.Duration // from UTC
-	hasOffset bool          // the text has one, or a Z
-	infinity  int           // 1 or -1 for PostgreSQL's infinite values
-	isZero    bool          // its month or its day is 0, as MySQL allows
+	hasDate   bool
+	hasOffset bool // the text has one, or a Z
+	infinity  int  // 1 or -1 for PostgreSQL's infinite values
+	isZero    bool // its month or its day is 0, as MySQL allows
 }
 
 // isEndOfDay reports whether a time of day is 24:00:00, and stays so in UTC. A Time may have that value.
 func (m moment) isEndOfDay(k kind, zone *time.Location) bool {
 	isInUTC := m.offset == 0 && (k == zonedTime || m.hasOffset || instantOf(m.wall, zone).Equal(m.wall))
 	return isInUTC && m.wall.Equal(time.Unix(0, 0).Add(day))
+}
+
+// sqliteInstant returns the instant of a value of SQLite, where any column may have values with and without an offset.
+func (m moment) sqliteInstant(zone *time.Location) time.Time {
+	if m.hasOffset {
+		return m.wall.Add(-m.offset)
+	}
+	return instantOf(m.wall, zone)
 }
 
 // scanner reads the parts of a moment.
@@ -137,8 +147,8 @@ func parseMoment(text []byte) (m moment, err error) {
 	rest, isBC := bytes.CutSuffix(text, []byte(" BC"))
 	s := scanner{rest: rest}
 	year, month, dayOfMonth := 1970, 1, 1
-	hasDate := len(rest) >= len("2006-01-02") && rest[2] != ':' && rest[3] != ':'
-	if hasDate {
+	m.hasDate = len(rest) >= len("2006-01-02") && rest[2] != ':' && rest[3] != ':'
+	if m.hasDate {
 		year, _ = s.number()
 		s.hasFailed = !s.skip('-') || s.hasFailed
 		month, _ = s.number()
@@ -150,7 +160,7 @@ func parseMoment(text []byte) (m moment, err error) {
 	}
 
 	var clock time.Duration
-	if !hasDate || s.skip(' ') || s.skip('T') {
+	if !m.hasDate || s.skip(' ') || s.skip('T') {
 		clock = s.clock()
 	}
 	m.offset, m.hasOffset = s.offset()
@@ -226,8 +236,18 @@ func temporalEncoder(cfg Config, db *sqldb.DB, k kind) encoder {
 		switch {
 		case m.isZero:
 			dst, err = appendInstant(dst, m.wall)
-			return dst, cmp.Or(err, errZeroDate)
-		case m.infinity != 0 || k == zonedTime || k == zonedTimestamp || isSQLite && m.hasOffset:
+			return dst, cmp.Or[error](err, errZeroDate)
+		case m.infinity != 0:
+			if dst, err = appendInstant(dst, m.wall); err == nil || errors.Is(err, errTimeInDate) {
+				err = errInfinite
+			}
+			return dst, err
+		case isSQLite && k == localTime && m.hasDate:
+			dst, _ = appendInstant(dst, m.sqliteInstant(zone)) // it can only report a lesser loss
+			return dst, errDateInTime
+		case isSQLite:
+			return appendInstant(dst, m.sqliteInstant(zone))
+		case k == zonedTime || k == zonedTimestamp:
 			return appendInstant(dst, m.wall.Add(-m.offset))
 		}
 		return appendInstant(dst, instantOf(m.wall, zone))
@@ -244,11 +264,19 @@ func firstDayOf(year []byte) []byte {
 
 func appendDate(dst []byte, t time.Time) ([]byte, error) {
 	days := t.Truncate(day).Unix() / int64(day/time.Second)
-	return connectapi.AppendInt(dst, min(max(days, math.MinInt32), math.MaxInt32)), nil
+	return connectapi.AppendInt(dst, min(max(days, math.MinInt32), math.MaxInt32)), errorIfFiner(t, day, errTimeInDate)
 }
 
 func appendTimeOfDay(dst []byte, t time.Time) ([]byte, error) {
-	return connectapi.AppendInt(dst, t.Sub(t.Truncate(day)).Milliseconds()), nil
+	return connectapi.AppendInt(dst, t.Sub(t.Truncate(day)).Milliseconds()), errorIfFiner(t, time.Millisecond, errFineTime)
+}
+
+// errorIfFiner returns a replacement if a time is no whole number of a unit.
+func errorIfFiner(t time.Time, unit time.Duration, r *replacement) error {
+	if !t.Truncate(unit).Equal(t) {
+		return r
+	}
+	return nil
 }
 
 // instantAppender appends an instant as the value of a field.
@@ -286,6 +314,6 @@ func timestampFormat(granularity string, zone *time.Location) (*connectapi.Schem
 		}
 	}
 	return connectapi.NewTimestamp().MustBuild(), func(dst []byte, t time.Time) ([]byte, error) {
-		return connectapi.AppendInt(dst, t.UnixMilli()), nil
+		return connectapi.AppendInt(dst, t.UnixMilli()), errorIfFiner(t, time.Millisecond, errFineTimestamp)
 	}
 }

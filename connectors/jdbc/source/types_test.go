@@ -79,7 +79,7 @@ func TestRecordsAndOffsetsEqualThoseOfConfluent(t *testing.T) {
 		}
 		db.exec(strings.Split(strings.TrimSuffix(string(statements), ";\n"), ";\n")...)
 		db.settings = db.values("table.whitelist=types", "timestamp.column.name=changed", "incrementing.column.name=id",
-			"numeric.unconstrained=scale_127")
+			"numeric.unconstrained=scale_127", replaces)
 
 		var all, first string
 		for _, variant := range variants {
@@ -218,7 +218,7 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 			db.exec(fmt.Sprintf("CREATE TABLE %s (v %s)", table, e.declaration))
 			db.exec(fmt.Sprintf("%s INTO %s VALUES (%s)", insert, table, e.value))
 
-			r := db.start(nil, "table.whitelist="+table, e.setting)
+			r := db.start(nil, "table.whitelist="+table, e.setting, replaces)
 			err := r.read()
 			r.close()
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -80,10 +81,12 @@ func checkKeys(cfg Config) error {
 
 // checkData checks the query, or the tables.
 func checkData(ctx context.Context, s *session, cfg Config) error {
+	var risks cdc.Risks
 	if cfg.query() != "" {
 		p, err := makePlan(ctx, s, cfg, sqldb.TableName{})
 		if err == nil {
-			return warnOfInexactKey(p, "the query")
+			noteRisks(&risks, p, "")
+			return errors.Join(append(risks.Warnings(cfg.lossSettings()), warnOfInexactKey(p, "the query"))...)
 		}
 		return errors.Join(problemsOf(hideQuery(cfg, err), cfg.queryKey(), "the query")...)
 	}
@@ -105,6 +108,9 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		}
 		p, err := makePlan(ctx, s, cfg, table)
 		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
+		if err == nil {
+			noteRisks(&risks, p, table.String()+".")
+		}
 		if err == nil && len(warnings) < maxProblems {
 			warning := errors.Join(warnOfUnorderedIDs(ctx, s, cfg, table, p), warnOfRowSecurity(ctx, s, table),
 				warnOfCopiedTable(ctx, s, cfg, table), warnOfInexactKey(p, "table "+table.String()))
@@ -114,7 +120,7 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		}
 	}
 	warnings = append(warnings, warnOfMissingTables(cfg, s.db, all, tables))
-	return errors.Join(append(problems, warnings...)...)
+	return errors.Join(slices.Concat(problems, warnings, risks.Warnings(cfg.lossSettings()))...)
 }
 
 // warnOfInexactKey warns if different rows can get the same key, because a field has fewer digits than its column.

@@ -28,7 +28,11 @@ func newEncoder(cfg Config, db *sqldb.DB, c sqldb.Column) encoder {
 	// MariaDB's Java driver takes these for booleans, and MySQL's for numbers.
 	if db.Dialect == sqldb.MariaDB && (c.Declaration == "tinyint(1)" || c.Declaration == "bit(1)") {
 		return encoder{connectapi.BooleanSchema, func(dst, text []byte) ([]byte, error) {
-			return connectapi.AppendBool(dst, string(text) != "0" && string(text) != "\x00"), nil
+			dst = connectapi.AppendBool(dst, string(text) != "0" && string(text) != "\x00")
+			if c.Declaration == "tinyint(1)" && string(text) != "0" && string(text) != "1" {
+				return dst, errNoBoolean
+			}
+			return dst, nil
 		}}
 	}
 
@@ -73,7 +77,7 @@ func newEncoder(cfg Config, db *sqldb.DB, c sqldb.Column) encoder {
 
 func appendText(dst, text []byte) ([]byte, error) {
 	if !utf8.Valid(text) {
-		text = bytes.ToValidUTF8(text, []byte("\uFFFD"))
+		return connectapi.AppendBytes(dst, bytes.ToValidUTF8(text, []byte("\uFFFD"))), errInvalidText
 	}
 	return connectapi.AppendBytes(dst, text), nil
 }
@@ -223,9 +227,12 @@ func decimalEncoder(precision, scale int) encoder {
 		if !ok || len(bytes.Trim(text, "+-.0123456789eE")) > 0 { // Rat also reads 1/2 and 0x10
 			return nil, unfit(text, "a decimal number")
 		}
-		// Only SQLite has more digits than a column declares. They are rounded.
+		// Only SQLite has more digits than a column declares.
 		rounded, err := connectapi.ParseDecimal(number.FloatString(max(scale, 0)))
 		rounded, _ = rounded.Rescale(scale)
+		if digits, _ := number.FloatPrec(); err == nil && digits > max(scale, 0) {
+			err = errRounded
+		}
 		return connectapi.AppendBytes(dst, connectapi.AppendUnscaled(nil, rounded.Unscaled)), err
 	}}
 }
