@@ -36,7 +36,7 @@ func FrameworkKeys(isSink bool) []connectapi.ConfigKey {
 	keys = append(keys, transformKeys()...)
 	keys = append(keys, policy.Keys()...)
 	if isSink {
-		keys = append(keys, policy.SkipKey(), removal.Key())
+		keys = append(keys, policy.SkipKey(), removal.Key(), unfitValuesKey)
 	}
 	keys = append(keys, weightKey)
 	keys = append(keys, RestartKeys()...)

@@ -287,7 +287,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		Connector:  b.connector,
 		Task:       b.task.id,
 		Class:      b.task.class.Name,
-		TaskConfig: b.taskConfig,
+		TaskConfig: withUnfitValuesMode(b.taskConfig, b.connectorConfig),
 		Process:    b.task.process,
 		Pause:      b.task.pause,
 		Account:    b.account,

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/connect-api/table"
 )
 
 // Table describes how to test a sink that keeps a table equal to the changes in a topic. Each test case has a topic of its own, whose
@@ -241,6 +242,8 @@ func (tt *tableTest) addsColumns() {
 
 func (tt *tableTest) holdsOrReportsNaN() {
 	columns := []column{{"ratio", connectapi.OptionalFloat64Schema}}
+	tt.config = maps.Clone(tt.config)
+	tt.config[table.UnfitValuesKey] = "warn"
 
 	tt.write(change{"c", 1, columns, values{"ratio": math.NaN()}})
 

@@ -159,6 +159,11 @@ func (t *sinkTask) EndsAtFailure() bool {
 	return t.options.EndsAtFailure
 }
 
+// Setting returns a value of the task's configuration. Package table reads the settings that all sinks have with it.
+func (t *sinkTask) Setting(key string) string {
+	return t.options.Config.GetValues()[key]
+}
+
 // Withhold keeps the durable offset of a partition from passing a record.
 func (t *sinkTask) Withhold(origin connectapi.Origin) {
 	t.failures.withhold(origin)

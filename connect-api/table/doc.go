@@ -20,7 +20,8 @@
 // encodings, so a date is a date whatever time.precision.mode the source has. Values stay encoded until they are read.
 //
 // A value that a target can't hold never stops the task, and never becomes a plausible other value. The sink states its
-// [Limits]. The toolkit replaces the value by null, or by the nearest one where order matters, and reports a condition.
+// [Limits]. The toolkit fails the record, and names [UnfitValuesKey]. With that setting it replaces the value by null, or by
+// the nearest one where order matters, and reports a condition.
 //
 // # Errors
 //

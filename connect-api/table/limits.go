@@ -61,9 +61,10 @@ type Limits struct {
 	Details Details `json:",omitempty"`
 }
 
-// UnfitError is what a [Writer] returns if it can't convert a value. The toolkit replaces the values in the column that are
-// beyond the limits, and passes the change again. If there are none, the record fails with Err. So the usual row costs
-// nothing, and the sink need not find out what is wrong.
+// UnfitError is what a [Writer] returns if it can't convert a value. The toolkit looks for values in the column that are
+// beyond the limits, and fails the record with an error that describes them. With [UnfitValuesKey] it replaces them instead, and
+// passes the change again. If there are none, the record fails with Err. So the usual row costs nothing, and the sink need not
+// find out what is wrong.
 //
 // A field that becomes null, and was required, gets an optional schema in that change.
 type UnfitError struct {

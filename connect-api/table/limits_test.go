@@ -1,7 +1,9 @@
 package table_test
 
 import (
+	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -46,6 +48,7 @@ func TestValueThatTheTargetCannotHoldIsReplacedWithACondition(t *testing.T) {
 		{table.Limits{}, structuredDate, values{"year": int32(2024)}, "null", table.CodeInvalidDate},
 	} {
 		w, m := newWorker(t), newMemory()
+		w.unfitValues = "warn"
 		w.start(m, table.TargetOptions{Limits: c.limits})
 		for id := range int32(3) {
 			w.produce("t", event(t, envelopeOf(c.schema), "c", id, values{"v": c.value}))
@@ -70,6 +73,7 @@ func TestKeyIsReplacedInTheSameWayForItsDeleteButNeverByNull(t *testing.T) {
 		return encode(t, connectapi.NewStruct("").Field("k", s).MustBuild(), values{"k": v})
 	}
 	w, m := newWorker(t), newMemory()
+	w.unfitValues = "warn"
 	w.start(m, table.TargetOptions{Limits: table.Limits{OnlyFiniteDates: true, OnlyFiniteNumbers: true}})
 	row := jsonOf(`{"v":1}`)
 
@@ -81,5 +85,33 @@ func TestKeyIsReplacedInTheSameWayForItsDeleteButNeverByNull(t *testing.T) {
 	expectRows(t, m, "t", rows{"0001-01-01": {"k": "0001-01-01", "v": "1"}})
 	if _, hasFailed := w.failed[connectapi.Origin{Topic: "floats"}]; !hasFailed || len(w.failed) != 1 {
 		t.Errorf("these have failed: %v", w.failed)
+	}
+}
+
+func TestValueThatTheTargetCannotHoldFailsItsRecordByDefault(t *testing.T) {
+	for _, c := range []struct {
+		limits      table.Limits
+		schema      *connectapi.Schema
+		fits, unfit any
+		want        string
+	}{
+		{table.Limits{OnlyFiniteNumbers: true}, connectapi.Float64Schema, 1.5, math.NaN(), "holds no NaN"},
+		{table.Limits{NoNULCharacters: true}, connectapi.StringSchema, "a", "a\x00", "holds no NUL characters"},
+		{table.Limits{MaxYear: 9999}, date, int32(1), int32(3_000_000), "holds no infinite or very distant dates"},
+	} {
+		w, m := newWorker(t), newMemory()
+		w.start(m, table.TargetOptions{Limits: c.limits})
+		w.produce("t", event(t, envelopeOf(c.schema), "c", 1, values{"v": c.unfit}))
+		w.produce("t", event(t, envelopeOf(c.schema), "c", 2, values{"v": c.fits}))
+
+		w.drain()
+
+		got := fmt.Sprint(w.failed[connectapi.Origin{Topic: "t"}])
+		if !strings.Contains(got, "column v of t "+c.want) || !strings.Contains(got, table.UnfitValuesKey+"=warn") {
+			t.Errorf("%q fails with %s", c.unfit, got)
+		}
+		if len(m.tables["t"].rows) != 1 || len(w.status.Conditions) > 0 {
+			t.Errorf("%q leaves the rows %v and the conditions %v", c.unfit, m.tables["t"].rows, w.status.Conditions)
+		}
 	}
 }

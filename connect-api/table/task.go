@@ -71,10 +71,11 @@ type Task struct {
 	Meter  *Meter
 	Reader *Reader
 
-	options       Options
-	endsAtFailure bool
-	writer        Writer
-	admitter      Admitter // may be nil
+	options        Options
+	endsAtFailure  bool
+	replacesValues bool
+	writer         Writer
+	admitter       Admitter // may be nil
 
 	ledger      ledger
 	suspensions map[connectapi.TopicPartition]*suspension
@@ -100,16 +101,17 @@ func Open(
 	ctx context.Context, host connectapi.SinkContext, options Options, open func(*Task) (Writer, error),
 ) (connectapi.SinkTask, error) {
 	t := &Task{
-		Host:          host,
-		Status:        connectapi.NewStatus(host),
-		Meter:         NewMeter(host),
-		Reader:        NewReader(connectapi.ShapeOf(ctx), options.ReaderOptions),
-		options:       options,
-		endsAtFailure: options.StopsAtFailure || connectapi.EndsAtFailure(host),
-		suspensions:   map[connectapi.TopicPartition]*suspension{},
-		stops:         connectapi.Offsets{},
-		replaced:      map[conditionKey]*connectapi.Condition{},
-		flushTimer:    time.AfterFunc(math.MaxInt64, host.RequestCommit),
+		Host:           host,
+		Status:         connectapi.NewStatus(host),
+		Meter:          NewMeter(host),
+		Reader:         NewReader(connectapi.ShapeOf(ctx), options.ReaderOptions),
+		options:        options,
+		endsAtFailure:  options.StopsAtFailure || connectapi.EndsAtFailure(host),
+		replacesValues: replacesValues(host),
+		suspensions:    map[connectapi.TopicPartition]*suspension{},
+		stops:          connectapi.Offsets{},
+		replaced:       map[conditionKey]*connectapi.Condition{},
+		flushTimer:     time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}
 	t.ledger.init()
 
@@ -265,13 +267,17 @@ func (t *Task) writeRecord(ctx context.Context, record *connectapi.Record) error
 }
 
 // writeWithinLimits replaces values and passes the change again, for as long as the writer's error is an UnfitError. That ends,
-// since a value that was replaced is within the limits.
+// since a value that was replaced is within the limits. Unless the user has asked for that, it rejects the change instead.
 func (t *Task) writeWithinLimits(ctx context.Context, c *Change, err error) error {
 	var conditions []connectapi.Condition
 	for err != nil {
 		unfit, isUnfit := errors.AsType[*UnfitError](err)
 		if !isUnfit {
 			return err
+		}
+
+		if refusal := t.CheckUnfit(c, unfit); refusal != nil {
+			return refusal
 		}
 
 		found := t.replacer.fit(c, unfit)

@@ -19,6 +19,7 @@ type worker struct {
 	t             *testing.T
 	task          connectapi.SinkTask
 	endsAtFailure bool
+	unfitValues   string // the value of table.UnfitValuesKey
 
 	log       map[string][]record // by topic
 	next      connectapi.Offsets
@@ -344,3 +345,5 @@ func event(t testing.TB, envelope *connectapi.Schema, op string, id int32, row m
 	}
 	return record{key: encode(t, keySchema, map[string]any{"id": id}), value: encode(t, envelope, value)}
 }
+
+func (w *worker) Setting(string) string { return w.unfitValues }

@@ -125,7 +125,7 @@ func TestChangesGoIntoTheReplacingMergeTreeOfAUserAndWidenIt(t *testing.T) {
 func TestDistantDatesBecomeTheNearestWithACondition(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	s := testenv.SharedClickHouse(t)
-	k := startTask(t, "distant", configFor(s, copiesChanges...))
+	k := startTask(t, "distant", configFor(s, append([]string{table.UnfitValuesKey + "=warn"}, copiesChanges...)...))
 	date := connectapi.NewDate().MustBuild()
 
 	k.Write(change(t, 1, date, int32(-700_000)), change(t, 2, date, int32(2_900_000)))

@@ -189,7 +189,7 @@ func TestValuesAreWrittenAsSQLHasThem(t *testing.T) {
 		Field("day", connectapi.NewDate().MustBuild()).
 		Field("price", connectapi.NewDecimal(2).MustBuild()).
 		Field("ratio", connectapi.Float64Schema).MustBuild()
-	k := s.start("database.time_zone=Asia/Tokyo")
+	k := s.start("database.time_zone=Asia/Tokyo", table.UnfitValuesKey+"=warn")
 
 	k.Write(record{Value: sinktest.Struct(t, schema, map[string]any{
 		"at": int64(1_700_000_000_250), "day": int32(3_000_000), "ratio": math.NaN(),

@@ -383,3 +383,6 @@ var plugin = sync.OnceValues(func() (string, error) {
 	}
 	return out, nil
 })
+
+// Setting has the task replace the values that its target can't hold, so that tests can look at the replacements.
+func (*testHost) Setting(string) string { return "warn" }

@@ -188,6 +188,11 @@ func (t *task) write(ctx context.Context, c *table.Change) error {
 	}
 
 	if a.Op != cluster.OpDelete {
+		for _, replaced := range encoder.Conditions {
+			if err := t.CheckReplacement("the record would be changed: " + replaced.Message); err != nil {
+				return err
+			}
+		}
 		t.checkDocument(ctx, c, &a, encoder)
 	}
 	t.rows.Check(c, &a)

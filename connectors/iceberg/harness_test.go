@@ -434,3 +434,6 @@ func (r record) lacking(names string) record {
 	r.unavailable = names
 	return r
 }
+
+// Setting has the task replace the values that its target can't hold, so that tests can look at the replacements.
+func (*worker) Setting(string) string { return "warn" }

@@ -62,7 +62,7 @@ type Config struct {
 	CompressionLevel int    `connect:"s3.compression.level,default=-1,min=-1,max=9,importance=low,group=Format" doc:"Level of s3.compression.type=gzip; -1: the usual one."`
 	Decimals         string `connect:"json.decimal.format,default=BASE64,one_of=BASE64|NUMERIC,group=Format" doc:"How JsonFormat writes decimals."`
 	EscapesFormulas  bool   `connect:"csv.escape.formulas,default=false,group=Format" doc:"Put an apostrophe before cells of CsvFormat that begin with =, +, - or @, so that spreadsheets do not run them as formulas. Numbers stay as they are."`
-	TimeType         string `connect:"time.type,default=time,one_of=time|micros,group=Format" doc:"Times of day in Parquet and Avro: as times (one beyond a day becomes null), or as integers of microseconds."`
+	TimeType         string `connect:"time.type,default=time,one_of=time|micros,group=Format" doc:"Times of day in Parquet and Avro: as times (which can't be beyond a day), or as integers of microseconds."`
 	InfersColumns    bool   `connect:"infer.columns,default=true,group=Format" doc:"Find the columns of JSON values that have no schema. false: write their text into one column."`
 	Compatibility    string `connect:"schema.compatibility,default=NONE,one_of=NONE|BACKWARD|FORWARD|FULL,group=Format" doc:"NONE: each version of a schema has files of its own. BACKWARD and FULL: records are projected to the newest version. FORWARD: to the oldest."`
 	NullValues       string `connect:"behavior.on.null.values,default=ignore,one_of=ignore|fail|write,group=Format" doc:"Records without a value: left out, an error, or rows of the folder 'tombstone' that hold the key."`

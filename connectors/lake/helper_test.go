@@ -233,3 +233,6 @@ func wantNames(t testing.TB, dir string, want ...string) {
 		t.Fatalf("files:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
+
+// Setting has the task replace the values that its target can't hold, so that tests can look at the replacements.
+func (*fakeHost) Setting(string) string { return "warn" }

@@ -148,6 +148,7 @@ type run struct {
 	conditions    []connectapi.Condition
 	endsAtFailure bool
 	withheld      []connectapi.Origin
+	isExact       bool // values are not replaced, as by default
 	isIntolerant  bool // a failed record ends the task, and the worker does not say so
 }
 
@@ -191,6 +192,7 @@ func (db *database) start(pairs string) *run {
 
 	r := &run{t: db.T, history: "first", failed: map[int64]error{}, metrics: map[string]float64{}}
 	r.endsAtFailure = strings.Contains(pairs, "errors.tolerance=none")
+	r.isExact = strings.Contains(pairs, "event.converting.failure.handling.mode=fail")
 	cfg, err := connectapi.DecodeConfig[Config](definition.Config, db.config(pairs))
 	must(db.T, err)
 	r.task, r.sink, err = openTask(db.T.Context(), cfg, r)
@@ -284,4 +286,12 @@ func expectKind(t testing.TB, err error, want connectapi.Kind, parts ...string) 
 		t.Fatalf("got %v, want an error of the kind %s", err, want)
 	}
 	expectText(t, err, parts...)
+}
+
+// Setting has the task replace the values that its target can't hold, so that tests can look at the replacements.
+func (r *run) Setting(string) string {
+	if r.isExact {
+		return ""
+	}
+	return "warn"
 }

@@ -248,9 +248,14 @@ func (t *task) add(ctx context.Context, from *table.Change) error {
 	c := t.batch.Add(from.Record)
 	c.Err = t.fill(ctx, c, t.settings.eventOf(from))
 	if unfit, isUnfit := errors.AsType[*table.UnfitError](c.Err); isUnfit {
-		t.batch.RemoveLast()
-		t.isRefitted = true
-		return unfit
+		if c.Err = t.CheckUnfit(from, unfit); c.Err == nil {
+			t.batch.RemoveLast()
+			t.isRefitted = true
+			return unfit
+		}
+	}
+	if problem := c.Rounding(); problem != "" && c.Err == nil {
+		c.Err = t.CheckReplacement(problem)
 	}
 
 	// After an earlier failure the task ends anyway.

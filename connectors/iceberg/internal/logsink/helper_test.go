@@ -295,3 +295,6 @@ func (s *task) wantCondition(words string) {
 		s.Fatalf("the conditions are %v, want one with %q", s.conditions, words)
 	}
 }
+
+// Setting has the task replace the values that its target can't hold, so that tests can look at the replacements.
+func (*task) Setting(string) string { return "warn" }

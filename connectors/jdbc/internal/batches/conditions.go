@@ -1,6 +1,8 @@
 package batches
 
 import (
+	"fmt"
+
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
@@ -23,6 +25,16 @@ func (b *Batch) warnOfCalendar(target *catalog.Table, e *cells.Encoder) {
 	b.Status.Set(target.DataLoss(codeCalendar, e.Column().Name,
 		"column %s of table %s gets dates before 1582, which are some days off unless their source has the calendar %s. "+
 			"Set date.calendar.system as in the source", e.Column().Name, target.Name, assumed))
+}
+
+// Rounding says which column would round a number of the change. It returns "" if none would.
+func (c *Change) Rounding() string {
+	if len(c.rounded) == 0 || c.Verb == statements.Remove {
+		return ""
+	}
+	column := c.rounded[0]
+	return fmt.Sprintf("column %s of table %s has the type %s, and would round a number with more digits. To keep it, give the "+
+		"column a wider type", column.Name, c.Table.Name, column.Declaration)
 }
 
 // WarnOfRounding is called for a batch that is committed.
