@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,8 +16,15 @@ import (
 // replayTimeout ends a replay early enough for its outcomes to reach a worker that has forwarded the call.
 const replayTimeout = forwardTimeout - 20*time.Second
 
+// compareTimeout bounds how long a list reads topics to find the dead letters that are superseded.
+const compareTimeout = 10 * time.Second
+
 func (s *Server) listDeadLetters(ctx context.Context, c *gin.Context) (response, error) {
-	limit, err := parseLetterLimit(c)
+	limit, err := parseLetterLimit(c, "compare")
+	if err != nil {
+		return response{}, err
+	}
+	compares, err := boolQuery(c, "compare")
 	if err != nil {
 		return response{}, err
 	}
@@ -26,7 +34,61 @@ func (s *Server) listDeadLetters(ctx context.Context, c *gin.Context) (response,
 	}
 
 	page, err := s.worker.DeadLetters(ctx, pathParam(c, "name"), from, limit)
+	if err == nil && compares {
+		if err := s.markSuperseded(ctx, pathParam(c, "name"), page.Items); err != nil {
+			page.NotCompared = err.Error()
+		}
+	}
 	return success(page), err
+}
+
+// markSuperseded marks the waiting dead letters that are superseded. After an error, some or all of the marks are missing.
+func (s *Server) markSuperseded(ctx context.Context, connector string, letters []api.DeadLetter) error {
+	var waiting []string
+	for _, letter := range letters {
+		if letter.IsWaiting() {
+			waiting = append(waiting, letter.ID)
+		}
+	}
+	if len(waiting) == 0 {
+		return nil
+	}
+	ids, err := parseLetterIDs(waiting)
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	superseded, err := s.worker.FindSuperseded(ctx, connector, ids)
+	for i := range letters {
+		letters[i].Superseded = slices.Contains(superseded, letters[i].ID)
+	}
+	return err
+}
+
+func (s *Server) discardDeadLetters(c *gin.Context) (response, error) {
+	if err := checkQuery(c, "dry_run"); err != nil {
+		return response{}, err
+	}
+	isDryRun, err := boolQuery(c, "dry_run")
+	if err != nil {
+		return response{}, err
+	}
+
+	var body api.DiscardRequest
+	if err := decodeBody(c, &body); err != nil {
+		return response{}, err
+	}
+	ids, err := parseLetterIDs(body.IDs)
+	if err != nil {
+		return response{}, err
+	}
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	result, err := s.worker.Discard(ctx, pathParam(c, "name"), ids, isDryRun)
+	return success(result), err
 }
 
 func (s *Server) getDeadLetter(ctx context.Context, c *gin.Context) (response, error) {
@@ -64,24 +126,29 @@ func parseReplayRequest(c *gin.Context) (request deadletter.ReplayRequest, err e
 	if err := decodeBody(c, &body); err != nil {
 		return request, err
 	}
-	if err := checkLetterCount(body.IDs); err != nil {
-		return request, err
-	}
 
 	request.Topic, request.Again, request.Force = body.Topic, body.Again, body.Force
-	for _, text := range body.IDs {
-		id, err := parseLetterID(text)
-		if err != nil {
-			return request, err
-		}
-		request.IDs = append(request.IDs, id)
-	}
-	return request, nil
+	request.IDs, err = parseLetterIDs(body.IDs)
+	return request, err
 }
 
-// parseLetterLimit checks the query of a list of dead letters, and returns its limit.
-func parseLetterLimit(c *gin.Context) (int, error) {
-	if err := checkQuery(c, "cursor", "limit"); err != nil {
+func parseLetterIDs(texts []string) (ids []deadletter.ID, err error) {
+	if err := checkLetterCount(texts); err != nil {
+		return nil, err
+	}
+	for _, text := range texts {
+		id, err := parseLetterID(text)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
+}
+
+// parseLetterLimit checks the query of a list of dead letters, which may have further parameters, and returns its limit.
+func parseLetterLimit(c *gin.Context, further ...string) (int, error) {
+	if err := checkQuery(c, append(further, "cursor", "limit")...); err != nil {
 		return 0, err
 	}
 	limit, err := strconv.Atoi(c.DefaultQuery("limit", "50"))

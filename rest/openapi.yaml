@@ -502,6 +502,7 @@ paths:
         - $ref: "#/components/parameters/name"
         - $ref: "#/components/parameters/letterCursor"
         - $ref: "#/components/parameters/letterLimit"
+        - {name: compare, in: query, schema: {type: boolean}, description: Read the original topics for up to 10 seconds to tell which dead letters are superseded}
       responses:
         <<: *errors
         "200":
@@ -531,6 +532,22 @@ paths:
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Replay"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/ReplayResult"}}}
+
+  /api/v1/connectors/{name}/dlq/discard:
+    post:
+      operationId: discardDeadLetters
+      summary: Mark dead letters as dealt with, so that replays leave them out
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/dry_run"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Discard"}}}
       responses:
         <<: *errors
         "200":
@@ -3293,6 +3310,7 @@ components:
         topic: {type: string}
         items: {type: array, items: {$ref: "#/components/schemas/DeadLetter"}}
         next: {$ref: "#/components/schemas/LetterID"}
+        not_compared: {type: string, description: "With compare, why some dead letters may lack the mark superseded"}
 
     DeadLetter:
       type: object
@@ -3301,6 +3319,8 @@ components:
         id: {$ref: "#/components/schemas/LetterID"}
         timestamp: {type: string}
         replayed: {type: boolean}
+        discarded: {type: boolean}
+        superseded: {type: boolean, description: "With compare, whether its topic has a later record with its key, or a later truncation"}
         topic: {type: string}
         partition: {type: integer}
         offset: {type: integer}
@@ -3336,8 +3356,14 @@ components:
       properties:
         ids: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/LetterID"}}
         topic: {type: [string, "null"], description: Instead of the original topic}
-        again: {type: [boolean, "null"], description: Also what was replayed before}
+        again: {type: [boolean, "null"], description: Also what was replayed or discarded before}
         force: {type: [boolean, "null"], description: Also what a later record with the same key has superseded}
+
+    Discard:
+      type: object
+      required: [ids]
+      properties:
+        ids: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/LetterID"}}
 
     ReplayResult:
       type: object

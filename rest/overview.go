@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/worker/browse"
 )
 
@@ -193,6 +195,9 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 
 	topics, _ := s.worker.ActiveTopics(name) // there are none if they are not tracked
 	details.Topics, details.TotalTopics = append([]string{}, topics[:min(len(topics), maxShownTopics)]...), len(topics)
+	if len(topics) == 0 && details.Type == "sink" {
+		topics = s.subscribedTopics(name, view)
+	}
 	details.Neighbors = []api.ConnectorSummary{}
 	for _, other := range view.connectorsUsing(session, topics) {
 		if other.Type != details.Type && len(details.Neighbors) < maxNeighbors {
@@ -200,6 +205,18 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 		}
 	}
 	return success(details), nil
+}
+
+// subscribedTopics returns the topics of other connectors that a sink's configuration selects. A sink has no active topics until
+// a record passes, which takes long if it goes on at the offsets of an earlier sink with its name.
+func (s *Server) subscribedTopics(name string, view *groupView) []string {
+	info, err := s.worker.Info(name)
+	if err != nil { // it has just been deleted
+		return nil
+	}
+
+	reads := sink.Guess(info.Config)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(view.byTopic())), func(topic string) bool { return !reads(topic) })
 }
 
 // shownOwner returns the owner of a connector, or "" if the caller may not learn the names of other users.

@@ -137,6 +137,7 @@ var rights = map[string]right{
 	"GET /api/v1/connectors/:name/dlq":                 {check: onDeadLetters(access.Describe)},
 	"GET /api/v1/connectors/:name/dlq/records/:id":     {check: onDeadLetters(access.Describe)},
 	"POST /api/v1/connectors/:name/dlq/replay":         {check: mayReplay, change: "replay"},
+	"POST /api/v1/connectors/:name/dlq/discard":        {check: onDeadLetters(access.Alter), change: "discard"},
 	"DELETE /api/v1/connectors/:name/warnings":         {check: onConnector(access.Alter, noStatus), change: "acknowledge-warnings"},
 	"DELETE /api/v1/connectors/:name/conditions/:code": {check: onConnector(access.Alter, noStatus), change: "acknowledge-warnings"},
 	"POST /api/v1/connectors/:name/resync":             {check: onConnector(access.Alter, notFound), change: "resync"}, // the worker checks the source

@@ -274,6 +274,7 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	ours.GET("/dlq", respond(timed(s.listDeadLetters)))
 	ours.GET("/dlq/records/:id", respond(timed(s.getDeadLetter)))
 	ours.POST("/dlq/replay", leaderOnce(s.replayDeadLetters))
+	ours.POST("/dlq/discard", leaderOnce(s.discardDeadLetters))
 	ours.DELETE("/warnings", leader(change(http.StatusNoContent, s.worker.AcknowledgeWarnings)))
 	ours.DELETE("/conditions/:code", leader(timed(s.acknowledgeConditions)))
 	ours.POST("/resync", respond(timed(s.resync)))

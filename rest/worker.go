@@ -62,6 +62,8 @@ type Worker interface {
 	DeadLetters(ctx context.Context, name string, from deadletter.ID, limit int) (api.DeadLetters, error)
 	DeadLetter(ctx context.Context, name string, id deadletter.ID) (api.DeadLetterRecord, error)
 	Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (api.ReplayResult, error)
+	Discard(ctx context.Context, name string, ids []deadletter.ID, isDryRun bool) (api.ReplayResult, error)
+	FindSuperseded(ctx context.Context, name string, ids []deadletter.ID) ([]string, error)
 
 	StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error)
 	Reload(name string) (api.ReloadInfo, error)

@@ -16,6 +16,9 @@ type DeadLetters struct {
 	Topic string       `json:"topic"`
 	Items []DeadLetter `json:"items"`
 	Next  string       `json:"next,omitempty"` // the cursor of the next page
+
+	// NotCompared says why a page that was to be compared with its topics does not tell which dead letters are superseded.
+	NotCompared string `json:"not_compared,omitempty"`
 }
 
 // DeadLetter describes a record that failed. What its headers do not say is left out.
@@ -23,6 +26,10 @@ type DeadLetter struct {
 	ID        string `json:"id"` // partition:offset in the queue
 	Timestamp string `json:"timestamp"`
 	Replayed  bool   `json:"replayed"`
+	Discarded bool   `json:"discarded,omitempty"`
+
+	// Superseded says that its topic has a later record with its key, or a later truncation. Only a compared page tells that.
+	Superseded bool `json:"superseded,omitempty"`
 
 	Topic     string `json:"topic,omitempty"`
 	Partition *int32 `json:"partition,omitempty"`
@@ -30,6 +37,9 @@ type DeadLetter struct {
 	Stage     string `json:"stage,omitempty"`
 	Error     string `json:"error,omitempty"`
 }
+
+// IsWaiting reports whether a dead letter was neither replayed nor discarded.
+func (l DeadLetter) IsWaiting() bool { return !l.Replayed && !l.Discarded }
 
 // DeadLetterRecord is the answer to GET /api/v1/connectors/{name}/dlq/records/{id}.
 type DeadLetterRecord struct {
@@ -51,11 +61,16 @@ type RecordHeader struct {
 type ReplayRequest struct {
 	IDs   []string `json:"ids"`
 	Topic string   `json:"topic,omitempty"` // instead of the original one
-	Again bool     `json:"again,omitempty"` // also dead letters that were replayed before
+	Again bool     `json:"again,omitempty"` // also dead letters that were replayed or discarded before
 	Force bool     `json:"force,omitempty"` // also those whose topic has a later record with the same key
 }
 
-// ReplayResult is the answer to a ReplayRequest.
+// DiscardRequest is the body of POST /api/v1/connectors/{name}/dlq/discard.
+type DiscardRequest struct {
+	IDs []string `json:"ids"`
+}
+
+// ReplayResult is the answer to a ReplayRequest or a DiscardRequest.
 type ReplayResult struct {
 	Items []ReplayOutcome `json:"items"`
 }
@@ -74,6 +89,12 @@ func (c *Client) DeadLetters(ctx context.Context, name, cursor string, limit int
 	return call[DeadLetters](ctx, c, http.MethodGet, queuePath(name)+"?"+query, nil)
 }
 
+// ComparedDeadLetters is like [Client.DeadLetters], and also tells which are superseded. The worker reads their topics for that.
+func (c *Client) ComparedDeadLetters(ctx context.Context, name, cursor string, limit int) (DeadLetters, error) {
+	query := encodeUnlessEmpty(map[string]string{"limit": strconv.Itoa(limit), "cursor": cursor, "compare": "true"})
+	return call[DeadLetters](ctx, c, http.MethodGet, queuePath(name)+"?"+query, nil)
+}
+
 // DeadLetter returns a dead letter with its content.
 func (c *Client) DeadLetter(ctx context.Context, name, id string) (DeadLetterRecord, error) {
 	return call[DeadLetterRecord](ctx, c, http.MethodGet, queuePath(name)+"/records/"+url.PathEscape(id), nil)
@@ -82,6 +103,12 @@ func (c *Client) DeadLetter(ctx context.Context, name, id string) (DeadLetterRec
 // Replay produces dead letters again.
 func (c *Client) Replay(ctx context.Context, name string, request ReplayRequest, isDryRun bool) (ReplayResult, error) {
 	return call[ReplayResult](ctx, c, http.MethodPost, queuePath(name)+"/replay?dry_run="+strconv.FormatBool(isDryRun), request)
+}
+
+// Discard marks dead letters as dealt with.
+func (c *Client) Discard(ctx context.Context, name string, ids []string, isDryRun bool) (ReplayResult, error) {
+	path := queuePath(name) + "/discard?dry_run=" + strconv.FormatBool(isDryRun)
+	return call[ReplayResult](ctx, c, http.MethodPost, path, DiscardRequest{IDs: ids})
 }
 
 func queuePath(connector string) string { return "/api/v1" + connectorPath(connector) + "/dlq" }

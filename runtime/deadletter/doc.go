@@ -7,7 +7,8 @@
 // the transforms and converters that the connector has by then.
 //
 // A topic can't lose single records, so replayed ones stay in the queue. Their offsets are noted elsewhere (replayed.go),
-// and they are not replayed twice unless the user insists, or the worker dies between producing and noting them.
+// and they are not replayed twice unless the user insists, or the worker dies between producing and noting them. Discarded
+// ones are noted in the same way.
 //
 // # Limits of a replay
 //

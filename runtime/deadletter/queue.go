@@ -43,10 +43,11 @@ func ParseID(text string) (ID, error) {
 
 // Letter describes a dead letter.
 type Letter struct {
-	ID         ID
-	Timestamp  time.Time
-	Failure    Failure
-	IsReplayed bool
+	ID          ID
+	Timestamp   time.Time
+	Failure     Failure
+	IsReplayed  bool
+	IsDiscarded bool // and not replayed since
 }
 
 // ErrNotFound means that a queue has no dead letter of the connector with some id.
@@ -61,7 +62,8 @@ type Queue struct {
 	cluster    *kafka.Clients
 	admin      *kadm.Client
 	partitions int32
-	replayed   *replayedLetters
+	replayed   *letterSet
+	discarded  *letterSet
 	origins    *originSearch // of a replay; nil: there was none
 }
 
@@ -84,7 +86,10 @@ func Open(ctx context.Context, cluster *kafka.Clients, connector, topic string, 
 	}
 	q.partitions = int32(len(details[topic].Partitions))
 
-	q.replayed, err = loadReplayed(ctx, notes, connector, details[topic])
+	if q.replayed, err = loadLetterSet(ctx, notes, "__penstock-replayed-"+connector, details[topic]); err != nil {
+		return nil, err
+	}
+	q.discarded, err = loadLetterSet(ctx, notes, "__penstock-discarded-"+connector, details[topic])
 	return q, err
 }
 
@@ -107,6 +112,7 @@ func (q *Queue) scan(ctx context.Context, from ID, end int64, each func(Letter, 
 			return nil
 		}
 		letter.IsReplayed = q.replayed.has(letter.ID)
+		letter.IsDiscarded = !letter.IsReplayed && q.discarded.has(letter.ID)
 		return each(letter, record)
 	})
 }

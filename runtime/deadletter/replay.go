@@ -25,7 +25,7 @@ const noteTimeout = 15 * time.Second
 type ReplayRequest struct {
 	IDs    []ID
 	Topic  string // instead of the original one
-	Again  bool   // also those that were replayed before
+	Again  bool   // also those that were replayed or discarded before
 	Force  bool   // also those that are superseded
 	DryRun bool
 }
@@ -72,6 +72,8 @@ const (
 	ReplayedBefore Result = "replayed before"
 	Superseded     Result = "superseded" // by a later record with the same key, or a truncation
 	Dropped        Result = "dropped by a transform"
+	Discarded      Result = "discarded"
+	WouldDiscard   Result = "would be discarded"
 	Failed         Result = "failed"
 )
 
@@ -120,6 +122,8 @@ func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Tar
 		switch outcome, isWithheld := found.withheld[letter.ID]; {
 		case letter.IsReplayed && !request.Again:
 			byID[letter.ID] = Outcome{Result: ReplayedBefore}
+		case letter.IsDiscarded && !request.Again:
+			byID[letter.ID] = Outcome{Result: Discarded}
 		case isWithheld:
 			byID[letter.ID] = outcome
 		default:

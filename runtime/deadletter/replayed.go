@@ -20,7 +20,8 @@ import (
 //
 //	["__penstock-replayed-NAME",{"topic":"orders-dlq"}]  →  {"ranges":"{\"0\":[[3,5],[9,10]]}","topic_id":"…"}
 //
-// "ranges" has pairs of a first offset and an exclusive end for each partition.
+// "ranges" has pairs of a first offset and an exclusive end for each partition. The discarded ones are noted in the same way,
+// under the name __penstock-discarded-NAME.
 type Notes interface {
 	Committed(ctx context.Context, connector string) ([]connectapi.Position, error)
 	Write(ctx context.Context, connector string, position connectapi.Position) error
@@ -29,8 +30,8 @@ type Notes interface {
 // maxRanges bounds the ranges that are noted for a partition. The oldest ones are forgotten.
 const maxRanges = 10_000
 
-// replayedLetters is the set of a connector's dead letters that were replayed.
-type replayedLetters struct {
+// letterSet is the set of a connector's dead letters that were replayed, or of those that were discarded.
+type letterSet struct {
 	notes   Notes
 	owner   string
 	key     connectapi.Partition
@@ -38,10 +39,10 @@ type replayedLetters struct {
 	ranges  map[int32][][2]int64 // sorted, with gaps between them
 }
 
-func loadReplayed(ctx context.Context, notes Notes, connector string, topic kadm.TopicDetail) (*replayedLetters, error) {
-	r := &replayedLetters{
+func loadLetterSet(ctx context.Context, notes Notes, owner string, topic kadm.TopicDetail) (*letterSet, error) {
+	r := &letterSet{
 		notes:   notes,
-		owner:   "__penstock-replayed-" + connector,
+		owner:   owner,
 		key:     connectapi.NewPartition("topic", topic.Topic),
 		topicID: kafka.TopicID(topic.ID),
 		ranges:  map[int32][][2]int64{},
@@ -55,12 +56,12 @@ func loadReplayed(ctx context.Context, notes Notes, connector string, topic kadm
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading which dead letters were replayed: %w", err)
+		return nil, fmt.Errorf("reading which dead letters were replayed or discarded: %w", err)
 	}
 	return r, nil
 }
 
-func (r *replayedLetters) store(ctx context.Context) error {
+func (r *letterSet) store(ctx context.Context) error {
 	text, err := json.Marshal(r.ranges)
 	if err != nil {
 		return err
@@ -70,18 +71,18 @@ func (r *replayedLetters) store(ctx context.Context) error {
 }
 
 // find returns the index of the first range that ends after an id, and whether that contains it.
-func (r *replayedLetters) find(id ID) (index int, isContained bool) {
+func (r *letterSet) find(id ID) (index int, isContained bool) {
 	ranges := r.ranges[id.Partition]
 	index, _ = slices.BinarySearchFunc(ranges, id.Offset+1, func(r [2]int64, end int64) int { return cmp.Compare(r[1], end) })
 	return index, index < len(ranges) && ranges[index][0] <= id.Offset
 }
 
-func (r *replayedLetters) has(id ID) bool {
+func (r *letterSet) has(id ID) bool {
 	_, isContained := r.find(id)
 	return isContained
 }
 
-func (r *replayedLetters) add(id ID) {
+func (r *letterSet) add(id ID) {
 	index, isContained := r.find(id)
 	if isContained {
 		return

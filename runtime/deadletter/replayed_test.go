@@ -7,7 +7,7 @@ import (
 
 func TestReplayedLettersAreASetThatMergesItsRanges(t *testing.T) {
 	const count = 100
-	replayed, model := replayedLetters{ranges: map[int32][][2]int64{}}, map[ID]bool{}
+	replayed, model := letterSet{ranges: map[int32][][2]int64{}}, map[ID]bool{}
 
 	for _, offset := range rand.New(rand.NewPCG(1, 2)).Perm(2 * count) {
 		added := ID{1, int64(offset / 2)}

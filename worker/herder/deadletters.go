@@ -104,9 +104,25 @@ func (q *deadLetterQueues) DeadLetter(ctx context.Context, name string, id deadl
 	return shown, err
 }
 
-// Replay produces dead letters again. It is called on the leader, which does one replay at a time for a connector,
-// so that each knows what those before it have replayed.
-func (q *deadLetterQueues) Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (result api.ReplayResult, err error) {
+// Replay produces dead letters again.
+func (q *deadLetterQueues) Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (api.ReplayResult, error) {
+	return q.change(ctx, name, deadletter.Replayed, func(queue *runtime.DeadLetters) ([]deadletter.Outcome, error) {
+		return queue.Replay(ctx, request)
+	})
+}
+
+// Discard marks dead letters as dealt with.
+func (q *deadLetterQueues) Discard(ctx context.Context, name string, ids []deadletter.ID, isDryRun bool) (api.ReplayResult, error) {
+	return q.change(ctx, name, deadletter.Discarded, func(queue *runtime.DeadLetters) ([]deadletter.Outcome, error) {
+		return queue.Discard(ctx, ids, isDryRun)
+	})
+}
+
+// change replays or discards dead letters, and logs how many have got the result done. It is called on the leader, which makes one
+// change at a time for a connector, so that each knows what those before it have marked.
+func (q *deadLetterQueues) change(
+	ctx context.Context, name string, done deadletter.Result, apply func(*runtime.DeadLetters) ([]deadletter.Outcome, error),
+) (result api.ReplayResult, err error) {
 	if err := q.replaying.Lock(ctx, name); err != nil {
 		return result, fmt.Errorf("waiting for another replay: %w", err)
 	}
@@ -114,25 +130,43 @@ func (q *deadLetterQueues) Replay(ctx context.Context, name string, request dead
 
 	var outcomes []deadletter.Outcome
 	err = q.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) (err error) {
-		outcomes, err = queue.Replay(ctx, request)
+		outcomes, err = apply(queue)
 		return err
 	})
 
-	replayed := 0
+	changed := 0
 	for _, outcome := range outcomes {
 		item := api.ReplayOutcome{ID: outcome.ID.String(), Result: string(outcome.Result), Topic: outcome.Topic}
 		if outcome.Err != nil {
 			item.Error = outcome.Err.Error()
 		}
-		if outcome.Result == deadletter.Replayed {
-			replayed++
+		if outcome.Result == done {
+			changed++
 		}
 		result.Items = append(result.Items, item)
 	}
-	if replayed > 0 {
-		q.log.Info("dead letters replayed", "connector", name, "count", replayed)
+	if changed > 0 {
+		q.log.Info("dead letters "+string(done), "connector", name, "count", changed)
 	}
 	return result, err
+}
+
+// FindSuperseded returns those of some dead letters that a replay would leave out as superseded. It changes nothing, so any worker
+// may call it. It also returns the first error that has kept a dead letter from being compared.
+func (q *deadLetterQueues) FindSuperseded(ctx context.Context, name string, ids []deadletter.ID) (superseded []string, err error) {
+	err = q.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
+		outcomes, err := queue.Replay(ctx, deadletter.ReplayRequest{IDs: ids, DryRun: true})
+		for _, outcome := range outcomes {
+			if outcome.Result == deadletter.Superseded {
+				superseded = append(superseded, outcome.ID.String())
+			}
+			if err == nil && outcome.Err != nil {
+				err = fmt.Errorf("dead letter %s: %w", outcome.ID, outcome.Err)
+			}
+		}
+		return err
+	})
+	return superseded, err
 }
 
 func describeLetter(letter deadletter.Letter) api.DeadLetter {
@@ -141,6 +175,7 @@ func describeLetter(letter deadletter.Letter) api.DeadLetter {
 		ID:        letter.ID.String(),
 		Timestamp: formatTime(letter.Timestamp.UnixMilli()),
 		Replayed:  letter.IsReplayed,
+		Discarded: letter.IsDiscarded,
 		Topic:     policy.CutAtWord(origin.Topic, maxShownName),
 		Stage:     policy.CutAtWord(string(letter.Failure.Stage), maxShownName),
 		Error:     policy.CutAtWord(letter.Failure.Message, maxShownError),

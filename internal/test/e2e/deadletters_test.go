@@ -142,6 +142,11 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 		dlq(t, s, "replay --all --dry-run --force --topic t "+name, "0:0 would be replayed")
 	}
 
+	dlq(t, s, "list headers-true", "superseded")
+	dlq(t, s, "discard headers-false --all --superseded --yes", "0:0 discarded")
+	dlq(t, s, "list headers-false", "discarded")
+	dlq(t, s, "replay --dry-run headers-false 0:0 0:1", "0:0 discarded - - 0:1 would be replayed")
+
 	recreateTopic(t, s, "t") // the tombstone is gone
 	dlq(t, s, "replay --dry-run headers-true 0:0", "not in its topic any more")
 }

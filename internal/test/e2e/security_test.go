@@ -156,7 +156,8 @@ func checkHiddenConnectorsLookMissing(t *testing.T, s *testenv.Penstock) {
 		"PATCH /connectors/NAME/config": `{}`, "POST /connectors/NAME/signals": `{"type":"stop-snapshot"}`,
 		"GET /api/v1/logs?connector=NAME": "", "DELETE /api/v1/connectors/NAME/warnings": "",
 		"GET /api/v1/connectors/NAME/dlq": "", "POST /api/v1/connectors/NAME/dlq/replay": `{"ids":["0:0"]}`,
-		"GET /api/v1/connectors/NAME/reload": "", "POST /api/v1/connectors/NAME/reload": `{}`, "DELETE /api/v1/connectors/NAME/reload": "",
+		"POST /api/v1/connectors/NAME/dlq/discard": `{"ids":["0:0"]}`,
+		"GET /api/v1/connectors/NAME/reload":       "", "POST /api/v1/connectors/NAME/reload": `{}`, "DELETE /api/v1/connectors/NAME/reload": "",
 	} {
 		missing := callAs(t, s, "shop", strings.Replace(line, "NAME", "shop-none", 1), body)
 		expectAs(t, s, "shop", strings.Replace(line, "NAME", "bank-in", 1), body, missing.code, strings.ReplaceAll(missing.body, "shop-none", "bank-in"))

@@ -74,7 +74,7 @@ func TestShareGroupOnTheCommandLine(t *testing.T) {
 	sh.expect(0, "dlq show --group mailers mails:0:2", `value: "bad 2"`, `to = "ann"`)
 	sh.expect(3, "dlq show --group mailers mails:0:0", "no dead letter")
 	sh.expect(3, "dlq list --group nobody", "no share group")
-	sh.expect(2, "dlq discard mailers --all", "--group")
+	sh.expect(2, "dlq discard --all", "--group")
 	sh.expect(0, "dlq discard --group mailers --all --dry-run", "mails:0:1 would be discarded", "mails:0:2 would be discarded")
 	sh.expect(0, "dlq discard --group mailers mails:0:1 --yes", "discarded")
 	sh.expect(0, "dlq replay --group mailers --all --yes", "mails:0:2 replayed")

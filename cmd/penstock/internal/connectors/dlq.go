@@ -47,7 +47,7 @@ func (d *deadLetterCommands) onQueue(command *cobra.Command, checkIDs cobra.Posi
 		switch {
 		case *group != "":
 			return checkIDs(command, args)
-		case ofConnector == nil || *dataDir != "":
+		case *dataDir != "":
 			return errors.New("name a share group with --group")
 		case len(args) == 0:
 			return errors.New("name a connector, or a share group with --group")
@@ -78,11 +78,17 @@ func (d *deadLetterCommands) listDeadLettersCommand() *cobra.Command {
 }
 
 func (d *deadLetterCommands) listDeadLetters(ctx context.Context, connector string, _ []string) error {
-	page, err := d.Worker.DeadLetters(ctx, connector, d.from, d.limit)
+	page, err := d.Worker.ComparedDeadLetters(ctx, connector, d.from, d.limit)
 	if err != nil {
 		return err
 	}
 
+	if page.NotCompared != "" {
+		defer d.Notef("Dead letters may be superseded without being marked: %s.", page.NotCompared)
+	}
+	if slices.ContainsFunc(page.Items, func(letter api.DeadLetter) bool { return letter.Superseded }) {
+		defer d.Notef("To dismiss the superseded ones: penstock dlq discard %s --all --superseded", connector)
+	}
 	if page.Next != "" {
 		defer d.Notef("There are more: go on with --from %s.", page.Next)
 	}
@@ -96,13 +102,24 @@ func lettersTable(letters ...api.DeadLetter) *client.Table {
 		if letter.Partition != nil && letter.Offset != nil {
 			origin = fmt.Sprintf("%s:%d:%d", letter.Topic, *letter.Partition, *letter.Offset)
 		}
-		t.Add(letter.ID, letter.Timestamp, origin, letter.Stage, letter.Replayed, client.Summary(letter.Error))
+		t.Add(letter.ID, letter.Timestamp, origin, letter.Stage, replayedText(letter), client.Summary(letter.Error))
 
 		if letter.Stage == "" {
 			t.Footer = "\nWith errors.deadletterqueue.context.headers.enable=true, new dead letters say what failed.\n"
 		}
 	}
 	return t
+}
+
+// replayedText returns whether a dead letter was replayed, or why it will not be.
+func replayedText(letter api.DeadLetter) any {
+	switch {
+	case letter.Discarded:
+		return "discarded"
+	case letter.Superseded:
+		return "superseded"
+	}
+	return letter.Replayed
 }
 
 func (d *deadLetterCommands) showDeadLetterCommand() *cobra.Command {
@@ -144,11 +161,47 @@ func (d *deadLetterCommands) addSelectionFlags(command *cobra.Command) (checkIDs
 }
 
 func (d *deadLetterCommands) discardCommand() *cobra.Command {
-	command := &cobra.Command{Use: "discard --group GROUP [ID...]", Short: "Remove dead letters of a share group for good"}
+	command := &cobra.Command{
+		Use:   "discard {CONNECTOR | --group GROUP} [ID...]",
+		Short: "Dismiss dead letters without delivering them",
+		Long: "Dismiss dead letters without delivering them.\n\n" +
+			"Those of a connector stay in their topic, marked as discarded, and a replay leaves them out unless it has --again. " +
+			"Those of a share group are removed for good.",
+		Example: "  penstock dlq discard search --all --superseded\n  penstock dlq discard --group mailers mails:0:17",
+	}
 	checkIDs := d.addSelectionFlags(command)
+	onlySuperseded := command.Flags().Bool("superseded", false, "with --all, only those that a later record or truncation has superseded")
 
-	return d.onQueue(command, checkIDs, nil, func(ctx context.Context, group string, ids []string) error {
+	ofConnector := func(ctx context.Context, connector string, ids []string) error {
+		if *onlySuperseded && len(ids) > 0 {
+			return exit.UsageErrorf("--superseded needs --all in place of ids")
+		}
+		return d.discard(ctx, connector, ids, *onlySuperseded)
+	}
+	ofGroup := func(ctx context.Context, group string, ids []string) error {
+		if *onlySuperseded {
+			return exit.UsageErrorf("--superseded is only for the dead letters of a connector")
+		}
 		return d.changeGroupLetters(ctx, group, api.Discard, ids)
+	}
+	return d.onQueue(command, checkIDs, ofConnector, ofGroup)
+}
+
+// discard discards some dead letters. Without ids it takes all that wait, or only the superseded ones.
+func (d *deadLetterCommands) discard(ctx context.Context, connector string, ids []string, onlySuperseded bool) (err error) {
+	switch {
+	case onlySuperseded:
+		ids, err = d.listIDs(ctx, connector, d.Worker.ComparedDeadLetters, func(l api.DeadLetter) bool { return l.Superseded })
+	case len(ids) == 0:
+		ids, err = d.listIDs(ctx, connector, d.Worker.DeadLetters, api.DeadLetter.IsWaiting)
+	}
+	if err != nil {
+		return err
+	}
+
+	deed := fmt.Sprintf("discard %d dead letter(s) of %s at %s", len(ids), connector, d.Worker.Base)
+	return d.changeInParts(ctx, deed, ids, func(ids []string) (api.ReplayResult, error) {
+		return d.Worker.Discard(ctx, connector, ids, d.isDryRun)
 	})
 }
 
@@ -167,7 +220,7 @@ func (d *deadLetterCommands) replayCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&request.Topic, "topic", "", "topic to produce to (default: the original one)")
 	flags.BoolVar(&request.Force, "force", false, "also superseded dead letters; they replace the later records with their keys")
-	flags.BoolVar(&request.Again, "again", false, "also dead letters that were replayed before")
+	flags.BoolVar(&request.Again, "again", false, "also dead letters that were replayed or discarded before")
 
 	ofConnector := func(ctx context.Context, connector string, ids []string) error {
 		request.IDs = ids
@@ -185,7 +238,8 @@ func (d *deadLetterCommands) replayCommand() *cobra.Command {
 // replay replays the dead letters of a request, or all if it names none.
 func (d *deadLetterCommands) replay(ctx context.Context, connector string, request api.ReplayRequest) (err error) {
 	if len(request.IDs) == 0 {
-		if request.IDs, err = d.listReplayable(ctx, connector, request); err != nil {
+		isWanted := func(letter api.DeadLetter) bool { return request.Again || letter.IsWaiting() }
+		if request.IDs, err = d.listIDs(ctx, connector, d.Worker.DeadLetters, isWanted); err != nil {
 			return err
 		}
 	}
@@ -197,13 +251,21 @@ func (d *deadLetterCommands) replay(ctx context.Context, connector string, reque
 	})
 }
 
-// listReplayable returns the ids for --all. They are listed before any is replayed, since one may fail again and come back.
-func (d *deadLetterCommands) listReplayable(ctx context.Context, connector string, request api.ReplayRequest) (ids []string, err error) {
+// pageLister returns a page of a connector's dead letters.
+type pageLister func(ctx context.Context, connector, cursor string, limit int) (api.DeadLetters, error)
+
+// listIDs returns the ids for --all. They are listed before any is replayed, since one may fail again and come back.
+func (d *deadLetterCommands) listIDs(
+	ctx context.Context, connector string, list pageLister, isWanted func(api.DeadLetter) bool,
+) (ids []string, err error) {
 	var page api.DeadLetters
 	for {
-		page, err = d.Worker.DeadLetters(ctx, connector, page.Next, api.MaxDeadLetters)
+		page, err = list(ctx, connector, page.Next, api.MaxDeadLetters)
+		if page.NotCompared != "" {
+			d.Notef("Some superseded dead letters may be left out: %s.", page.NotCompared)
+		}
 		for _, letter := range page.Items {
-			if request.Again || !letter.Replayed {
+			if isWanted(letter) {
 				ids = append(ids, letter.ID)
 			}
 		}
@@ -242,7 +304,7 @@ func (d *deadLetterCommands) printReplay(result api.ReplayResult) error {
 	for _, item := range result.Items {
 		t.Add(item.ID, item.Result, item.Topic, item.Error)
 		if item.Result == "superseded" {
-			t.Footer = "\nsuperseded: left out, since the topic has a later record with the same key; see --force\n"
+			t.Footer = "\nsuperseded: left out, since the topic has a later record with the same key, or a truncation; see --force\n"
 		}
 		if item.Error != "" {
 			failed++

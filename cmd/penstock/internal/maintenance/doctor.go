@@ -302,11 +302,11 @@ func (d *doctor) deadLetterWarnings(ctx context.Context, c connectors.Definition
 	return []string{fmt.Sprintf("not all dead letters were checked: see penstock dlq list %s --from %s", c.Name, cursor)}
 }
 
-// firstToReplay returns the id of the first dead letter that was neither replayed nor superseded, or "".
+// firstToReplay returns the id of the first dead letter that waits and is not superseded, or "".
 func (d *doctor) firstToReplay(ctx context.Context, connector string, letters []api.DeadLetter) string {
 	var request api.ReplayRequest
 	for _, letter := range letters {
-		if !letter.Replayed {
+		if letter.IsWaiting() {
 			request.IDs = append(request.IDs, letter.ID)
 		}
 	}

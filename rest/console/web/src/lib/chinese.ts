@@ -140,7 +140,12 @@ export const chinese = {
   Description: '说明',
   Differs: '不一致',
   Disabled: '已停用',
+  'Deletes will not arrive as deletes, since ExtractNewRecordState in {name} drops or rewrites them. To have the sink remove rows, set delete.tombstone.handling.mode=tombstone in that transform.':
+    '{name} 中的 ExtractNewRecordState 会丢弃或改写删除事件，因此删除不会以删除的形式到达。若要让接收端删除行，请在该转换中设置 delete.tombstone.handling.mode=tombstone。',
   'Discard them': '放弃这些更改',
+  'Dismiss the superseded': '忽略已被取代的死信',
+  Dismissed: '已忽略',
+  Superseded: '已被取代',
   Disconnect: '断开连接',
   'Do not start it yet': '暂不启动',
   'Done.': '已完成。',

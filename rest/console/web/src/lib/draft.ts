@@ -120,3 +120,17 @@ export function sinkFor(source: Source, plugin: string, details?: Plugin): Confi
     !/^__|schema.?history/.test(topic) && topic !== history && ![prefix, prefix + 'transaction.'].includes(`${topic}.`);
   return withValue(draft, 'topics', source.topics.filter(isOfData).join(','));
 }
+
+/** losesDeletes reports whether a transform of a source keeps its deletes from arriving as tombstones or as change events. */
+export function losesDeletes(config: Config) {
+  return splitList(config.transforms).some((alias) => {
+    const setting = (key: string) => config[`transforms.${alias}.${key}`]?.trim().toLowerCase();
+    const [, type] = setting('type')?.match(/(extractnewrecordstate|unwrapfromenvelope)$/) ?? [];
+    const mode = setting('delete.tombstone.handling.mode');
+    if (!type || mode) return Boolean(type) && ['drop', 'rewrite'].includes(mode);
+
+    const [oldMode, dropsTombstones] = [setting('delete.handling.mode'), setting('drop.tombstones')];
+    const hasOldKeys = Boolean(oldMode || dropsTombstones) || type === 'unwrapfromenvelope';
+    return hasOldKeys && oldMode !== 'none' && dropsTombstones !== 'false';
+  });
+}

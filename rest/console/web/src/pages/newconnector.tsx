@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, path, query, session } from '../lib/api';
-import { copyOf, parseDraft, sinkFor } from '../lib/draft';
+import { copyOf, losesDeletes, parseDraft, sinkFor } from '../lib/draft';
 import { t } from '../lib/language';
 import { type Polled, usePoll } from '../lib/poll';
 import { go, link, parameter, route } from '../lib/route';
@@ -115,6 +115,8 @@ async function firstDraft(plugin: string): Promise<Config> {
 function DraftPage({ plugin }: { plugin: string }) {
   const [first, setFirst] = useState<Polled<Config>>({});
   const [startsStopped, setStartsStopped] = useState(false);
+  const source = parameter('for');
+  const sourceConfig = usePoll<Config>(source ? path`/connectors/${source}/config` : undefined).data;
   useEffect(() => {
     firstDraft(plugin).then(
       (data) => setFirst({ data }),
@@ -132,6 +134,14 @@ function DraftPage({ plugin }: { plugin: string }) {
   return (
     <>
       <Title text={plugin} parent={[t('New connector'), link('new')]} />
+      {sourceConfig && losesDeletes(sourceConfig) && (
+        <Notice tone="warn">
+          {t(
+            'Deletes will not arrive as deletes, since ExtractNewRecordState in {name} drops or rewrites them. To have the sink remove rows, set delete.tombstone.handling.mode=tombstone in that transform.',
+            { name: source },
+          )}
+        </Notice>
+      )}
       <Loaded from={first}>
         {(draft) => (
           <Editor

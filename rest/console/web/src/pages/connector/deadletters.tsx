@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { call, path, query } from '../../lib/api';
 import { splitList } from '../../lib/draft';
 import { t } from '../../lib/language';
@@ -13,6 +13,8 @@ interface Letter {
   id: string;
   timestamp: string;
   replayed: boolean;
+  discarded?: boolean;
+  superseded?: boolean;
   topic?: string;
   partition?: number;
   offset?: number;
@@ -30,13 +32,39 @@ interface Letters {
 const perCall = 1000;
 const maxInOneReplay = 100_000;
 
-/** listWaiting returns dead letters that were not replayed, until it has enough. It fails if there are none. */
+const isWaiting = (letter: Letter) => !letter.replayed && !letter.discarded;
+
+/** useSuperseded returns the ids of the superseded letters of a page. The server reads topics for that, so it is asked rarely. */
+function useSuperseded(queuePath: string, cursor: string, letters: Letter[]) {
+  const [ids, setIDs] = useState<string[]>([]);
+  const hasWaiting = letters.some(isWaiting);
+
+  useEffect(() => {
+    if (!hasWaiting) return;
+    const left = new AbortController();
+    const compare = () =>
+      call<Letters>('GET', queuePath + query({ cursor, compare: 'true' }), undefined, { signal: left.signal }).then(
+        ({ items }) => setIDs(items.filter((letter) => letter.superseded).map(({ id }) => id)),
+        () => {}, // the poll of the list shows what is wrong
+      );
+    compare();
+    const timer = setInterval(() => document.hidden || compare(), 30_000);
+    return () => {
+      clearInterval(timer);
+      left.abort();
+    };
+  }, [queuePath, cursor, hasWaiting]);
+
+  return letters.filter((letter) => isWaiting(letter) && ids.includes(letter.id)).map(({ id }) => id);
+}
+
+/** listWaiting returns dead letters that were neither replayed nor dismissed, until it has enough. It fails if there are none. */
 async function listWaiting(queuePath: string, enough: number) {
   let cursor: string | undefined;
   const waiting: Letter[] = [];
   do {
     const page: Letters = await call('GET', queuePath + query({ cursor, limit: perCall }));
-    waiting.push(...page.items.filter((letter) => !letter.replayed));
+    waiting.push(...page.items.filter(isWaiting));
     cursor = page.next;
   } while (cursor && waiting.length < enough);
 
@@ -82,6 +110,9 @@ function Queue({ connector, onlyTopic }: { connector: Details; onlyTopic?: strin
   const cursor = parameter('cursor');
   const page = usePoll<Letters>(queuePath + query({ cursor }), 3000);
   const allowed = connector.rights.includes('alter');
+  const items = page.data?.items ?? [];
+  const superseded = useSuperseded(queuePath, cursor, items);
+  const dismiss = (ids: string[]) => call('POST', queuePath + '/discard', { ids });
   const replay = (letters: Letter[]) =>
     open(<ReplayDialog queuePath={queuePath} letters={letters} onlyTopic={onlyTopic} />);
 
@@ -98,17 +129,23 @@ function Queue({ connector, onlyTopic }: { connector: Details; onlyTopic?: strin
   const buttons = (letter: Letter) => (
     <div class="actions">
       {letter.replayed && <Badge tone="good">{t('Replayed')}</Badge>}
+      {letter.discarded && <Badge tone="quiet">{t('Dismissed')}</Badge>}
+      {superseded.includes(letter.id) && <Badge tone="warn">{t('Superseded')}</Badge>}
       <button onClick={() => open(<LetterDialog queuePath={queuePath} letter={letter} />)}>{t('Show')}</button>
       <Action allowed={allowed} onClick={() => replay([letter])}>
         {t('Replay')}
       </Action>
     </div>
   );
-  const items = page.data?.items ?? [];
   const skipReplayed = async () => setParameters({ cursor: (await listWaiting(queuePath, 1))[0].id });
   const actions = items.length > 0 && (
     <div class="actions">
-      {items[0].replayed && <Action onClick={skipReplayed}>{t('Go to the first that waits')}</Action>}
+      {!isWaiting(items[0]) && <Action onClick={skipReplayed}>{t('Go to the first that waits')}</Action>}
+      {superseded.length > 0 && (
+        <Action allowed={allowed} done={t('Done.')} onClick={() => dismiss(superseded)}>
+          {t('Dismiss the superseded')}
+        </Action>
+      )}
       <Action allowed={allowed} onClick={async () => replay(await listWaiting(queuePath, maxInOneReplay))}>
         {t('Replay all')}
       </Action>
@@ -127,7 +164,7 @@ function Queue({ connector, onlyTopic }: { connector: Details; onlyTopic?: strin
               { title: t('Time'), width: '12rem', cell: (letter) => <Time at={letter.timestamp} /> },
               { title: t('Origin'), width: '20%', cell: origin },
               { title: t('Error'), kind: 'wrap', cell: errorOf },
-              { title: t('Action'), width: '16.5rem', kind: 'number', cell: buttons },
+              { title: t('Action'), width: '17.5rem', kind: 'number', cell: buttons },
             ]}
           />
           {(cursor || next) && (
@@ -178,7 +215,7 @@ function ReplayDialog({ queuePath, letters, onlyTopic }: { queuePath: string; le
   const [force, setForce] = useState(false);
   const [refused, setRefused] = useState<Outcome[]>([]);
   const [topic, setTopic] = useState(asksForTopic ? (onlyTopic ?? '') : '');
-  const again = letters.every((letter) => letter.replayed);
+  const again = !letters.some(isWaiting);
   const action = again ? t('Replay once more') : t('Replay');
 
   async function submit() {
