@@ -66,7 +66,7 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"POST /connectors/c/signals", `{"type":"reload"}`, 400, "one of execute-snapshot"},
 		{"POST /connectors/c/signals", `{"type":"execute-snapshot"}`, 400, "data-collections"},
 		{"POST /connectors/c/signals", `{"type":"stop-snapshot","data":{"tables":["a.b"]}}`, 400, "unknown field"},
-		{"POST /connectors/c/signals", `{"type":"stop-snapshot","data":{"type":"fast"}}`, 400, "or blocking"},
+		{"POST /connectors/c/signals", `{"type":"stop-snapshot","data":{"type":"fast"}}`, 400, "blocking or replace"},
 		{"POST /connectors/c/signals", `{"type":"log","data":{"additional-conditions":[{}]}}`, 400, "filter"},
 		{"POST /connectors/c/signals", strings.Repeat(" ", maxSignalBytes+1), 413, "larger than"},
 
