@@ -133,7 +133,9 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		Restore:      d.restoreConsumed,
 		CheckTopic:   d.checkTarget,
 		CheckCompare: d.checkCompare,
-		IsTruncation: findTruncations(pipeline.ValueConverter, account),
+	}
+	if keepsRows := connectapi.Rule(connectapi.TruncateKey + "=false").Holds(cfg); !keepsRows {
+		target.IsTruncation = findTruncations(pipeline.ValueConverter, account)
 	}
 	if d.isSink {
 		target.HasSeveralTopics = mayReadSeveralTopics(cfg)

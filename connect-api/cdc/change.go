@@ -2,6 +2,7 @@ package cdc
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 )
@@ -117,6 +118,10 @@ func (w *Writer) addEvent(c *Change, headers []outbox.Header) {
 
 	if c.After != nil && len(c.After.Unavailable) > 0 {
 		headers = t.appendUnavailableHeader(headers, c.After)
+	}
+
+	if c.Operation == Truncate && len(w.settings.shape.Topics) > 0 {
+		headers = append(headers, outbox.Header{Name: topicrules.RoutedHeader, Value: connectapi.NewValue(connectapi.StringSchema, []byte("true"))})
 	}
 
 	event := outbox.Record{Route: t.events, Headers: headers}

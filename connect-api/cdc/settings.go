@@ -172,6 +172,26 @@ func (s *Settings) IsOutbox(id TableID) bool {
 	return topicrules.MayBecomeMessages(s.shape, s.TopicOf(id))
 }
 
+// whyNotReplaced returns why a job must not truncate its table, or "".
+func (s *Settings) whyNotReplaced(job Job) string {
+	var reason string
+	switch _, hasOneTopic := topicrules.Route(s.shape, s.TopicOf(job.Table)); {
+	case !job.Replaces:
+		return ""
+	case s.IsOutbox(job.Table):
+		reason = "it is an outbox, whose messages a truncation does not take back"
+	case !hasOneTopic:
+		reason = "a transform sends its rows to several topics, so a truncation has no place"
+	case s.SelectFor(job.Table) != "":
+		reason = "snapshot.select.statement.overrides may leave out rows that sinks have"
+	case slices.Contains(s.SkippedOperations, string(Delete)):
+		reason = "sinks would lose the rows that skipped.operations has them keep"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("table %s can't be replaced, since %s. Remove its wrong rows in the sinks, and take a snapshot without replace", job.Table, reason)
+}
+
 // IsSignalTable reports whether new rows of a table are signals.
 func (s *Settings) IsSignalTable(id TableID) bool {
 	return strings.EqualFold(s.SignalTable, id.String()) && slices.Contains(s.SignalChannels, "source")

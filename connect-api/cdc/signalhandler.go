@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -230,9 +231,17 @@ func (h *signalHandler) addJobs(signal *signal) error {
 		return err
 	}
 
-	jobs = slices.DeleteFunc(jobs, func(job Job) bool { return job.Replaces && h.driver.settings.IsOutbox(job.Table) })
+	var obstacle string
+	jobs = slices.DeleteFunc(jobs, func(job Job) bool {
+		reason := h.driver.settings.whyNotReplaced(job)
+		obstacle = cmp.Or(obstacle, reason)
+		return reason != ""
+	})
 	if len(jobs) == 0 {
-		return errors.New("its tables are outboxes, whose messages a truncation does not take back")
+		return errors.New(obstacle)
+	}
+	if obstacle != "" {
+		h.driver.status.log.Warn("a snapshot leaves out some tables", "reason", obstacle)
 	}
 
 	state := h.driver.state

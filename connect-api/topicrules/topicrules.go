@@ -8,6 +8,10 @@ import (
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 )
 
+// RoutedHeader marks the truncation of a source whose transforms change topics. Its topic may have the rows of other tables too,
+// even if it has kept its name.
+const RoutedHeader = "penstock.routed"
+
 // Route returns the topic that all records of a topic have after the transforms, if that is known.
 func Route(shape connectapi.RecordShape, topic string) (routed string, isKnown bool) {
 	routed, rest := follow(shape.Topics, topic)

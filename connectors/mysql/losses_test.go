@@ -103,6 +103,19 @@ func TestTheRemedyForLostRowsReplacesTheTable(t *testing.T) {
 	f.wantEqualReplica(&cdctest.Replica{})
 }
 
+func TestATableWithAnOverrideIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)")
+	f.run("snapshot.select.statement.overrides", "$db.t", "snapshot.select.statement.overrides.$db.t", "SELECT * FROM $db.t WHERE FALSE")
+	f.session.Exec("INSERT INTO t VALUES (1)")
+
+	f.signal("execute-snapshot", `{"data-collections": ["$db.t"], "type": "replace"}`)
+
+	f.awaitLog(1, "can't be replaced, since snapshot.select.statement.overrides")
+	f.wantEvents("c id=1")
+}
+
 func TestAReloadOfATableWithoutAKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))

@@ -181,6 +181,16 @@ func TestOlderRowsAreSentAgainWhenDDLHasChangedThem(t *testing.T) {
 	}
 }
 
+func TestANewTableIsSentAgainIfItWasAlteredBeforeItsFirstSurvey(t *testing.T) {
+	c := runningConnector(t, settings{"publication.autocreate.mode": "all_tables"}, "CREATE TABLE other (id int PRIMARY KEY)")
+
+	c.Stop()
+	c.Database.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)", "ALTER TABLE t ADD m int DEFAULT 5")
+	c.Start()
+
+	c.WantEvents("c t id=1", "r t id=1 m=5")
+}
+
 func TestATableWhoseOlderRowsAreNotWantedOnlyGetsAWarningAfterDDL(t *testing.T) {
 	const override = "snapshot.select.statement.overrides"
 	for name, config := range map[string]settings{

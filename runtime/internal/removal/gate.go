@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/runtime/internal/truncation"
 	"github.com/penstockio/penstock/runtime/transform"
 )
@@ -66,7 +68,8 @@ func (g *Gate) Apply(ctx context.Context, r *transform.Record) (keep bool, err e
 }
 
 func (g *Gate) applyToTruncation(ctx context.Context, r *transform.Record, table string) (keep bool, err error) {
-	p := g.policy
+	p := g.policy.forTopic(r.Origin.Topic)
+	isRouted := slices.ContainsFunc(r.Headers, func(h connectapi.Header) bool { return h.Name == topicrules.RoutedHeader })
 	if p.isToldToKeepRows() {
 		return false, nil
 	}
@@ -92,7 +95,7 @@ func (g *Gate) applyToTruncation(ctx context.Context, r *transform.Record, table
 
 	reason := p.obstacle()
 	if reason == "" && !p.isToldToTruncate() {
-		if reason, err = g.otherInput(ctx, r.Origin, table); err != nil {
+		if reason, err = g.otherInput(ctx, r.Origin, table, isRouted); err != nil {
 			return false, err
 		}
 	}
@@ -109,10 +112,13 @@ func (g *Gate) applyToTruncation(ctx context.Context, r *transform.Record, table
 
 // otherInput returns why the sink's table may have rows that a truncation must not remove, or "". Those are the rows of other
 // tables, and later rows of other partitions.
-func (g *Gate) otherInput(ctx context.Context, origin connectapi.Origin, table string) (reason string, _ error) {
+func (g *Gate) otherInput(ctx context.Context, origin connectapi.Origin, table string, isRouted bool) (reason string, _ error) {
 	// The source may have routed several tables to a topic that is not named after one. A mirror only adds a prefix.
 	if !strings.HasSuffix("_"+simplified(origin.Topic), "_"+simplified(table)) {
 		return "the source has renamed its topic, which may have the rows of other tables too", nil
+	}
+	if isRouted {
+		return "the source's transforms change topics, so this one may have the rows of other tables too", nil
 	}
 	if reason := g.policy.sharedTable(origin.Topic, g.inputs.Topics()); reason != "" {
 		return reason, nil
@@ -123,7 +129,8 @@ func (g *Gate) otherInput(ctx context.Context, origin connectapi.Origin, table s
 		return "", connectapi.Retry(fmt.Errorf("counting the partitions of topic %s: %w", origin.Topic, err), 0)
 	}
 	if count > 1 {
-		return fmt.Sprintf("the topic has %d partitions, so it is not known which rows came before that", count), nil
+		return fmt.Sprintf("the topic has %d partitions, so it is not known which rows came before that. If you "+
+			"remove all rows, send the present ones again afterwards, with penstock connector snapshot", count), nil
 	}
 	return "", nil
 }

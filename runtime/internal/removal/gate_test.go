@@ -9,11 +9,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/runtime/internal/truncation"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 
-var capabilities = &connectapi.Capabilities{Removals: &connectapi.Removals{
+var capabilities = &connectapi.Capabilities{AppendedTopics: connectapi.Derived{"{logs}"}, Removals: &connectapi.Removals{
 	AppliesDeletes:     "deletes=true",
 	LacksDeleteSetting: "deletes= and mode!=append",
 	DeleteChoices:      "Set deletes",
@@ -81,6 +82,15 @@ func outcome(t *testing.T, settings string, r *transform.Record) string {
 	return fmt.Sprintf("%s %s, told %s", c.Op, r.Topic, policy.TaskConfig(policy.config)[connectapi.TruncateKey])
 }
 
+func TestATruncationStopsASinkIfItsSourceMayHaveMergedTopics(t *testing.T) {
+	r := event("t", "shop")
+	r.AddHeader(topicrules.RoutedHeader, connectapi.NewValue(connectapi.StringSchema, []byte("true")))
+
+	if got := outcome(t, newSink, r); !strings.Contains(got, "may have the rows of other tables") {
+		t.Errorf("the outcome is %q", got)
+	}
+}
+
 func TestTruncationIsOnlyAppliedWhereTheUserOrTheFactsDecide(t *testing.T) {
 	const applied, both = "truncate p.shop.orders, told true", "truncate.enabled=true to remove all rows of the sink's table, or set"
 	for settings, want := range map[string]string{
@@ -99,6 +109,10 @@ func TestTruncationIsOnlyAppliedWhereTheUserOrTheFactsDecide(t *testing.T) {
 
 		"truncate.enabled=TRUE partitions=+ table=t others=x": applied,
 		"truncate.enabled=true mode=fixed":                    "can't empty a table",
+
+		newSink + "topic.override.p.shop.orders.deletes=false": "was not told to remove rows",
+		newSink + "topic.override.p.shop.items.deletes=false":  applied,
+		newSink + unwraps + "logs=x,p.shop.orders":             "was not told to remove rows",
 
 		newSink + "others=p.shop.items table=t":                                "p.shop.orders and p.shop.items may feed the same table",
 		newSink + "others=p.shop.items table=x_${topic}":                       applied,

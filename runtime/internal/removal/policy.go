@@ -35,17 +35,38 @@ type Policy struct {
 	sink   connectapi.Removals
 	config map[string]string
 	shape  connectapi.RecordShape
+
+	appendedTopics string // see connectapi.Capabilities
 }
 
 // PolicyOf returns the policy of a sink whose transforms give records a shape. It returns nil for a sink that keeps no rows.
 func PolicyOf(can *connectapi.Capabilities, config map[string]string, shape connectapi.RecordShape) *Policy {
 	switch {
 	case can.Removals != nil:
-		return &Policy{*can.Removals, config, shape}
+		return &Policy{*can.Removals, config, shape, can.AppendedTopics.Of(config)}
 	case can.AppendsOnly.Holds(config):
 		return nil
 	}
-	return &Policy{connectapi.Removals{CanTruncate: connectapi.Always}, config, shape} // it may apply whatever it gets
+	return &Policy{connectapi.Removals{CanTruncate: connectapi.Always}, config, shape, ""} // it may apply whatever it gets
+}
+
+// forTopic returns the policy with the settings that are given for one topic.
+func (p *Policy) forTopic(topic string) *Policy {
+	own := *p
+	own.config = maps.Clone(p.config)
+	routed, _ := topicrules.Route(p.shape, topic)
+	for key, value := range p.config {
+		if setting, isOverride := strings.CutPrefix(key, "topic.override."+routed+"."); isOverride {
+			own.config[setting] = value
+		}
+	}
+
+	for appended := range strings.SplitSeq(p.appendedTopics, ",") {
+		if appended = strings.TrimSpace(appended); appended == topic || appended == routed {
+			own.sink.AppliesDeletes, own.sink.StoresEvents = "", connectapi.Always
+		}
+	}
+	return &own
 }
 
 func (p *Policy) holds(rule connectapi.Rule) bool { return rule.Holds(p.config) }

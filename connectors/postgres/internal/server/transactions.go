@@ -115,12 +115,18 @@ const earlyRowsQuery = `
 SELECT EXISTS (SELECT FROM (SELECT xmin %s LIMIT 10000) r WHERE (%s) IS NOT FALSE
 	OR age(r.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d AND relfilenode NOT IN (0, oid)))`
 
+// alteredColumnsQuery finds the columns whose addition or removal may have changed rows that were sent before.
+const alteredColumnsQuery = `EXISTS (SELECT FROM pg_attribute WHERE attrelid = %d AND (atthasmissing OR attisdropped))`
+
 // HasEarlyRows reports whether a table may have rows that are older than its place: its name, its schema, the table that
 // it is a partition of, or its being logged. ancestors are those of its lineage whose places are in doubt too. Some other
-// changes, such as a new owner, look the same.
+// changes, such as a new owner, look the same. In a table with a key, so does a column that was dropped, or added with a default.
 func (c *Conn) HasEarlyRows(t *Table, ancestors []*Table) (bool, error) {
 	oids := join(append([]*Table{t}, ancestors...), func(t *Table) string { return formatOID(t.OID) })
 	hasMoved := fmt.Sprintf(hasMovedQuery, oids)
+	if t.HasKey {
+		hasMoved = fmt.Sprintf("SELECT (%s) IS NOT FALSE OR "+alteredColumnsQuery, hasMoved, t.OID)
+	}
 
 	var text string
 	err := c.ReadBriefly(func() (err error) {
