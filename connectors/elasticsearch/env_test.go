@@ -55,6 +55,7 @@ type testHost struct {
 	activity lockedBuffer // a line for each report, with the messages of its conditions
 	status   connectapi.StatusReport
 	failed   map[int64]error
+	isExact  bool // values are not replaced, as by default
 }
 
 func (h *testHost) Log() *slog.Logger { return slog.New(slog.NewTextHandler(&h.text, nil)) }
@@ -176,7 +177,7 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 	t.Helper()
 	all := map[string]string{"connection.url": url, "retry.backoff.ms": "10"}
 	maps.Copy(all, values)
-	h := &testHost{failed: map[int64]error{}}
+	h := &testHost{failed: map[int64]error{}, isExact: all[table.UnfitValuesKey] == "fail"}
 	r := &run{host: h, catalog: connectapi.NewCatalog(), dir: connectapi.NewDirectory(), topic: topic}
 
 	set, err := config.Check(config.Config(configOf(t, all)), shapetest.Of(all))
@@ -385,4 +386,9 @@ var plugin = sync.OnceValues(func() (string, error) {
 })
 
 // Setting has the task replace the values that its target can't hold, so that tests can look at the replacements.
-func (*testHost) Setting(string) string { return "warn" }
+func (h *testHost) Setting(string) string {
+	if h.isExact {
+		return ""
+	}
+	return "warn"
+}

@@ -197,6 +197,21 @@ func TestValuesOfAllTypesArriveOrGetACondition(t *testing.T) {
 }
 
 //tier:long It runs a hand-written connector with real servers.
+func TestValuesThatTheIndexCannotHoldFailTheirRecordsByDefault(t *testing.T) {
+	unsigned := connectapi.NewSchema(connectapi.TypeInt64).Parameter("__debezium.source.column.type", "BIGINT UNSIGNED").MustBuild()
+	r := newRun(t, index(t), realServer(t).URL, map[string]string{table.UnfitValuesKey: "fail"})
+
+	r.write(t, rowWith(t, "nan", "f", connectapi.Float64Schema, math.NaN()))
+	r.write(t, rowWith(t, "large", "n", unsigned, int64(-1)))
+	r.write(t, rowWith(t, "small", "n", unsigned, int64(1)))
+
+	wantDocuments(t, r, `{"small":{"n":1}}`)
+	if got := fmt.Sprint(r.host.failed); strings.Count(got, table.UnfitValuesKey+"=warn") != 2 {
+		t.Errorf("these records have failed: %s", got)
+	}
+}
+
+//tier:long It runs a hand-written connector with real servers.
 func TestKeysWithValuesThatAreReplacedKeepTheirIDs(t *testing.T) {
 	key := connectapi.NewStruct("key").Field("at", named(connectapi.TypeInt64, "time.MicroTimestamp")).
 		Field("f", connectapi.Float64Schema).MustBuild()
