@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
-
-	"golang.org/x/text/unicode/norm"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -30,7 +27,7 @@ type Filter struct {
 	plain      plainTypes
 	columns    []int // none: the whole row, by its hash
 	values     map[Tuple]bool
-	folded     map[Tuple]bool // the values after Fold; nil unless the match ignores case
+	folded     map[Tuple]bool // the values after FoldWidely; nil unless the match ignores case
 	tuple      []byte
 
 	avoidsLookups bool
@@ -52,7 +49,7 @@ func (r *Request) Filter(d *tablestream.Definition, m *Match) (f *Filter, err er
 	}
 	for _, tuple := range m.Values {
 		if f.values[tuple] = true; m.IgnoresCase {
-			f.folded[tuple.Fold()] = true
+			f.folded[tuple.FoldWidely()] = true
 		}
 	}
 	return f, err
@@ -96,29 +93,7 @@ func (f *Filter) AcceptsPart(part *Row) bool {
 }
 
 func (f *Filter) has(tuple []byte) bool {
-	return f.values[Tuple(tuple)] || f.folded != nil && f.folded[Tuple(tuple).Fold()]
-}
-
-// sharpS allows for collations in which ß is s, and for those in which it is ss.
-var sharpS = strings.NewReplacer("ß", "s", "ss", "s")
-
-// Fold returns the same tuple for texts that the usual collations take to be equal.
-func (t Tuple) Fold() Tuple {
-	withoutAccents := func(r rune) rune {
-		if unicode.Is(unicode.Mn, r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}
-
-	texts := t.Texts()
-	for i, text := range texts {
-		if text != nil {
-			plain := strings.Map(withoutAccents, norm.NFKD.String(strings.TrimRight(string(text), " ")))
-			texts[i] = []byte(sharpS.Replace(plain))
-		}
-	}
-	return TupleOf(texts...)
+	return f.values[Tuple(tuple)] || f.folded != nil && f.folded[Tuple(tuple).FoldWidely()]
 }
 
 // Lookup is a condition for a database, which holds at least for the rows that a filter accepts.

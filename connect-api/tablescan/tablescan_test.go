@@ -176,7 +176,7 @@ func TestClientReadsWhatServeSends(t *testing.T) {
 func TestFoldedTextsIgnoreCaseAccentsAndLastSpaces(t *testing.T) {
 	folded := func(text string) Tuple { return TupleOf([]byte(text), nil).Fold() }
 
-	for _, pair := range [][2]string{{"Müller ", "muller"}, {"STRASSE", "Straße"}, {"", "  "}} {
+	for _, pair := range [][2]string{{"Müller ", "muller"}, {"STRASSE", "Straße"}, {"", "  "}, {"Søren", "soren"}, {"œuf", "OEUF"}, {"ßs", "sss"}} {
 		if folded(pair[0]) != folded(pair[1]) {
 			t.Errorf("%q differs from %q", pair[0], pair[1])
 		}

@@ -158,7 +158,7 @@ func (t *task) readCascadingKeys(id schema.TableID) ([]schema.ForeignKey, error)
 		return nil, nil
 	}
 
-	keys, err := t.conn.ForeignKeysOf(id)
+	keys, err := server.Holding(t.conn, id, t.conn.ForeignKeysOf)
 	if server.IsMissing(err) {
 		return nil, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -260,4 +261,90 @@ func TestAKeyThatIsAddedOnAdviceLetsAConnectorGoOn(t *testing.T) {
 	f.run()
 
 	f.AwaitCondition("cascade-missed", connectapi.Subject{Table: f.database + ".b"})
+}
+
+func TestCascadesFindTextsThatOnlyTheirCollationTakesForEqual(t *testing.T) {
+	f := newCascadeFixture(t)
+	cases := [][3]string{
+		{"utf8mb4_uca1400_ai_ci", "Søren", "Soren"},
+		{"utf8mb4_uca1400_ai_ci", "Łódź", "Lodz"},
+		{"utf8mb4_uca1400_ai_ci", "æ", "ae"},
+		{"utf8mb4_unicode_ci", "œ\u200b", "oe"},
+		{"utf8mb4_unicode_ci", "ア", "あ"},
+		{"utf8mb4_general_ci", "ı😀", "i😎"},
+		{"latin1_swedish_ci", "üä", "yæ"},
+		{"latin1_german2_ci", "Müße", "Muesse"},
+	}
+	for i, c := range cases {
+		f.session.Exec(fmt.Sprintf("CREATE TABLE p%d (id VARCHAR(9) COLLATE %s PRIMARY KEY)", i, c[0]),
+			fmt.Sprintf("CREATE TABLE c%d (id INT PRIMARY KEY, p VARCHAR(9) COLLATE %s REFERENCES p%[1]d (id)%[3]s)", i, c[0], bothWays),
+			fmt.Sprintf("INSERT INTO p%d VALUES ('%s'), ('Saren')", i, c[1]), fmt.Sprintf("INSERT INTO c%d VALUES (1, '%s'), (2, 'Saren')", i, c[2]))
+	}
+	f.run()
+
+	for i := range cases {
+		f.session.Exec(fmt.Sprintf("DELETE FROM p%d WHERE id <> 'Saren'", i))
+	}
+	f.wantExactCascades()
+}
+
+func TestCharactersThatACollationTakesForEqualAreFoldedAlike(t *testing.T) {
+	f := newCascadeFixture(t, "CREATE TABLE letters (c VARCHAR(2) COLLATE utf8mb4_bin)",
+		"INSERT INTO letters SELECT CHAR(seq USING utf32) FROM seq_33_to_12543 WHERE seq < 0x7f OR seq BETWEEN 0xc0 AND 0x17f "+
+			"OR seq BETWEEN 0x386 AND 0x3ce OR seq BETWEEN 0x400 AND 0x45f OR seq BETWEEN 0x1ea0 AND 0x1ef9 OR seq BETWEEN 0x3041 AND 0x30f6",
+		"INSERT INTO letters VALUES ('ae'), ('oe'), ('ue'), ('aa'), ('ss'), ('ij')")
+
+	for _, collation := range []string{
+		"utf8mb4_general_ci", "utf8mb4_unicode_ci", "utf8mb4_unicode_520_ci", "utf8mb4_uca1400_ai_ci", "utf8mb4_german2_ci",
+		"utf8mb4_swedish_ci", "utf8mb4_danish_ci", "utf8mb4_turkish_ci", "utf8mb4_spanish_ci", "utf8mb4_polish_ci", "latin1_swedish_ci",
+	} {
+		charset, _, _ := strings.Cut(collation, "_")
+		query := fmt.Sprintf("SELECT GROUP_CONCAT(c SEPARATOR ' ') FROM letters WHERE CONVERT(CONVERT(c USING %s) USING utf8mb4) = c "+
+			"GROUP BY CONVERT(c USING %[1]s) COLLATE %s", charset, collation)
+		for _, group := range f.session.Query(query) {
+			folded := map[tablescan.Tuple]bool{}
+			for text := range strings.FieldsSeq(group[0]) {
+				folded[tablescan.TupleOf([]byte(text)).FoldWidely()] = true
+			}
+			if len(folded) > 1 {
+				t.Errorf("%s takes these for equal: %s", collation, group[0])
+			}
+		}
+	}
+}
+
+func TestACascadeReadsNoHiddenColumnThatHasTakenAnotherName(t *testing.T) {
+	f := newCascadeFixture(t, "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1)",
+		"CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES a (id)"+bothWays+", note TEXT, card TEXT)", "INSERT INTO b VALUES (1, 1, 'hello', 'CARD4111')")
+	f.run("column.exclude.list", "$db.b.card")
+
+	f.Stop()
+	f.session.Exec("UPDATE a SET id = 2", "ALTER TABLE b DROP note", "ALTER TABLE b RENAME COLUMN card TO note")
+	f.run()
+	f.awaitLog(1, "incremental snapshot completed")
+
+	var last string
+	for _, record := range f.Records() {
+		if record.Table() == f.database+".b" && record.Op() != "" {
+			if last = cdctest.FormatRow(record.After()); strings.Contains(last, "CARD4111") {
+				t.Errorf("an event has %s", last)
+			}
+		}
+	}
+	if !strings.Contains(last, "a=2") {
+		t.Errorf("the last row is %s", last)
+	}
+}
+
+func TestARestoreIsNeverTakenForADeadlock(t *testing.T) {
+	tier.In(t, tier.Full)
+	f := newCascadeFixture(t)
+	f.run()
+
+	for range 40 {
+		f.session.Exec("SET foreign_key_checks = 0", "DROP TABLE IF EXISTS b",
+			"CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES b (id)"+bothWays+")", "LOCK TABLES b WRITE",
+			"ALTER TABLE b DISABLE KEYS", "INSERT INTO b VALUES (1, 1)", "ALTER TABLE b ENABLE KEYS", "UNLOCK TABLES")
+		f.MustCatchUp()
+	}
 }

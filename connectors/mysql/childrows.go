@@ -211,6 +211,12 @@ type cascadeSender struct {
 
 	updates  []childUpdate // that wait to be read
 	isMissed map[*childkeys.Table]bool
+	areEqual map[comparedTexts]bool // what the server has answered
+}
+
+type comparedTexts struct {
+	table        *childkeys.Table
+	column, a, b string
 }
 
 // childUpdate is a row that a cascade has changed.
@@ -358,7 +364,8 @@ func (c *cascadeSender) hasNewKey(definition *schema.Table, u childUpdate) bool 
 	return false
 }
 
-// readUpdates sets the present rows. If the table has been altered since the transaction, it is sent again instead.
+// readUpdates sets the present rows. If the table has been altered since the transaction, it is sent again instead. Even a query
+// that has succeeded may then have read other columns than those that had the names, such as a hidden one.
 func (c *cascadeSender) readUpdates(capture *captures.Capture, updates []childUpdate) error {
 	id := capture.Definition.ID
 	present, err := c.selectUpdated(capture, updates)
@@ -366,26 +373,22 @@ func (c *cascadeSender) readUpdates(capture *captures.Capture, updates []childUp
 		return err
 	}
 
-	hasAll := err == nil
-	for i := range updates {
-		updates[i].present = present[tablescan.TupleOf(updates[i].key()...)]
-		hasAll = hasAll && updates[i].present != nil
-	}
-	if hasAll {
-		return nil
-	}
-
 	switch effect, searchErr := c.effectAfter(c.ctx, id, c.commit.End); {
 	case searchErr != nil:
 		return searchErr
 	case effect == server.Changed:
 		c.resend(capture.Definition, "a foreign key has changed rows that can't be read, since the table has been altered")
+		return nil
 	case server.IsDenied(err):
 		return c.skipRows(id, fmt.Errorf("the user may not read them. Run %s", c.conn.Grant("SELECT", server.QuoteTable(id))))
 	case server.Code(err) != 0: // the server's text may quote the key, which may be masked
 		return c.skipRows(id, fmt.Errorf("the server has responded to their query with error %d", server.Code(err)))
 	case err != nil:
 		return c.skipRows(id, err)
+	}
+
+	for i := range updates {
+		updates[i].present = present[tablescan.TupleOf(updates[i].key()...)]
 	}
 	return nil
 }
@@ -475,9 +478,22 @@ func (c *cascadeSender) hasUsableKeyByNow(table *childkeys.Table) bool {
 
 // AreEqual implements [childkeys.Effects].
 func (c *cascadeSender) AreEqual(table *childkeys.Table, column childkeys.Column, a, b []byte) (bool, error) {
+	const maxAnswers = 10_000
+	texts := comparedTexts{table, column.Name, string(a), string(b)}
+	if areEqual, isKnown := c.areEqual[texts]; isKnown {
+		return areEqual, nil
+	}
+
 	areEqual, err := c.conn.AreEqualIn(table.ID, column.Name, column.Charset, a, b)
-	if err != nil && !server.IsTransient(err) {
+	if server.IsTransient(err) {
+		return false, err
+	} else if err != nil {
 		return false, childkeys.ErrUnknown
 	}
-	return areEqual, err
+
+	if c.areEqual == nil || len(c.areEqual) == maxAnswers {
+		c.areEqual = map[comparedTexts]bool{}
+	}
+	c.areEqual[texts] = areEqual
+	return areEqual, nil
 }

@@ -270,7 +270,7 @@ var (
 // presentDefinition returns the server's definition of a table if that was already valid at a position, and else
 // errChangedLater.
 func (s *stream) presentDefinition(ctx context.Context, id schema.TableID, at binlog.Position) (*schema.Table, error) {
-	definition, err := s.conn.DefinitionOf(id)
+	definition, err := server.Holding(s.conn, id, s.conn.DefinitionOf)
 	if err != nil {
 		return nil, err
 	}

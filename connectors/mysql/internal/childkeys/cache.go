@@ -202,7 +202,7 @@ func appendIndexed(dst []byte, t *Table, index int, values Row) []byte {
 		}
 
 		text, _ := charset.AppendUTF8([]byte{}, name, values[i]) // a table with an unknown character set has no layout
-		dst = append(dst, tablescan.TupleOf(text).Fold()...)
+		dst = append(dst, tablescan.TupleOf(text).FoldWidely()...)
 	}
 	return dst
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,6 +121,24 @@ func (c *Conn) DefinitionOf(id schema.TableID) (Definition, error) {
 	return Definition{table, c.Dialect.Parse(row[1], schema.Session{Database: id.Database}).Text}, nil
 }
 
+// Holding calls work, which reads the definition of a table. It is for tables that were just created or written, as in a restore.
+//
+// A dump ends each table with ENABLE KEYS under LOCK TABLES. MariaDB takes a SHOW CREATE TABLE that begins at that moment for a
+// deadlock, and may end the restore. So work runs under a read lock, if that can be had in a second.
+func Holding[T any](c *Conn, id schema.TableID, work func(schema.TableID) (T, error)) (result T, err error) {
+	_, isPrefetched := c.prefetched[DefinitionQuery(id)]
+	if !c.Dialect.IsMariaDB || isPrefetched || c.Client.IsInTransaction() {
+		return work(id)
+	}
+
+	err = c.Exec("BEGIN", "SET STATEMENT lock_wait_timeout=1 FOR SELECT 1 FROM "+QuoteTable(id)+" LIMIT 0")
+	if err != nil && Code(err) == 0 { // work reports what the server has against the table
+		return result, err
+	}
+	result, err = work(id)
+	return result, cmp.Or(c.Exec("COMMIT"), err)
+}
+
 // ErrLocked is returned by UnlessLocked. It is not transient.
 var ErrLocked = errors.New("another session has locked the table")
 
@@ -142,7 +161,7 @@ func (c *Conn) UnlessLocked(work func() error) error {
 // DefinitionUnlessLocked is DefinitionOf within UnlessLocked.
 func (c *Conn) DefinitionUnlessLocked(id schema.TableID) (definition Definition, err error) {
 	err = c.UnlessLocked(func() error {
-		definition, err = c.DefinitionOf(id)
+		definition, err = Holding(c, id, c.DefinitionOf)
 		return err
 	})
 	return definition, err
