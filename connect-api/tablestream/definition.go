@@ -180,6 +180,10 @@ type Definition struct {
 	FormerTopic string `json:"former_topic,omitempty"`
 	FormerName  Name   `json:"former_name,omitzero"`
 
+	// EarlierNames are some of the names before FormerName, the oldest first. A target that is behind may still have the table
+	// under one of them.
+	EarlierNames []Name `json:"earlier_names,omitempty"`
+
 	// Namesakes are older tables to which a target may give the same name. It leaves that to them, even while it does not have
 	// them, so that a target which is filled again gets the same names. They stay for as long as the table has its name.
 	Namesakes []Name `json:"namesakes,omitempty"`
