@@ -336,7 +336,7 @@ func TestACascadeReadsNoHiddenColumnThatHasTakenAnotherName(t *testing.T) {
 	}
 }
 
-func TestARestoreIsNeverTakenForADeadlock(t *testing.T) {
+func TestARestoreSucceedsAndGetsARemedy(t *testing.T) {
 	tier.In(t, tier.Full)
 	f := newCascadeFixture(t)
 	f.run()
@@ -346,5 +346,9 @@ func TestARestoreIsNeverTakenForADeadlock(t *testing.T) {
 			"CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES b (id)"+bothWays+")", "LOCK TABLES b WRITE",
 			"ALTER TABLE b DISABLE KEYS", "INSERT INTO b VALUES (1, 1)", "ALTER TABLE b ENABLE KEYS", "UNLOCK TABLES")
 		f.MustCatchUp()
+	}
+
+	if c := f.AwaitCondition("table-dropped", connectapi.Subject{Table: f.database + ".b"}); c.Remedy.Action != connectapi.ActionRebuildFromSnapshot {
+		t.Errorf("the restored table has the condition %+v", c)
 	}
 }

@@ -145,7 +145,7 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 		definition := s.tables.Catalog.Table(id)
 		if definition == nil { // the event has no rows, so any definition will do
 			definition = &schema.Table{ID: id}
-			if present, err := server.Holding(s.conn, id, s.conn.DefinitionOf); err == nil {
+			if present, err := s.conn.DefinitionOf(id); err == nil {
 				definition = present.Table
 			}
 		}

@@ -108,7 +108,8 @@ func (s *Status) ShowWrongRows(code string, table cdc.TableID, remedy connectapi
 
 // ShowOrphanedRows reports that consumers keep the rows of a table that no snapshot can read, since it is gone or not captured.
 func (s *Status) ShowOrphanedRows(code string, table cdc.TableID, cause string) {
-	s.ShowWrongRows(code, table, NoRemedy, cause+". Remove its rows from the targets")
+	s.ShowWrongRows(code, table, NoRemedy, cause+". Remove its rows from the targets. If it comes back, as in a restore, run "+
+		ReplaceCommand(s.Connector, table.String())+" instead")
 }
 
 // ResolveReplaced withdraws the conditions about the rows of a table when a job has replaced them all. own has the codes that

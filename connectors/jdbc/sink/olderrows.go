@@ -69,5 +69,6 @@ func (t *task) mayHaveRows(ctx context.Context, target *catalog.Table) bool {
 func (t *task) warnOfOlderRows(target *catalog.Table, e *event, column, reason string) {
 	c := table.OlderRows(target.Name.String(), e.Record.Original.Topic, reason)
 	c.Subject.Column = column
+	c.Message += ". Then acknowledge this condition"
 	t.Status.Set(c)
 }

@@ -3,6 +3,7 @@ package captures
 import (
 	"slices"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
@@ -27,8 +28,12 @@ func (t *Tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 		}
 	}
 
+	wasDropped := t.status.Has(relational.CodeTableDropped, connectapi.Subject{Table: schema.ToCDC(change.ID).String()})
 	switch {
 	case change.IsForgotten:
+	case change.Type == schema.Create && before == nil && wasDropped && t.Catalog.Table(change.ID) != nil:
+		t.status.ShowWrongRows(relational.CodeTableDropped, schema.ToCDC(change.ID), relational.Rebuild,
+			"it was dropped and created again, and the binlog has no events for its former rows")
 	case change.Type == schema.Drop, change.Type == schema.Create && before != nil:
 		warn(relational.CodeTableDropped, change.ID, "a table was dropped")
 	case change.PreviousID != schema.TableID{}:

@@ -64,7 +64,8 @@ const (
 var Losses = map[string]cdc.Loss{
 	NoticeInvalidDate: zeroDateLoss,
 	NoticeNullDate:    zeroDateLoss,
-	NoticeNegative: cdc.LossOfValue("set bigint.unsigned.handling.mode=precise", "send it as a negative number",
+	NoticeNegative: cdc.LossOfValue("make the column a decimal of 20 digits in the sinks, and set bigint.unsigned.handling.mode=precise",
+		"send it as a negative number",
 		cdc.Choice{Key: "bigint.unsigned.handling.mode", Value: "long"}),
 	NoticeInvalidText: cdc.LossOfValue("", "replace those characters"),
 	noticeNull:        cdc.LossOfValue("", "send the column's default or zero"),

@@ -1,6 +1,7 @@
 package eventwriter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,4 +119,32 @@ func (k *Task) checkDestinations(ctx context.Context) error {
 
 	topic := k.Spec.TopicOf(deleted[0].state.Definition.Name)
 	return connectapi.NotConnectedError(fmt.Errorf("topic %s was deleted, so the task restarts and resyncs its table", topic))
+}
+
+// reportEarlierEvents reports a gap if the topic of a table has events from before its first load. They come from a pipeline or a
+// target that has been deleted together with its keys, so this one can't send deletes for the rows that are gone since.
+func (t *table) reportEarlierEvents(loadMillis int64) error {
+	k, topic := t.task, t.task.Spec.TopicOf(t.state.Definition.Name)
+	if k.Spec.Follower != "" { // a queue is deleted with its target
+		return nil
+	}
+	if topics, err := k.describeTopics(k.work, topic); err != nil || topics[topic].Err != nil { // openTopic explains the latter
+		return err
+	}
+
+	admin := kadm.NewClient(k.events.client)
+	starts, startErr := admin.ListStartOffsets(k.work, topic)
+	later, err := admin.ListOffsetsAfterMilli(k.work, loadMillis, topic)
+	if err := cmp.Or(startErr, err, starts.Error(), later.Error()); err != nil {
+		return fmt.Errorf("looking for earlier events in topic %s: %w", topic, err)
+	}
+
+	for partition, start := range starts[topic] {
+		if later[topic][partition].Offset > start.Offset {
+			t.reportMissing("may lack deletes: topic " + topic + " has events from before the target began. Consumers get all present " +
+				"rows again, and have to remove the rows for which they get no new event")
+			break
+		}
+	}
+	return nil
 }

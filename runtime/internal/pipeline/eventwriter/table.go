@@ -211,6 +211,11 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 	}
 
 	hadRows, hasKey := s.Sequence != 0, len(r.Definition.Key) > 0
+	if !hadRows {
+		if err := t.reportEarlierEvents(r.Millis); err != nil {
+			return err
+		}
+	}
 	s.Load = loadState{HidingID: r.HidingID, Sweeps: hadRows && hasKey, Scope: r.Scope}
 	s.Stale = s.Stale.Without(cmp.Or(r.Scope, &tablestream.Scope{}))
 	reached := s.Position

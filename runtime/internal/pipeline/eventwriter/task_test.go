@@ -466,3 +466,28 @@ func TestAnEventSaysThatItLacksTheOldRowThatWasAskedFor(t *testing.T) {
 		t.Errorf("the source blocks are %v", sources)
 	}
 }
+
+func TestATargetThatFindsEarlierEventsReportsAGap(t *testing.T) {
+	for name, hasEvents := range map[string]bool{"empty topic": false, "used topic": true} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			_, err := kafka.EnsureTopic(t.Context(), kadm.NewClient(f.client), kafka.TopicSpec{Name: "t", Partitions: 1})
+			f.must(err)
+			if hasEvents {
+				f.must(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-time.Minute)}).FirstErr())
+			}
+
+			mark := &tablestream.RangeMark{Step: tablestream.StepBegin}
+			f.send(tablestream.Header{
+				Kind: tablestream.Describe, Generation: 1, Targets: []string{"bus"}, Ranges: mark, Millis: time.Now().UnixMilli(),
+			}, nil)
+			f.start()
+			f.must(f.write(f.openRange(1, 0), 1, "row"))
+
+			report := fmt.Sprintf("%+v", f.task.Report().Status.Conditions)
+			if strings.Contains(report, "may lack deletes") != hasEvents {
+				t.Errorf("the conditions are %s", report)
+			}
+		})
+	}
+}
