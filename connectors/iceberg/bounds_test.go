@@ -101,15 +101,15 @@ func (l *lake) loseEmptyBounds() {
 	head := table.Head()
 
 	var manifests []iceberg.ManifestFile
-	for _, m := range must1(head.Manifests(must1(table.FS(l.Context())))) {
+	for _, m := range must1(head.Manifests(l.Context(), must1(table.FS(l.Context())))) {
 		summary := m.Partitions()[0]
 		for _, bound := range []**[]byte{&summary.LowerBound, &summary.UpperBound} {
 			if *bound != nil && len(**bound) == 0 {
 				*bound = nil
 			}
 		}
-		manifests = append(manifests, iceberg.NewManifestFile(2, m.FilePath(), m.Length(), 0, m.SnapshotID()).
-			SequenceNum(m.SequenceNum(), m.MinSequenceNum()).AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
+		manifests = append(manifests, iceberg.NewManifestBuilder(2, m.FilePath(), m.Length(), 0, m.SnapshotID()).
+			SequenceNumber(m.SequenceNumber(), m.MinSequenceNumber()).AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
 			Partitions([]iceberg.FieldSummary{summary}).Build())
 	}
 

@@ -248,7 +248,7 @@ func TestWarehouseInS3(t *testing.T) {
 
 // restCatalog serves a catalog in a folder by Iceberg's REST protocol. There is no such server in Go.
 func restCatalog(t *testing.T) http.Handler {
-	backend := must1(hadoop.NewCatalog("rest", t.TempDir(), nil))
+	backend := must1(hadoop.NewCatalog(t.Context(), "rest", t.TempDir(), nil))
 	mux := http.NewServeMux()
 
 	type request struct {

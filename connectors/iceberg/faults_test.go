@@ -48,8 +48,8 @@ func useFullDisk(t *testing.T) *fullDisk {
 	return disk
 }
 
-func (d *fullDisk) Create(name string) (iceio.FileWriter, error) {
-	file, err := d.LocalFS.Create(name)
+func (d *fullDisk) Create(ctx context.Context, name string) (iceio.FileWriter, error) {
+	file, err := d.LocalFS.Create(ctx, name)
 	if err != nil || d.room != 0 {
 		d.room--
 		return file, err

@@ -171,7 +171,7 @@ func TestApacheRESTCatalogAndSparkTakeFormat3(t *testing.T) {
 	l := newLake(t, config{"iceberg.catalog.type": "rest", "iceberg.catalog.uri": testenv.StartIcebergCatalog(t)})
 	maps.Copy(l.config, format3)
 	l.compareWithModel()
-	if version := l.table(tableName).Metadata().Version(); version != 3 {
+	if version := l.table(tableName).Metadata().FormatVersion(); version != 3 {
 		t.Fatalf("the table has the format version %d", version)
 	}
 

@@ -109,7 +109,7 @@ func TestFilesStayFewWhileRowsChange(t *testing.T) {
 		}
 
 		l.wantRows(want...)
-		manifests, _ := l.table(tableName).Head().Manifests(must1(l.table(tableName).FS(l.Context())))
+		manifests, _ := l.table(tableName).Head().Manifests(l.Context(), must1(l.table(tableName).FS(l.Context())))
 		if files := l.contents().All(); len(files) > 8 || len(manifests) > 16 {
 			l.Fatalf("the table has %d files and %d manifests", len(files), len(manifests))
 		}

@@ -111,7 +111,7 @@ func (t *dataType) parse() (iceberg.Type, error) {
 	if _, err := fmt.Sscanf(t.Name, "decimal(%d,%d)", &precision, &scale); err != nil || precision < 1 || precision > 38 {
 		return nil, unsupported("the type " + t.Name)
 	}
-	return iceberg.DecimalTypeOf(precision, scale), nil
+	return iceberg.DecimalTypeOf(precision, scale)
 }
 
 // formatSchema returns the schema for some columns. Those that an earlier schema has keep their comments.

@@ -26,7 +26,7 @@ func expectNoGarbage(t *testing.T, of *tables.Table) {
 	must(t, err)
 	needed := map[string]bool{}
 	for _, s := range of.Metadata().Snapshots() {
-		manifests, err := s.Manifests(fs)
+		manifests, err := s.Manifests(t.Context(), fs)
 		must(t, err)
 		needed[tables.LocalFolder(s.ManifestList)] = true
 		for _, m := range manifests {
@@ -34,7 +34,7 @@ func expectNoGarbage(t *testing.T, of *tables.Table) {
 				continue
 			}
 			needed[tables.LocalFolder(m.FilePath())] = true
-			for entry, err := range m.Entries(fs, true) {
+			for entry, err := range m.Entries(t.Context(), fs, true) {
 				must(t, err)
 				needed[tables.LocalFolder(entry.DataFile().FilePath())] = true
 			}
@@ -78,7 +78,7 @@ func (p *partitioned) changeAtRandom(random *rand.Rand) {
 	snapshots := loaded.Metadata().Snapshots()
 	some, name := snapshots[random.IntN(len(snapshots))].SnapshotID, fmt.Sprint("ref", random.IntN(3))
 	update := func(u table.Update) {
-		other, err := hadoop.NewCatalog("other", filepath.Dir(filepath.Dir(loaded.Location())), nil)
+		other, err := hadoop.NewCatalog(t.Context(), "other", filepath.Dir(filepath.Dir(loaded.Location())), nil)
 		must(t, err)
 		_, _, err = other.CommitTable(t.Context(), loaded.Identifier(), nil, []table.Update{u})
 		must(t, err)

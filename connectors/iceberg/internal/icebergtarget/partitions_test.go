@@ -128,7 +128,7 @@ func (p *partitioned) expect(ids, partitions string) {
 	}
 	spec := loaded.Spec()
 	for _, field := range spec.Fields() {
-		column, _ := loaded.Schema().FindColumnName(field.SourceID())
+		column, _ := loaded.Schema().FindColumnName(field.FirstSourceID())
 		gotPartitions = append(gotPartitions, fmt.Sprintf("%s(%s)", field.Transform, column))
 	}
 	if slices.Sort(gotIDs); strings.Join(gotIDs, " ") != ids || strings.Join(gotPartitions, " ") != partitions {

@@ -74,11 +74,11 @@ func TestAResyncKeepsNoBoundOfTheRowsThatItReplaces(t *testing.T) {
 	loaded := p.load()
 	fs, err := loaded.FS(t.Context())
 	must(t, err)
-	manifests, err := loaded.Head().Manifests(fs)
+	manifests, err := loaded.Head().Manifests(t.Context(), fs)
 	must(t, err)
 	deleted := 0
 	for _, m := range manifests {
-		for entry, err := range m.Entries(fs, false) {
+		for entry, err := range m.Entries(t.Context(), fs, false) {
 			if must(t, err); entry.Status() == iceberg.EntryStatusDELETED {
 				deleted += 1 + len(entry.DataFile().LowerBoundValues()) + len(entry.DataFile().UpperBoundValues())
 			}
@@ -96,12 +96,12 @@ func TestNoManifestKeepsABoundOfAnErasedColumn(t *testing.T) {
 		loaded := p.load()
 		fs, err := loaded.FS(t.Context())
 		must(t, err)
-		manifests, err := loaded.Head().Manifests(fs)
+		manifests, err := loaded.Head().Manifests(t.Context(), fs)
 		must(t, err)
 
 		bounded := map[int]bool{}
 		for _, m := range manifests {
-			for entry, err := range m.Entries(fs, false) {
+			for entry, err := range m.Entries(t.Context(), fs, false) {
 				must(t, err)
 				for _, bounds := range []map[int][]byte{entry.DataFile().LowerBoundValues(), entry.DataFile().UpperBoundValues()} {
 					for id := range bounds {

@@ -120,7 +120,7 @@ func (t *Target) create(ctx context.Context, of *replica.Table, properties map[s
 func partitionFieldsOf(t *tables.Table, other *iceberg.Schema) (fields []rows.PartitionField) {
 	spec := t.Spec()
 	for _, field := range spec.Fields() {
-		name, _ := t.Schema().FindColumnName(field.SourceID())
+		name, _ := t.Schema().FindColumnName(field.FirstSourceID())
 		column, exists := other.FindFieldByName(name)
 		namesake, isTaken := other.FindFieldByName(field.Name)
 		if exists && field.Transform.CanTransform(column.Type) && (!isTaken || namesake.ID == column.ID) {

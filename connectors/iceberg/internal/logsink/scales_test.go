@@ -13,7 +13,7 @@ import (
 
 func TestOnlyALargerScaleIsRefused(t *testing.T) {
 	target := newTopics(logtables.Open(logtables.Options{}), Options{})
-	existing := target.nameOf(iceberg.DecimalTypeOf(8, 2))
+	existing := target.nameOf(iceberg.MustDecimalTypeOf(8, 2))
 	for scale, isRefused := range map[int]bool{1: false, 2: false, 4: true} {
 		_, err := target.NativeType(table.TypeOf(connectapi.NewDecimal(scale).MustBuild()), existing)
 		if isRefused != (err != nil) || isRefused && !strings.Contains(err.Error(), "resync") {

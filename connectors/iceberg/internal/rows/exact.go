@@ -18,13 +18,13 @@ func ExactType(t *table.Type, nextID func() int) iceberg.Type {
 	switch k := t.Kind; {
 	case k == table.Int64:
 		if t.IsUnsigned {
-			return iceberg.DecimalTypeOf(20, 0)
+			return iceberg.MustDecimalTypeOf(20, 0)
 		}
 		return types.Int64
 	case k.IsInteger(), k == table.Bool, k == table.Float32, k == table.Float64, k == table.Bytes:
 		return plainTypes[t.Schema.Type()]
 	case k == table.Decimal && t.HasScale && 0 < t.Precision && t.Precision <= maxPrecision && 0 <= t.Scale && t.Scale <= t.Precision:
-		return iceberg.DecimalTypeOf(t.Precision, t.Scale)
+		return iceberg.MustDecimalTypeOf(t.Precision, t.Scale)
 	case k.HasDate() && t.Unit != time.Nanosecond:
 		return map[table.Kind]iceberg.Type{table.Date: types.Date, table.Timestamp: types.Timestamp, table.Instant: types.TimestampTz}[k]
 	case k == table.Geometry:

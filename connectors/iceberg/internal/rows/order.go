@@ -27,7 +27,7 @@ type orderField struct {
 func NewOrder(l *Layout, fields []table.SortField) *Order {
 	o := &Order{}
 	for _, f := range fields {
-		path, typ := pathOf(l.columns, f.SourceID())
+		path, typ := pathOf(l.columns, f.FirstSourceID())
 		_, isUnknown := f.Transform.(iceberg.UnknownTransform)
 		if _, isNested := typ.(iceberg.NestedType); path == nil || isUnknown || isNested || !f.Transform.CanTransform(typ) {
 			return nil

@@ -23,7 +23,7 @@ func TestKeysSortLikeTheirValues(t *testing.T) {
 	}{
 		{types.Int64, identity, [][]byte{integer(math.MinInt64), integer(-1), integer(0), integer(256), integer(math.MaxInt64)}},
 		{types.Float64, identity, [][]byte{float(math.Inf(-1)), float(-1), float(0), float(0.5), float(math.Inf(1)), float(math.NaN())}},
-		{iceberg.DecimalTypeOf(20, 2), identity, [][]byte{decimal(-300), decimal(-1), decimal(0), decimal(1)}},
+		{iceberg.MustDecimalTypeOf(20, 2), identity, [][]byte{decimal(-300), decimal(-1), decimal(0), decimal(1)}},
 		{types.String, identity, [][]byte{{}, {0}, {0, 0}, {0, 1}, []byte("a"), []byte("a\x00"), []byte("ab"), []byte("é")}},
 		{types.Date, iceberg.MonthTransform{}, [][]byte{integer(-1), integer(0), integer(31), integer(20_000)}},
 		{types.Timestamp, iceberg.DayTransform{}, [][]byte{integer(-1), integer(0), integer(300 * 86_400e6)}},

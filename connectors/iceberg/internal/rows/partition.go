@@ -91,7 +91,7 @@ func NewPartitioner(l *Layout, spec iceberg.PartitionSpec) (*Partitioner, error)
 			continue
 		}
 
-		path, typ := pathOf(l.columns, field.SourceID())
+		path, typ := pathOf(l.columns, field.FirstSourceID())
 		_, isUnknown := field.Transform.(iceberg.UnknownTransform)
 		if path == nil || isUnknown {
 			return nil, fmt.Errorf("the partition field %s can't be computed from the columns", field.Name)

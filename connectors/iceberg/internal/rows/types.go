@@ -105,7 +105,7 @@ func decimalTypeOf(s *connectapi.Schema) (iceberg.Type, error) {
 	if precision > maxPrecision || scale < 0 || scale > precision {
 		return types.String, nil
 	}
-	return iceberg.DecimalTypeOf(precision, scale), nil
+	return iceberg.DecimalTypeOf(precision, scale)
 }
 
 // CanWiden reports whether Iceberg lets a column of one type become a column of another.

@@ -31,7 +31,7 @@ func (g *generator) field(name string, depth int) iceberg.NestedField {
 	f := iceberg.NestedField{ID: g.lastID, Name: name, Required: g.IntN(3) == 0}
 	primitives := []iceberg.Type{
 		types.Bool, types.Int32, types.Int64, types.Float32, types.Float64, types.Date, types.Time, types.TimestampTz, types.String,
-		types.Binary, types.UUID, iceberg.FixedTypeOf(3), iceberg.DecimalTypeOf(9, 2), iceberg.DecimalTypeOf(18, 0), iceberg.DecimalTypeOf(20, 0),
+		types.Binary, types.UUID, iceberg.MustFixedTypeOf(3), iceberg.MustDecimalTypeOf(9, 2), iceberg.MustDecimalTypeOf(18, 0), iceberg.MustDecimalTypeOf(20, 0),
 	}
 
 	switch kind := g.IntN(6); {

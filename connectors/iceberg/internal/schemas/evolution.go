@@ -111,12 +111,12 @@ func (p *Planner) planEvolution(t *tables.Table, e *rowops.Event, policy onClash
 func (p *Planner) keptColumns(t *tables.Table, e *rowops.Event) (ids []int) {
 	for _, spec := range t.Metadata().PartitionSpecs() {
 		for _, field := range spec.Fields() {
-			ids = append(ids, field.SourceID())
+			ids = append(ids, field.FirstSourceID())
 		}
 	}
 	for _, order := range t.Metadata().SortOrders() {
 		for _, field := range order.Fields() {
-			ids = append(ids, field.SourceID())
+			ids = append(ids, field.FirstSourceID())
 		}
 	}
 

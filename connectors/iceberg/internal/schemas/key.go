@@ -77,7 +77,7 @@ func CheckHasNoFloats(schema *iceberg.Schema, key []int) error {
 // CheckEqualityDeletes returns an error unless the columns of a key tell its partition.
 func CheckEqualityDeletes(spec iceberg.PartitionSpec, key []int) error {
 	for _, field := range spec.Fields() {
-		if !slices.Contains(key, field.SourceID()) {
+		if !slices.Contains(key, field.FirstSourceID()) {
 			return fmt.Errorf("the partition field %s is not computed from the key, so an equality delete would miss "+
 				"a row that moves. Use iceberg.tables.delete-mode=position", field.Name)
 		}

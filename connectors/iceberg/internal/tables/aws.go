@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
+	"github.com/apache/iceberg-go/catalog/rest/sigv4"
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -28,7 +29,7 @@ func openSigned(ctx context.Context, name string, p iceberg.Properties) (*rest.C
 	}
 
 	options := append(firstRequestOptions(p),
-		rest.WithAwsConfig(config), rest.WithSigV4RegionSvc(p["rest.signing-region"], p["rest.signing-name"]))
+		sigv4.WithAWSConfig(config), rest.WithSigV4RegionSvc(p["rest.signing-region"], p["rest.signing-name"]))
 	return rest.NewCatalog(ctx, name, p["uri"], options...)
 }
 

@@ -25,9 +25,9 @@ func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
 		}
 	}
 
-	return iceberg.NewManifestFile(m.Version(), m.FilePath(), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
+	return iceberg.NewManifestBuilder(m.Version(), m.FilePath(), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
 		Content(m.ManifestContent()).
-		SequenceNum(m.SequenceNum(), m.MinSequenceNum()).
+		SequenceNumber(m.SequenceNumber(), m.MinSequenceNumber()).
 		AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
 		ExistingFiles(m.ExistingDataFiles()).ExistingRows(m.ExistingRows()).
 		DeletedFiles(m.DeletedDataFiles()).DeletedRows(m.DeletedRows()).

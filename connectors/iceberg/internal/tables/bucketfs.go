@@ -43,7 +43,7 @@ func init() {
 
 // bucketFS is the library's file system for all object stores. Its names are whole URLs.
 type bucketFS struct {
-	ctx        context.Context
+	ctx        context.Context // of its credentials, and of reads from its open files
 	clients    *objects.Clients
 	properties objects.Properties
 
@@ -103,7 +103,7 @@ func (fs bucketFS) with(op, name string, use func(filestore.Bucket) error) error
 // headBytes is how much of a file is read when it is opened. So manifests and the files of most commits take one request.
 const headBytes = 1 << 20
 
-func (fs bucketFS) Open(name string) (iceio.File, error) {
+func (fs bucketFS) Open(ctx context.Context, name string) (iceio.File, error) {
 	if fs.readsCache {
 		if content, isCached := fs.cached.Get(name); isCached {
 			return cachedFile{objstore.Bytes(content), name}, nil
@@ -112,7 +112,7 @@ func (fs bucketFS) Open(name string) (iceio.File, error) {
 
 	f := &bucketFile{}
 	err := fs.with("open", name, func(b filestore.Bucket) error {
-		body, object, err := b.Get(fs.ctx, b.Folder.Path, objstore.Range{Length: headBytes})
+		body, object, err := b.Get(ctx, b.Folder.Path, objstore.Range{Length: headBytes})
 		if errors.Is(err, objstore.ErrTooShort) { // it is empty
 			body, err = io.NopCloser(strings.NewReader("")), nil
 		}
@@ -126,7 +126,7 @@ func (fs bucketFS) Open(name string) (iceio.File, error) {
 		f.rest = objstore.NewReader(fs.ctx, renewingBucket{b.Connection, fs, b.Folder}, object)
 		f.SectionReader = io.NewSectionReader(readerAtFunc(f.readAt), 0, object.Size)
 		_, err = io.ReadFull(body, f.head)
-		return objstore.Interrupted(fs.ctx, err)
+		return objstore.Interrupted(ctx, err)
 	})
 	if err != nil {
 		return nil, err
@@ -192,13 +192,14 @@ func (objectInfo) Mode() iofs.FileMode  { return 0 }
 func (objectInfo) IsDir() bool          { return false }
 func (objectInfo) Sys() any             { return nil }
 
-func (fs bucketFS) Create(name string) (iceio.FileWriter, error) {
-	return &bucketUpload{fs: fs, name: name}, nil
+func (fs bucketFS) Create(ctx context.Context, name string) (iceio.FileWriter, error) {
+	return &bucketUpload{ctx: ctx, fs: fs, name: name}, nil
 }
 
 // bucketUpload is stored when it is closed.
 type bucketUpload struct {
 	objstore.Spool
+	ctx      context.Context
 	fs       bucketFS
 	name     string
 	isClosed bool
@@ -211,7 +212,7 @@ func (u *bucketUpload) Close() error {
 		return nil
 	}
 	u.isClosed = true
-	return errors.Join(u.fs.put(u.name, u.Content()), u.Spool.Close())
+	return errors.Join(u.fs.put(u.ctx, u.name, u.Content()), u.Spool.Close())
 }
 
 // Abort frees an upload without storing it.
@@ -220,15 +221,15 @@ func (u *bucketUpload) Abort() {
 	_ = u.Spool.Close()
 }
 
-func (fs bucketFS) WriteFile(name string, content []byte) error {
-	return fs.put(name, objstore.Bytes(content))
+func (fs bucketFS) WriteFile(ctx context.Context, name string, content []byte) error {
+	return fs.put(ctx, name, objstore.Bytes(content))
 }
 
 // maxCachedFileBytes is the size of the largest file that is kept when it is written.
 const maxCachedFileBytes = 8 << 20
 
-func (fs bucketFS) put(name string, content *io.SectionReader) error {
-	err := fs.with("write", name, func(b filestore.Bucket) error { return b.Put(fs.ctx, b.Folder.Path, content, objstore.PutOptions{}) })
+func (fs bucketFS) put(ctx context.Context, name string, content *io.SectionReader) error {
+	err := fs.with("write", name, func(b filestore.Bucket) error { return b.Put(ctx, b.Folder.Path, content, objstore.PutOptions{}) })
 	if err == nil && fs.writesCache && content.Size() <= maxCachedFileBytes {
 		kept := make([]byte, content.Size())
 		if n, _ := content.ReadAt(kept, 0); n == len(kept) {
@@ -238,18 +239,18 @@ func (fs bucketFS) put(name string, content *io.SectionReader) error {
 	return err
 }
 
-func (fs bucketFS) Remove(name string) error {
+func (fs bucketFS) Remove(ctx context.Context, name string) error {
 	if fs.cached != nil {
 		fs.cached.Remove(name)
 	}
-	return fs.with("remove", name, func(b filestore.Bucket) error { return b.Delete(fs.ctx, b.Folder.Path) })
+	return fs.with("remove", name, func(b filestore.Bucket) error { return b.Delete(ctx, b.Folder.Path) })
 }
 
 // WalkDir visits the files below a folder, and no folders.
-func (fs bucketFS) WalkDir(root string, visit iofs.WalkDirFunc) error {
+func (fs bucketFS) WalkDir(ctx context.Context, root string, visit iofs.WalkDirFunc) error {
 	return fs.with("list", root, func(b filestore.Bucket) error {
 		prefix := b.Folder.Prefix()
-		for object, err := range b.Connection.List(fs.ctx, objstore.Query{Prefix: prefix, IsRecursive: true}) {
+		for object, err := range b.Connection.List(ctx, objstore.Query{Prefix: prefix, IsRecursive: true}) {
 			if err == nil && !object.IsFolder {
 				name := strings.TrimSuffix(root, "/") + "/" + strings.TrimPrefix(object.Name, prefix)
 				err = visit(name, iofs.FileInfoToDirEntry(objectInfo{object}), nil)

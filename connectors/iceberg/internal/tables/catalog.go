@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"maps"
 	"net/url"
@@ -126,7 +127,7 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 			err = makeWarehouse(properties["warehouse"])
 		}
 		if err == nil {
-			c.catalog, err = newLocalCatalog(o)
+			c.catalog, err = newLocalCatalog(ctx, o)
 		}
 	default:
 		err = c.openSQL(ctx, o, properties)
@@ -163,7 +164,7 @@ func (c *Catalog) openSQL(ctx context.Context, o Options, properties iceberg.Pro
 			c.home = warehouse
 		}
 		if o.CreatesNothing && isMissing(cmp.Or(path, filepath.Join(warehouse, sqliteFile))) {
-			return c.openEmpty(o.Name, properties)
+			return c.openEmpty(ctx, o.Name, properties)
 		}
 		c.db, err = openSQLite(path, warehouse)
 	}
@@ -177,10 +178,10 @@ func (c *Catalog) openSQL(ctx context.Context, o Options, properties iceberg.Pro
 	isNew := lacksCatalog(ctx, c.db, dialect)
 	if o.CreatesNothing && isNew {
 		_ = c.db.Close() // nothing was written
-		return c.openEmpty(o.Name, properties)
+		return c.openEmpty(ctx, o.Name, properties)
 	}
 
-	c.catalog, err = sqlcatalog.NewCatalog(o.Name, c.db, dialect, properties)
+	c.catalog, err = sqlcatalog.NewCatalog(ctx, o.Name, c.db, dialect, properties)
 	if err == nil && isNew && dialect == sqlcatalog.Postgres {
 		err = closeToAnonymous(ctx, c.db)
 	}
@@ -222,13 +223,13 @@ func lacksCatalog(ctx context.Context, db *sql.DB, dialect sqlcatalog.SupportedD
 }
 
 // openEmpty opens a catalog in memory, which stands in for a SQL catalog that does not exist yet.
-func (c *Catalog) openEmpty(name string, properties iceberg.Properties) (err error) {
+func (c *Catalog) openEmpty(ctx context.Context, name string, properties iceberg.Properties) (err error) {
 	if c.db, err = sql.Open("sqlite", ":memory:"); err != nil {
 		return err
 	}
 	c.db.SetMaxOpenConns(1) // each connection would have a database of its own
 
-	if c.catalog, err = sqlcatalog.NewCatalog(name, c.db, sqlcatalog.SQLite, properties); err != nil {
+	if c.catalog, err = sqlcatalog.NewCatalog(ctx, name, c.db, sqlcatalog.SQLite, properties); err != nil {
 		return errors.Join(err, c.db.Close())
 	}
 	return nil
@@ -277,7 +278,7 @@ func (c *Catalog) Close() error {
 	if c.db != nil {
 		return c.db.Close()
 	}
-	if closer, ok := c.catalog.(catalog.Closer); ok {
+	if closer, ok := c.catalog.(io.Closer); ok {
 		return closer.Close()
 	}
 	return nil
@@ -435,7 +436,7 @@ func (c *Catalog) createAtSomeLocation(ctx context.Context, id table.Identifier,
 func (c *Catalog) Drop(ctx context.Context, name string) error {
 	ctx, id := c.withClients(ctx), catalog.ToIdentifier(name)
 	defer c.forget(name)
-	err := c.catalog.(catalog.PurgeableTable).PurgeTable(ctx, id) // all kinds that Open knows are
+	err := c.catalog.(catalog.PurgeableCatalog).PurgeTable(ctx, id) // all kinds that Open knows are
 	if isUnsupported(err) && strings.Contains(strings.ToLower(err.Error()), "purge") {
 		err = c.catalog.DropTable(ctx, id)
 	}

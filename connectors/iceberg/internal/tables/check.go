@@ -33,7 +33,7 @@ func CheckStorage(ctx context.Context, location string, properties map[string]st
 		return fmt.Errorf("opening %s: %w", location, err)
 	}
 	path := strings.TrimSuffix(location, "/") + "/penstock-check-" + uuid.NewString()
-	return probe(storage.(iceio.WriteFileIO), path, storage.Remove)
+	return probe(ctx, storage.(iceio.WriteFileIO), path, storage.Remove)
 }
 
 // CheckCommits returns an error if a catalog in a folder of a bucket could lose commits, since the store ignores conditions.
@@ -55,21 +55,21 @@ func CheckCommits(ctx context.Context, o Options) error {
 func (t *Table) CheckStorage() error {
 	remove := t.fs.Remove
 	if t.IsManaged() {
-		remove = func(string) error { return nil }
+		remove = func(context.Context, string) error { return nil }
 	}
-	return probe(t.fs, t.locations.NewDataLocation(t.newFileName(".check")), remove)
+	return probe(t.ctx, t.fs, t.locations.NewDataLocation(t.newFileName(".check"), ""), remove)
 }
 
-func probe(storage iceio.WriteFileIO, path string, remove func(path string) error) error {
-	if err := storage.WriteFile(path, []byte("This file tests the privileges of a connector.\n")); err != nil {
+func probe(ctx context.Context, storage iceio.WriteFileIO, path string, remove func(context.Context, string) error) error {
+	if err := storage.WriteFile(ctx, path, []byte("This file tests the privileges of a connector.\n")); err != nil {
 		return fmt.Errorf("writing a test file (in S3 that needs s3:PutObject): %w", err)
 	}
 
-	file, readErr := storage.Open(path)
+	file, readErr := storage.Open(ctx, path)
 	if readErr == nil {
 		readErr = file.Close()
 	}
-	if err := remove(path); err != nil {
+	if err := remove(ctx, path); err != nil {
 		return fmt.Errorf("removing the test file %s (in S3 that needs s3:DeleteObject): %w", path, err)
 	}
 	if readErr != nil {

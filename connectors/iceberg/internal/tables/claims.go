@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"context"
 	"errors"
 	iofs "io/fs"
 	"os"
@@ -20,14 +21,14 @@ const claimSuffix = ".claim"
 var claims sync.Map
 
 // claim renames a file to a claim, which stays locked until it is renamed or removed.
-func (fs syncedFS) claim(from, to string) error {
+func (fs syncedFS) claim(ctx context.Context, from, to string) error {
 	file, err := os.Open(LocalFolder(from))
 	if err != nil {
 		return err
 	}
 	_ = syscall.Flock(int(file.Fd()), syscall.LOCK_EX) // without locks, Stat finds none abandoned
 
-	if err := fs.LocalFS.RenameNoReplace(from, to); err != nil {
+	if err := fs.LocalFS.RenameNoReplace(ctx, from, to); err != nil {
 		return errors.Join(err, file.Close())
 	}
 	claims.Store(to, file)
@@ -44,14 +45,14 @@ func take(path string) (release func()) {
 	}
 }
 
-func (fs syncedFS) Remove(name string) error {
+func (fs syncedFS) Remove(ctx context.Context, name string) error {
 	defer take(name)()
-	return fs.LocalFS.Remove(name)
+	return fs.LocalFS.Remove(ctx, name)
 }
 
-func (fs syncedFS) Stat(name string) (iofs.FileInfo, error) {
+func (fs syncedFS) Stat(ctx context.Context, name string) (iofs.FileInfo, error) {
 	const grace = 2 * time.Second // for programs that don't lock
-	info, err := fs.LocalFS.Stat(name)
+	info, err := fs.LocalFS.Stat(ctx, name)
 	if err != nil || !strings.HasSuffix(name, claimSuffix) || time.Since(info.ModTime()) < grace {
 		return info, err
 	}

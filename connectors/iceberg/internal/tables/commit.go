@@ -192,7 +192,7 @@ func (w *snapshotWriter) write(ctx context.Context) (_ *table.Snapshot, err erro
 
 // writeList writes the list of manifests. In format version 3 that gives ids to new rows, which it notes in the snapshot.
 func (w *snapshotWriter) writeList(out io.Writer, s *table.Snapshot, manifests []iceberg.ManifestFile) error {
-	if version := w.Metadata().Version(); version < 3 {
+	if version := w.Metadata().FormatVersion(); version < 3 {
 		return iceberg.WriteManifestList(version, out, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests)
 	}
 
@@ -290,7 +290,7 @@ func (w *snapshotWriter) writeManifest(u *uploads, plan *newManifest) (iceberg.M
 
 	var manifest *iceberg.ManifestWriter
 	size, err := u.create(w.Table, path, func(out io.Writer) (err error) {
-		manifest, err = iceberg.NewManifestWriter(w.Metadata().Version(), out, *spec, w.schemaFor(*spec), w.change.SnapshotID,
+		manifest, err = iceberg.NewManifestWriter(w.Metadata().FormatVersion(), out, *spec, w.schemaFor(*spec), w.change.SnapshotID,
 			iceberg.WithManifestWriterContent(plan.kind.content))
 		if err != nil {
 			return err

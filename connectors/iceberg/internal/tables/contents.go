@@ -151,7 +151,7 @@ func (t *Table) manifestsOf(s *table.Snapshot) ([]iceberg.ManifestFile, error) {
 		return slices.Clip(cached.list), nil
 	}
 
-	manifests, err := s.Manifests(t.cachedFS())
+	manifests, err := s.Manifests(t.ctx, t.cachedFS())
 	if err != nil {
 		return nil, fmt.Errorf("reading the list of manifests of table %s: %w", t.Name, err)
 	}
@@ -162,7 +162,7 @@ func (t *Table) manifestsOf(s *table.Snapshot) ([]iceberg.ManifestFile, error) {
 func (t *Table) liveEntries(m iceberg.ManifestFile) iter.Seq2[iceberg.ManifestEntry, error] {
 	files, isRead := t.cachedContents().manifests[manifestIDOf(m)]
 	if !isRead {
-		return m.Entries(t.cachedFS(), true)
+		return m.Entries(t.ctx, t.cachedFS(), true)
 	}
 
 	return func(yield func(iceberg.ManifestEntry, error) bool) {
@@ -180,13 +180,13 @@ func (t *Table) readManifest(m iceberg.ManifestFile) (files []*File, _ error) {
 		return nil, nil
 	}
 
-	for entry, err := range m.Entries(t.cachedFS(), true) {
+	for entry, err := range m.Entries(t.ctx, t.cachedFS(), true) {
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", m.FilePath(), err)
 		}
 		files = append(files, &File{
 			DataFile:     entry.DataFile(),
-			Sequence:     entry.SequenceNum(),
+			Sequence:     entry.DataSequenceNumber(),
 			PartitionKey: PartitionOf(entry.DataFile()).Key(),
 			manifest:     m.FilePath(),
 			entry:        entry,

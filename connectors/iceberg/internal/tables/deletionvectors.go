@@ -14,7 +14,7 @@ import (
 
 // HasVectors reports whether rows of the table are deleted with deletion vectors, as format version 3 demands.
 func (t *Table) HasVectors() bool {
-	return t.Metadata().Version() >= 3
+	return t.Metadata().FormatVersion() >= 3
 }
 
 // IsVector reports whether a delete file is a deletion vector. Several of them may be in one Puffin file.
@@ -65,7 +65,7 @@ func (tx *Transaction) WriteVectors(ctx context.Context, t *Table, vectors []Vec
 		w.Load(v.Of.FilePath(), positions, v.Of.SpecID(), v.Of.Partition())
 	}
 
-	path := t.locations.NewDataLocation(t.newFileName(".puffin"))
+	path := t.locations.NewDataLocation(t.newFileName(".puffin"), "")
 	files, err := w.Flush(ctx, path)
 	if err != nil {
 		t.Remove(path)
@@ -93,7 +93,7 @@ func (t *Table) readVectors(vectors []*File) error {
 	for _, v := range vectors {
 		files = append(files, v.DataFile)
 	}
-	bitmaps, err := dv.ReadDVs(t.cachedFS(), files)
+	bitmaps, err := dv.ReadDVs(t.ctx, t.cachedFS(), files)
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", files[0].FilePath(), err)
 	}

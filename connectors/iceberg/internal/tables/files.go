@@ -110,11 +110,11 @@ func (t *Table) NewFileWriter(
 		Schema:          layout.Schema,
 		Spec:            *t.SpecByID(partition.Spec),
 		Format:          iceberg.ParquetFile,
-		FilePath:        t.locations.NewDataLocation(t.newFileName(".parquet")),
+		FilePath:        t.locations.NewDataLocation(t.newFileName(".parquet"), ""),
 		Content:         content,
 		PartitionValues: partition.Values,
 		Properties:      properties,
-		FormatVersion:   t.Metadata().Version(),
+		FormatVersion:   t.Metadata().FormatVersion(),
 	}}
 	switch content {
 	case iceberg.EntryContentEqDeletes:
@@ -173,7 +173,7 @@ func (t *Table) WriteOwnFile(extension string, write func(io.Writer) error) (pat
 
 // OpenOwnFile opens a file of [Table.WriteOwnFile].
 func (t *Table) OpenOwnFile(path string) (io.ReadCloser, error) {
-	return t.fs.Open(path)
+	return t.fs.Open(t.ctx, path)
 }
 
 // create writes a new file, and returns its size.
@@ -196,7 +196,7 @@ type output struct {
 }
 
 func (t *Table) begin(path string) (*output, error) {
-	file, err := t.fs.Create(path)
+	file, err := t.fs.Create(t.ctx, path)
 	if err != nil {
 		return nil, fmt.Errorf("creating %s: %w", path, err)
 	}
@@ -233,7 +233,7 @@ func (t *Table) Read(ctx context.Context, f iceberg.DataFile, l *rows.Layout, vi
 			f.FilePath(), f.FileFormat(), f.Count(), ErrUnsupported)
 	}
 
-	file, err := t.cachedFS().Open(f.FilePath())
+	file, err := t.cachedFS().Open(t.ctx, f.FilePath())
 	if err != nil {
 		return fmt.Errorf("opening %s: %w", f.FilePath(), err)
 	}

@@ -184,7 +184,7 @@ func (t *Table) readLists(snapshots []table.Snapshot) (map[int64][]iceberg.Manif
 func (t *Table) visitEntries(manifests map[string]iceberg.ManifestFile, onlyLive bool, visit func(file string)) error {
 	var mu sync.Mutex
 	return forEach(slices.Collect(maps.Values(manifests)), func(_ int, m iceberg.ManifestFile) error {
-		entries := m.Entries(t.cachedFS(), false)
+		entries := m.Entries(t.ctx, t.cachedFS(), false)
 		if onlyLive {
 			entries = t.liveEntries(m)
 		}

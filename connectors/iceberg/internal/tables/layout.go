@@ -41,7 +41,7 @@ func NewSpec(
 		}
 
 		i := slices.IndexFunc(known, func(f iceberg.PartitionField) bool {
-			return f.SourceID() == column.ID && f.Transform.Equals(w.Transform) && !isNameTaken(f, schema)
+			return f.FirstSourceID() == column.ID && f.Transform.Equals(w.Transform) && !isNameTaken(f, schema)
 		})
 		if i < 0 {
 			lastID++

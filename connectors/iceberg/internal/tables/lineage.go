@@ -55,7 +55,7 @@ func (t *Table) expiredAncestors(s *table.Snapshot) iter.Seq[*table.Snapshot] {
 }
 
 func (t *Table) readMetadata(path string) (table.Metadata, error) {
-	file, err := t.fs.Open(path)
+	file, err := t.fs.Open(t.ctx, path)
 	if err != nil {
 		return nil, err
 	}

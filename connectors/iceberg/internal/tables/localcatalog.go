@@ -23,8 +23,8 @@ type localCatalog struct {
 	isReadOnly bool
 }
 
-func newLocalCatalog(o Options) (*localCatalog, error) {
-	c, err := hadoop.NewCatalog(o.Name, o.Properties["warehouse"], o.Properties)
+func newLocalCatalog(ctx context.Context, o Options) (*localCatalog, error) {
+	c, err := hadoop.NewCatalog(ctx, o.Name, o.Properties["warehouse"], o.Properties)
 	return &localCatalog{Catalog: c, isReadOnly: o.CreatesNothing}, err
 }
 
@@ -40,7 +40,7 @@ func (c *localCatalog) LoadTable(ctx context.Context, id table.Identifier) (*tab
 		return loaded, nil
 	}
 	number, _ := strconv.Atoi(match[1])
-	return loaded, syncedFS{}.advanceHint(filepath.Dir(LocalFolder(loaded.MetadataLocation())), number)
+	return loaded, syncedFS{}.advanceHint(ctx, filepath.Dir(LocalFolder(loaded.MetadataLocation())), number)
 }
 
 // ListNamespaces returns none if the warehouse has not been created yet.
@@ -53,17 +53,17 @@ func (c *localCatalog) ListNamespaces(ctx context.Context, parent table.Identifi
 }
 
 // Rename is how the library replaces a hint. A slow commit may replace that of a later one, which is then restored.
-func (fs syncedFS) Rename(from, to string) error {
-	if err := fs.LocalFS.Rename(from, to); err != nil || filepath.Base(to) != hintName {
+func (fs syncedFS) Rename(ctx context.Context, from, to string) error {
+	if err := fs.LocalFS.Rename(ctx, from, to); err != nil || filepath.Base(to) != hintName {
 		return err
 	}
 	folder := filepath.Dir(LocalFolder(to))
-	return fs.advanceHint(folder, readHint(folder))
+	return fs.advanceHint(ctx, folder, readHint(folder))
 }
 
 // advanceHint makes the hint in a folder name the newest version, given one that exists. It looks for later versions after each
 // write, since their commits may have written the hint meanwhile.
-func (fs syncedFS) advanceHint(folder string, number int) error {
+func (fs syncedFS) advanceHint(ctx context.Context, folder string, number int) error {
 	const maxWrites = 10 // if other commits come as fast as that, they write the hint themselves
 	for range maxWrites {
 		for hasVersion(folder, number+1) {
@@ -74,7 +74,7 @@ func (fs syncedFS) advanceHint(folder string, number int) error {
 		}
 
 		temporary := filepath.Join(folder, uuid.NewString()+"-version-hint.temp")
-		err := fs.WriteFile(temporary, []byte(strconv.Itoa(number)))
+		err := fs.WriteFile(ctx, temporary, []byte(strconv.Itoa(number)))
 		if err == nil {
 			err = os.Rename(temporary, filepath.Join(folder, hintName))
 		}

@@ -76,7 +76,7 @@ func TestTheLateHintOfAnEarlierCommitHidesNoLaterOne(t *testing.T) {
 		_, hint := newTableOfThreeVersions(t, compression)
 		fs, late := syncedFS{}, hint+".late"
 
-		if err := errors.Join(fs.WriteFile(late, []byte("1")), fs.Rename(late, hint)); err != nil {
+		if err := errors.Join(fs.WriteFile(t.Context(), late, []byte("1")), fs.Rename(t.Context(), late, hint)); err != nil {
 			t.Fatal(err)
 		}
 

@@ -31,11 +31,11 @@ type syncedFS struct {
 	iceio.LocalFS
 }
 
-func (fs syncedFS) Create(name string) (iceio.FileWriter, error) {
-	if err := fs.MkdirAll(filepath.Dir(LocalFolder(name))); err != nil {
+func (fs syncedFS) Create(ctx context.Context, name string) (iceio.FileWriter, error) {
+	if err := fs.MkdirAll(ctx, filepath.Dir(LocalFolder(name))); err != nil {
 		return nil, err
 	}
-	file, err := fs.LocalFS.Create(name)
+	file, err := fs.LocalFS.Create(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -43,13 +43,13 @@ func (fs syncedFS) Create(name string) (iceio.FileWriter, error) {
 }
 
 // MkdirAll makes the folders that it creates durable.
-func (fs syncedFS) MkdirAll(name string) error {
+func (fs syncedFS) MkdirAll(_ context.Context, name string) error {
 	return filestore.MakeFolders(cmp.Or(LocalFolder(name), name), 0o755)
 }
 
 // WalkDir leaves out the files that another program removes meanwhile.
-func (fs syncedFS) WalkDir(root string, visit iofs.WalkDirFunc) error {
-	return fs.LocalFS.WalkDir(root, func(path string, entry iofs.DirEntry, err error) error {
+func (fs syncedFS) WalkDir(ctx context.Context, root string, visit iofs.WalkDirFunc) error {
+	return fs.LocalFS.WalkDir(ctx, root, func(path string, entry iofs.DirEntry, err error) error {
 		if err = visit(path, entry, err); errors.Is(err, iofs.ErrNotExist) && entry != nil && !entry.IsDir() {
 			return nil
 		}
@@ -57,8 +57,8 @@ func (fs syncedFS) WalkDir(root string, visit iofs.WalkDirFunc) error {
 	})
 }
 
-func (fs syncedFS) WriteFile(name string, content []byte) error {
-	file, err := fs.Create(name)
+func (fs syncedFS) WriteFile(ctx context.Context, name string, content []byte) error {
+	file, err := fs.Create(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -68,13 +68,13 @@ func (fs syncedFS) WriteFile(name string, content []byte) error {
 }
 
 // RenameNoReplace is how a catalog in a folder commits.
-func (fs syncedFS) RenameNoReplace(from, to string) error {
+func (fs syncedFS) RenameNoReplace(ctx context.Context, from, to string) error {
 	if strings.HasSuffix(to, claimSuffix) {
-		return fs.claim(from, to)
+		return fs.claim(ctx, from, to)
 	}
 
 	defer take(from)()
-	if err := fs.LocalFS.RenameNoReplace(from, to); err != nil {
+	if err := fs.LocalFS.RenameNoReplace(ctx, from, to); err != nil {
 		return err
 	}
 	return filestore.SyncFolder(filepath.Dir(LocalFolder(to)))

@@ -136,7 +136,7 @@ func (t *Table) withoutStatistics(entry iceberg.ManifestEntry) (iceberg.Manifest
 		b.ReferencedDataFile(valueOf(f.ReferencedDataFile()))
 		b.ContentOffset(valueOf(f.ContentOffset())).ContentSizeInBytes(SizeOf(f))
 	}
-	return iceberg.NewManifestEntry(entry.Status(), new(entry.SnapshotID()), new(entry.SequenceNum()), entry.FileSequenceNum(), b.Build()), nil
+	return iceberg.NewManifestEntry(entry.Status(), new(entry.SnapshotID()), new(entry.DataSequenceNumber()), entry.FileSequenceNumber(), b.Build()), nil
 }
 
 // stagedSnapshots returns the snapshots that go when the staging branch is published. It returns none if somebody has tagged one.

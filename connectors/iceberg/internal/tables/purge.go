@@ -72,7 +72,7 @@ func (t *Table) Purge(ctx context.Context, s Selection) error {
 		if isInUse[path.Base(location)] {
 			continue
 		}
-		if err := t.fs.Remove(location); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := t.fs.Remove(t.ctx, location); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("removing %s: %w", location, err)
 		}
 	}

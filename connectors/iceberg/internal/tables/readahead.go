@@ -71,7 +71,7 @@ func (t *Table) FetchFirst(files []*File) (count int) {
 	}
 
 	_ = forEach(lacking, func(_ int, f *File) error { // the read that follows reports an error
-		file, err := t.fs.Open(f.FilePath())
+		file, err := t.fs.Open(t.ctx, f.FilePath())
 		if err != nil {
 			return err
 		}

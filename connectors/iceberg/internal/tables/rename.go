@@ -56,7 +56,7 @@ func (t *Table) LeaveSharedFolder(ctx context.Context) error {
 	}
 
 	isShared := false
-	_ = listable.WalkDir(t.Location()+"/metadata", func(name string, _ iofs.DirEntry, err error) error { // not all users may list
+	_ = listable.WalkDir(t.ctx, t.Location()+"/metadata", func(name string, _ iofs.DirEntry, err error) error { // not all users may list
 		name = path.Base(name)
 		if isShared = strings.HasPrefix(name, filePrefix) && !strings.HasPrefix(name, t.FilePrefix()); isShared {
 			return iofs.SkipAll

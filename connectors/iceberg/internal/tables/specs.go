@@ -31,7 +31,7 @@ func Fits(spec iceberg.PartitionSpec, schema *iceberg.Schema) bool {
 // HasSources reports whether a schema has the columns that a partition spec is computed from.
 func HasSources(spec iceberg.PartitionSpec, schema *iceberg.Schema) bool {
 	for _, field := range spec.Fields() {
-		if _, exists := schema.FindFieldByID(field.SourceID()); !exists {
+		if _, exists := schema.FindFieldByID(field.FirstSourceID()); !exists {
 			return false
 		}
 	}
@@ -40,7 +40,7 @@ func HasSources(spec iceberg.PartitionSpec, schema *iceberg.Schema) bool {
 
 func isNameTaken(field iceberg.PartitionField, schema *iceberg.Schema) bool {
 	column, exists := schema.FindFieldByName(field.Name)
-	return exists && column.ID != field.SourceID()
+	return exists && column.ID != field.FirstSourceID()
 }
 
 // SpecByID returns a partition spec of the table, or nil.
@@ -110,9 +110,9 @@ func (t *Table) PublishedSpec() iceberg.PartitionSpec {
 	var fields []iceberg.PartitionField
 	lastID := valueOf(t.Metadata().LastPartitionSpecID())
 	for _, field := range before.Fields() {
-		column, exists := schema.FindFieldByID(field.SourceID())
+		column, exists := schema.FindFieldByID(field.FirstSourceID())
 		if !exists {
-			column, exists = schema.FindFieldByName(t.formerName(field.SourceID()))
+			column, exists = schema.FindFieldByName(t.formerName(field.FirstSourceID()))
 		}
 		if !exists || !field.Transform.CanTransform(column.Type) {
 			continue
@@ -122,7 +122,7 @@ func (t *Table) PublishedSpec() iceberg.PartitionSpec {
 		for isNameTaken(next, schema) {
 			next.Name += "_"
 		}
-		if column.ID != field.SourceID() || next.Name != field.Name {
+		if column.ID != field.FirstSourceID() || next.Name != field.Name {
 			lastID++
 			next.FieldID = lastID
 		}
@@ -170,7 +170,7 @@ func (t *Table) CheckRefs(schema *iceberg.Schema) error {
 		return nil
 	}
 	for name, ref := range t.Metadata().Refs() {
-		if ref.SnapshotRefType == table.TagRef {
+		if ref.Type == table.TagRef {
 			return &replica.BlockedError{Err: fmt.Errorf("a partition column of table %s is dropped or replaced, after which "+
 				"Iceberg could not read its tag %s. Copy the rows of that if you need them, and remove the tag with "+
 				"penstock pipeline tag PIPELINE %[2]s --remove", t.Name, name)}
@@ -207,7 +207,7 @@ func (t *Table) specUpdates(change Change, schema *iceberg.Schema) (before, afte
 
 func hasSortColumns(order table.SortOrder, schema *iceberg.Schema) bool {
 	for _, field := range order.Fields() {
-		if _, exists := schema.FindFieldByID(field.SourceID()); !exists {
+		if _, exists := schema.FindFieldByID(field.FirstSourceID()); !exists {
 			return false
 		}
 	}

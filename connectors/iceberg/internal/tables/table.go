@@ -31,6 +31,7 @@ type Table struct {
 	schema     *iceberg.Schema        // nil: the table's current one
 	addedSpec  *iceberg.PartitionSpec // see WithSpec
 	namePrefix string                 // see ForLoad
+	ctx        context.Context        // with which it was loaded
 	catalog    *Catalog
 	fs         iceio.WriteFileIO
 	locations  table.LocationProvider
@@ -42,7 +43,7 @@ type Table struct {
 }
 
 func newTable(ctx context.Context, c *Catalog, loaded *table.Table, branch string) (_ *Table, err error) {
-	t := &Table{Table: loaded, Name: strings.Join(loaded.Identifier(), "."), Branch: branch, catalog: c}
+	t := &Table{Table: loaded, Name: strings.Join(loaded.Identifier(), "."), Branch: branch, ctx: ctx, catalog: c}
 	if err := checkVersion(t.Name, loaded.Metadata()); err != nil {
 		return nil, err
 	}
@@ -189,5 +190,5 @@ func (t *Table) Remove(paths ...string) {
 	if t.IsManaged() {
 		return
 	}
-	_ = forEach(paths, func(_ int, path string) error { return t.fs.Remove(path) })
+	_ = forEach(paths, func(_ int, path string) error { return t.fs.Remove(t.ctx, path) })
 }

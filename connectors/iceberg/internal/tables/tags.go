@@ -23,7 +23,7 @@ func momentOf(s *table.Snapshot) string {
 func (t *Table) Tags() map[string]string {
 	moments := map[string]string{}
 	for name, ref := range t.Metadata().Refs() {
-		if ref.SnapshotRefType == table.TagRef {
+		if ref.Type == table.TagRef {
 			moments[name] = momentOf(t.SnapshotByID(ref.SnapshotID))
 		}
 	}
@@ -65,7 +65,7 @@ func (t *Table) TagDeadlines() map[string]time.Time {
 	deadlines := map[string]time.Time{}
 	for name, ref := range t.Metadata().Refs() {
 		snapshot := t.SnapshotByID(ref.SnapshotID)
-		if ref.SnapshotRefType == table.TagRef && ref.MaxRefAgeMs != nil && momentOf(snapshot) != "" {
+		if ref.Type == table.TagRef && ref.MaxRefAgeMs != nil && momentOf(snapshot) != "" {
 			deadlines[name] = time.UnixMilli(snapshot.TimestampMs + min(*ref.MaxRefAgeMs, math.MaxInt64-snapshot.TimestampMs))
 		}
 	}

@@ -56,7 +56,7 @@ func (tr *tracer) follow(ctx context.Context, t *Table) (err error) {
 
 // filesOf returns the manifests of a snapshot with their list, and all files that those name.
 func (tr *tracer) filesOf(s table.Snapshot) (metadata, files []string, _ error) {
-	manifests, err := s.Manifests(tr.table.fs)
+	manifests, err := s.Manifests(tr.table.ctx, tr.table.fs)
 	if err != nil {
 		return nil, nil, fmt.Errorf("reading %s: %w", s.ManifestList, err)
 	}
@@ -64,7 +64,7 @@ func (tr *tracer) filesOf(s table.Snapshot) (metadata, files []string, _ error) 
 	for _, m := range manifests {
 		named, isRead := tr.manifests[m.FilePath()]
 		if !isRead {
-			for entry, err := range m.Entries(tr.table.fs, false) {
+			for entry, err := range m.Entries(tr.table.ctx, tr.table.fs, false) {
 				if err != nil {
 					return nil, nil, fmt.Errorf("reading %s: %w", m.FilePath(), err)
 				}
@@ -139,7 +139,7 @@ func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ 
 	if isFound, isRead := tr.hasRows[location]; isRead || tr.isDeletes[location] {
 		return isFound, nil
 	}
-	file, err := tr.table.fs.Open(location)
+	file, err := tr.table.fs.Open(tr.table.ctx, location)
 	if err != nil {
 		return false, fmt.Errorf("opening %s: %w", location, err)
 	}
@@ -218,7 +218,7 @@ func (t *Table) listOwnFiles() (files []ownFile, _ error) {
 		return nil, nil
 	}
 
-	err := listable.WalkDir(t.Location(), func(location string, entry fs.DirEntry, err error) error {
+	err := listable.WalkDir(t.ctx, t.Location(), func(location string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || !strings.HasPrefix(path.Base(location), t.FilePrefix()) {
 			return err
 		}

@@ -54,8 +54,8 @@ type slowFile struct {
 	onClose func() error
 }
 
-func (fs slowFS) Create(name string) (iceio.FileWriter, error) {
-	file, err := fs.WriteFileIO.Create(name)
+func (fs slowFS) Create(ctx context.Context, name string) (iceio.FileWriter, error) {
+	file, err := fs.WriteFileIO.Create(ctx, name)
 	return slowFile{file, fs.onClose}, err
 }
 

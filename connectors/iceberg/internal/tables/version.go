@@ -9,7 +9,7 @@ import (
 
 // checkVersion returns an error unless this package can write a table of that format version, with all that it uses.
 func checkVersion(name string, metadata table.Metadata) error {
-	switch version := metadata.Version(); {
+	switch version := metadata.FormatVersion(); {
 	case version == 2:
 		return nil
 	case version != 3:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/apache/iceberg-go/table"
+	"github.com/apache/iceberg-go/table/maintenance"
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
@@ -72,7 +73,8 @@ func RemoveOrphans(ctx context.Context, t *tables.Table, minAge time.Duration) (
 		return 0, err
 	}
 
-	plan, err := t.PlanOrphanFiles(t.Context(ctx), table.WithFilesOlderThan(minAge), table.WithCleanupMaxConcurrency(8))
+	plan, err := maintenance.PlanOrphanFiles(t.Context(ctx), t.Table,
+		maintenance.WithCleanupFilesOlderThan(minAge), maintenance.WithCleanupMaxConcurrency(8))
 	if err != nil {
 		return 0, fmt.Errorf("searching for orphans of table %s: %w", t.Name, err)
 	}

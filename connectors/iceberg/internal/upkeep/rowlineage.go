@@ -12,7 +12,7 @@ import (
 
 // copyLayout returns the columns that a compaction copies.
 func copyLayout(t *tables.Table) *rows.Layout {
-	if t.Metadata().Version() < 3 {
+	if t.Metadata().FormatVersion() < 3 {
 		return rows.NewLayout(t.Schema())
 	}
 	lineage := []iceberg.NestedField{iceberg.RowID(), iceberg.LastUpdatedSequenceNumber()}
@@ -23,7 +23,7 @@ func copyLayout(t *tables.Table) *rows.Layout {
 // next call.
 func lineageOf(t *tables.Table, f *tables.File) func(position uint32, row rows.Row) rows.Row {
 	firstID := f.FirstRowID()
-	if t.Metadata().Version() < 3 || firstID == nil { // after an upgrade, only the next commit gives ids
+	if t.Metadata().FormatVersion() < 3 || firstID == nil { // after an upgrade, only the next commit gives ids
 		return func(_ uint32, row rows.Row) rows.Row { return row }
 	}
 
