@@ -316,12 +316,12 @@ func TestCharactersThatACollationTakesForEqualAreFoldedAlike(t *testing.T) {
 func TestACascadeReadsNoHiddenColumnThatHasTakenAnotherName(t *testing.T) {
 	f := newCascadeFixture(t, "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1)",
 		"CREATE TABLE b (id INT PRIMARY KEY, a INT REFERENCES a (id)"+bothWays+", note TEXT, card TEXT)", "INSERT INTO b VALUES (1, 1, 'hello', 'CARD4111')")
-	f.run("column.exclude.list", "$db.b.card")
+	f.run("column.exclude.list", "$db.b.card", "reload.after.schema.change", "true")
 
 	f.Stop()
 	f.session.Exec("UPDATE a SET id = 2", "ALTER TABLE b DROP note", "ALTER TABLE b RENAME COLUMN card TO note")
 	f.run()
-	f.awaitLog(1, "incremental snapshot completed")
+	f.awaitLog(1, "incremental snapshot of a table is done")
 
 	var last string
 	for _, record := range f.Records() {
