@@ -39,7 +39,7 @@ const LeaseTerm = tiered.DefaultTerm
 // Each run downloads the segments that are being written, and may upload them again.
 const leasedFileBytes = 8 << 20
 
-// OpenStateStore returns the store at a URL, which may have the parameters endpoint and region. It sends no request.
+// OpenStateStore returns the store at a URL, which may have the parameters endpoint, region, sse and sse_key. It sends no request.
 func OpenStateStore(url string) (*StateStore, error) {
 	objects, err := tierstore.OpenWithParameters(url)
 	return &StateStore{objects}, err

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/objstore/s3"
 )
 
 // TierURL is the setting that switches tiered storage on.
@@ -24,6 +25,8 @@ const (
 	tierDualStack     = "tier.s3.dualstack.enabled"
 	tierAccessKey     = "tier.s3.access.key.id"
 	tierSecretKey     = "tier.s3.secret.access.key"
+	tierEncryption    = "tier.s3.sse.type"
+	tierKMSKey        = "tier.s3.sse.key"
 	tierUploadMs      = "tier.upload.ms"
 	tierUploadBytes   = "tier.upload.bytes"
 	tierCacheBytes    = "tier.cache.bytes"
@@ -64,6 +67,16 @@ var tierKeys = []Key{
 		Type:     topic.String,
 		isSecret: true,
 		Doc:      "The secret of that access key. Not in Kafka.",
+	},
+	{
+		Name: tierEncryption,
+		Type: topic.String,
+		Doc:  "The server-side encryption of the objects: AES256, aws:kms or aws:kms:dsse; empty: that of the bucket. Not in Kafka.",
+	},
+	{
+		Name: tierKMSKey,
+		Type: topic.String,
+		Doc:  "The ID, alias or ARN of the KMS key; empty: the default key of the account. Not in Kafka.",
 	},
 	{
 		Name:    tierUploadMs,
@@ -118,6 +131,10 @@ func tierOptions(dataDir string, values settings) (tiered.Options, error) {
 		Region:    values.values[tierRegion],
 		AccessKey: values.values[tierAccessKey],
 		SecretKey: values.values[tierSecretKey],
+
+		Encryption:         values.values[tierEncryption],
+		KMSKey:             values.values[tierKMSKey],
+		EncryptionSettings: s3.EncryptionSettings{Kind: "broker." + tierEncryption, KMSKey: "broker." + tierKMSKey},
 
 		AvoidsDualStack: !values.isTrue(tierDualStack),
 	})

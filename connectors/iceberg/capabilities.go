@@ -95,6 +95,9 @@ func endpoints() []connectapi.Endpoint {
 	})
 	for _, e := range all {
 		e.Settings["iceberg.control.commit.interval-ms"] = "10000"
+		if mayBeInS3 := e.Settings["iceberg.catalog.type"] == "rest" || e.Schemes[0] == "iceberg+s3"; mayBeInS3 {
+			e.Settings["iceberg.catalog.s3.sse.type"], e.Settings["iceberg.catalog.s3.sse.key"] = "{query.sse}", "{query.sse_key}"
+		}
 	}
 	return all
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+	"github.com/penstockio/penstock/internal/test/s3policy"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -244,6 +246,27 @@ func TestWarehouseInS3(t *testing.T) {
 
 	server.onRequests(http.MethodPut, answerWith(http.StatusForbidden))
 	wantFinding(t, l.config, "iceberg.catalog.warehouse", "s3:PutObject")
+}
+
+func TestFilesGetTheEncryptionThatTheBucketDemands(t *testing.T) {
+	for _, catalog := range []config{{}, {"iceberg.catalog.type": "folder", "iceberg.catalog.uri": ""}} {
+		l, server := newFakeS3Lake(t)
+		maps.Copy(l.config, catalog)
+		server.onRequests(http.MethodPut, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			s3policy.DemandEncryption(store, "aws:kms", "alias/lake").ServeHTTP(w, r)
+		})
+		wantFinding(t, l.config, "iceberg.catalog.warehouse", "set iceberg.catalog.s3.sse.type")
+		l.config["iceberg.catalog.s3.sse.type"] = "custom"
+		wantFinding(t, l.config, "iceberg.catalog.s3.sse.type", "must be AES256")
+
+		maps.Copy(l.config, config{"iceberg.catalog.s3.sse.type": "kms", "iceberg.catalog.s3.sse.key": "alias/lake"})
+		l = l.reopened()
+		l.start().commit(fruit.insert(1, "kiwi"))
+
+		if rows := l.contents().Rows(); rows != 1 {
+			t.Errorf("the table has %d rows, want 1", rows)
+		}
+	}
 }
 
 // restCatalog serves a catalog in a folder by Iceberg's REST protocol. There is no such server in Go.

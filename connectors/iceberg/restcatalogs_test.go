@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+	"github.com/penstockio/penstock/internal/test/s3policy"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
@@ -76,6 +77,19 @@ func TestFilesAreEncryptedAsTheCatalogSays(t *testing.T) {
 		if uploads.Load() == 0 {
 			t.Error("nothing was uploaded")
 		}
+	}
+}
+
+func TestFilesOfARESTCatalogAreEncryptedAsTheUserSays(t *testing.T) {
+	service, l := newLakeWithTableConfig(t, nil)
+	service.store.onRequests(http.MethodPut, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		s3policy.DemandEncryption(store, "AES256", "").ServeHTTP(w, r)
+	})
+
+	l.start(config{"iceberg.catalog.s3.sse.type": "AES256"}).commit(fruit.insert(1, "kiwi"))
+
+	if rows := l.contents().Rows(); rows != 1 {
+		t.Errorf("the table has %d rows, want 1", rows)
 	}
 }
 

@@ -30,7 +30,7 @@ type Config struct {
 	SecretKey connectapi.Password `connect:"aws.secret.access.key,group=Store,affects=connection" doc:"Secret key of aws.access.key.id."`
 	TopicsDir string              `connect:"topics.dir,group=Store,affects=topics" doc:"Folder below the location for all tables. Empty: none, but 'topics' with s3.bucket.name."`
 
-	Encryption        string              `connect:"s3.ssea.name,importance=low,suggest=AES256|aws:kms,group=Store" doc:"Server-side encryption: AES256 or aws:kms. Empty: the default of the bucket."`
+	Encryption        string              `connect:"s3.ssea.name,importance=low,suggest=AES256|aws:kms|aws:kms:dsse,group=Store" doc:"Server-side encryption: AES256, aws:kms or aws:kms:dsse. Empty: the default of the bucket."`
 	KMSKey            string              `connect:"s3.sse.kms.key.id,importance=low,group=Store" doc:"Key for aws:kms. Empty: the default key of the account."`
 	CustomerKey       connectapi.Password `connect:"s3.sse.customer.key,importance=low,group=Store" doc:"Your own key for AES256 (SSE-C): 32 bytes in base64."`
 	ACL               string              `connect:"s3.acl.canned,importance=low,group=Store" doc:"Canned ACL of the objects, such as bucket-owner-full-control."`

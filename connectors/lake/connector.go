@@ -63,6 +63,8 @@ var capabilities = &connectapi.Capabilities{
 			"location":              "s3://{host}{path}",
 			"store.url":             "{query.endpoint}",
 			"s3.region":             "{query.region}",
+			"s3.ssea.name":          "{query.sse}",
+			"s3.sse.kms.key.id":     "{query.sse_key}",
 			"aws.access.key.id":     "{user}",
 			"aws.secret.access.key": "{password}",
 		},

@@ -301,7 +301,7 @@ func TestValidationChecksTheRightToWrite(t *testing.T) {
 	if allowedErr != nil {
 		t.Error(allowedErr)
 	}
-	if deniedErr == nil || !strings.Contains(deniedErr.Error(), "needs s3:PutObject") {
+	if deniedErr == nil || !strings.Contains(deniedErr.Error(), "needs s3:PutObject") || !strings.Contains(deniedErr.Error(), "set s3.ssea.name") {
 		t.Errorf("got the error %v", deniedErr)
 	}
 	wantNames(t, b.download(t, b.harness(t)))

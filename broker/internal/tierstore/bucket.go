@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/azure"
 	"github.com/penstockio/penstock/internal/objstore/gcs"
@@ -31,6 +33,11 @@ func openS3(c Config, l objstore.Location) (Store, error) {
 		return nil, errors.New("an access key id and its secret access key must be set together")
 	}
 
+	encryption, err := parseEncryption(c.EncryptionSettings, c.Encryption, c.KMSKey)
+	if err != nil {
+		return nil, err
+	}
+
 	transport := objstore.NewTransport()
 	bucket, err := s3.New(l.Bucket, s3.Options{
 		Endpoint:       c.Endpoint,
@@ -41,6 +48,9 @@ func openS3(c Config, l objstore.Location) (Store, error) {
 		Transport:      transport,
 		Attempts:       1,
 		SendsChecksums: true,
+
+		Encryption:         encryption,
+		EncryptionSettings: c.EncryptionSettings,
 	})
 	if err != nil {
 		return nil, err
@@ -48,8 +58,17 @@ func openS3(c Config, l objstore.Location) (Store, error) {
 	return &bucketStore{bucket: bucket, location: l, transport: transport}, nil
 }
 
+func parseEncryption(settings s3.EncryptionSettings, kind, kmsKey string) (encrypt.ServerSide, error) {
+	encryption, err := s3.ParseEncryption(kind, kmsKey)
+	if err != nil {
+		return nil, fmt.Errorf("%w: correct %s", err, settings.Kind)
+	}
+	return encryption, nil
+}
+
 // OpenWithParameters returns the store at a URL of any cloud, or at a file URL. The parameters endpoint and region say where the
-// bucket is, and the credentials are the machine's. Unlike those of [Open], its requests are repeated after a passing failure.
+// bucket is, sse and sse_key say how S3 encrypts the objects, and the credentials are the machine's. Unlike those of [Open], its
+// requests are repeated after a passing failure.
 func OpenWithParameters(text string) (Store, error) {
 	address, query, _ := strings.Cut(text, "?")
 	if strings.HasPrefix(address, "file:") {
@@ -62,11 +81,24 @@ func OpenWithParameters(text string) (Store, error) {
 
 	// The errors quote no value, since someone may have put a secret there.
 	parameters, err := url.ParseQuery(query)
-	endpoint, region := parameters.Get("endpoint"), parameters.Get("region")
-	parameters.Del("endpoint")
-	parameters.Del("region")
+	take := func(name string) string {
+		defer parameters.Del(name)
+		return parameters.Get(name)
+	}
+	endpoint, region := take("endpoint"), take("region")
+	var kind, kmsKey string
+	if l.Cloud == objstore.S3 {
+		kind, kmsKey = take("sse"), take("sse_key")
+	}
 	if err != nil || len(parameters) > 0 {
-		return nil, errors.New("its only parameters are endpoint and region. The credentials come from the environment")
+		return nil, errors.New("its only parameters are endpoint and region, and for S3 sse and sse_key. " +
+			"The credentials come from the environment")
+	}
+
+	settings := s3.EncryptionSettings{Kind: "the parameter sse of the data directory's URL", KMSKey: "sse_key"}
+	encryption, err := parseEncryption(settings, kind, kmsKey)
+	if err != nil {
+		return nil, err
 	}
 
 	s := &bucketStore{location: l, transport: objstore.NewTransport()}
@@ -83,6 +115,9 @@ func OpenWithParameters(text string) (Store, error) {
 			Transport:      s.transport,
 			Attempts:       3,
 			SendsChecksums: true,
+
+			Encryption:         encryption,
+			EncryptionSettings: settings,
 		})
 	}
 	return s, err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/objstore/s3"
 )
 
 // Store keeps objects under names without slashes. It is safe for concurrent use.
@@ -55,6 +56,9 @@ type Config struct {
 	Region    string // empty: it is asked for
 	AccessKey string // empty: the machine's credentials
 	SecretKey string
+
+	Encryption, KMSKey string // see s3.ParseEncryption
+	EncryptionSettings s3.EncryptionSettings
 
 	AvoidsDualStack bool // the host names of Amazon S3 are those that have only IPv4
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/objstore"
@@ -35,7 +37,22 @@ type Options struct {
 // Keys name the settings of a store, for errors.
 type Keys struct {
 	Endpoint, Credentials string
-	Role                  string // only of S3
+
+	// These are only of S3.
+	Role               string
+	Encryption, KMSKey string // empty for a connector that does not write
+}
+
+// ParseEncryption is [s3.ParseEncryption] with a ConfigError.
+func (k Keys) ParseEncryption(kind, kmsKey string) (encrypt.ServerSide, error) {
+	encryption, err := s3.ParseEncryption(kind, kmsKey)
+	switch {
+	case errors.Is(err, s3.ErrUnusedKMSKey):
+		return nil, connectapi.ConfigErrorf(k.KMSKey, "needs %saws:kms", settingname.Assignment(k.Encryption))
+	case err != nil:
+		return nil, connectapi.ConfigError(k.Encryption, err)
+	}
+	return encryption, nil
 }
 
 // Connection is a bucket with its settings.
@@ -80,6 +97,7 @@ func (c *Connection) openS3(o Options) (err error) {
 	}
 
 	o.S3.Transport = c.Stalls
+	o.S3.EncryptionSettings = s3.EncryptionSettings{Kind: settingname.Of(c.Keys.Encryption), KMSKey: settingname.Of(c.Keys.KMSKey)}
 	c.S3, err = s3.New(o.Location.Bucket, o.S3)
 	switch c.Bucket = c.S3; {
 	case errors.Is(err, s3.ErrEndpoint):

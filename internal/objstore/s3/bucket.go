@@ -37,7 +37,7 @@ func (b *Bucket) Put(ctx context.Context, name string, content *io.SectionReader
 		b.needsMD5.Store(true)
 		err = b.put(ctx, name, content, o, true)
 	}
-	return o.Explain(b.explain(ctx, err))
+	return o.Explain(b.explainUpload(ctx, err))
 }
 
 func (b *Bucket) put(ctx context.Context, name string, content *io.SectionReader, o objstore.PutOptions, sendsMD5 bool) (err error) {
@@ -121,7 +121,7 @@ func (b *Bucket) tryPut(ctx context.Context, name string, options minio.PutObjec
 	if err == nil {
 		_ = b.client.AbortMultipartUpload(ctx, b.name, name, id) // an upload without parts takes no space
 	}
-	return b.explain(ctx, err)
+	return b.explainUpload(ctx, err)
 }
 
 // Exists reports whether there is such a bucket.
@@ -202,6 +202,14 @@ func (b *Bucket) Copy(ctx context.Context, from objstore.Object, to string) (err
 // Delete implements [objstore.Bucket].
 func (b *Bucket) Delete(ctx context.Context, name string) error {
 	return objstore.UnlessMissing(b.explain(ctx, b.client.RemoveObject(ctx, b.name, name, minio.RemoveObjectOptions{})))
+}
+
+// explainUpload is like explain for a request that has the headers for encryption.
+func (b *Bucket) explainUpload(ctx context.Context, err error) error {
+	if minio.ToErrorResponse(err).Code == "AccessDenied" { // wrong credentials have other codes
+		err = b.options.EncryptionSettings.advise(err, b.options.Encryption)
+	}
+	return b.explain(ctx, err)
 }
 
 // explain gives the error of a request its kind.

@@ -35,8 +35,9 @@ type Options struct {
 	// as a bucket with Object Lock does.
 	SendsChecksums bool
 
-	Encryption encrypt.ServerSide // may be nil
-	ACL        string             // a canned one, or empty
+	Encryption         encrypt.ServerSide // may be nil
+	EncryptionSettings EncryptionSettings // for the error of a denied upload; may be empty
+	ACL                string             // a canned one, or empty
 }
 
 // Bucket implements [objstore.Bucket].

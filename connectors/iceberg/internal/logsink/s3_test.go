@@ -13,6 +13,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/internal/objstore"
+	"github.com/penstockio/penstock/internal/test/s3policy"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -134,5 +135,22 @@ func TestWrongCredentialsAndStoresAreNamed(t *testing.T) {
 
 		store.respondWith(http.StatusOK)
 		wantError(l, l.validate(), "ignores If-None-Match")
+	})
+}
+
+func TestFilesGetTheEncryptionThatTheBucketDemands(t *testing.T) {
+	forEachFormatInS3(t, func(l *lake, store *fakeS3) {
+		store.bucket.Store(new(s3policy.DemandEncryption(*store.bucket.Load(), "aws:kms", "alias/lake")))
+		wantError(l, l.validate(), "demands server-side encryption, set s3.sse.type")
+		l.config["s3.sse.key"] = "alias/lake"
+		wantError(l, l.validate(), "needs s3.sse.type=aws:kms")
+
+		l.config["s3.sse.type"] = "aws:kms"
+		must(l, l.validate())
+		s := l.start()
+		s.commit(named(1, "a"), named(2, "b"))
+		s.commit(named(1, "A"), tombstone(2))
+
+		l.wantRows(l.read(topic), "id:1 name:A")
 	})
 }

@@ -39,6 +39,8 @@ type Config struct {
 	AccessKey    string              `connect:"s3.access-key-id,group=Storage,affects=connection" doc:"Access key; default: from AWS's environment variables and files, or the machine's role."`
 	SecretKey    connectapi.Password `connect:"s3.secret-access-key,group=Storage,affects=connection" doc:"Secret of the access key."`
 	SessionToken connectapi.Password `connect:"s3.session-token,importance=low,group=Storage,affects=connection" doc:"Session token of a temporary access key."`
+	Encryption   string              `connect:"s3.sse.type,importance=low,suggest=AES256|aws:kms|aws:kms:dsse,group=Storage,affects=connection" doc:"Server-side encryption: AES256, aws:kms or aws:kms:dsse; default: that of the bucket."`
+	KMSKey       string              `connect:"s3.sse.key,importance=low,group=Storage,affects=connection" doc:"ID, alias or ARN of the KMS key; default: that of the account."`
 
 	BufferBytes int32  `connect:"buffer.bytes,default=33554432,min=65536,importance=low" doc:"Most bytes of changes that wait for a commit in one task."`
 	IndexFolder string `connect:"index.dir,format=path,importance=low" doc:"Folder for the index from keys to rows, which is rebuilt if it is lost; default: penstock/iceberg in the user's cache folder."`
@@ -131,6 +133,8 @@ func Endpoints(scheme, locationKey string, settings map[string]string) []connect
 			locationKey:            "s3://{host}{path}",
 			"s3.endpoint":          "{query.endpoint}",
 			"s3.region":            "{query.region}",
+			"s3.sse.type":          "{query.sse}",
+			"s3.sse.key":           "{query.sse_key}",
 			"s3.access-key-id":     "{user}",
 			"s3.secret-access-key": "{password}",
 		},
@@ -170,6 +174,9 @@ func (o Options) openStore(ctx context.Context, clients *objects.Clients) (files
 	case err != nil:
 		return nil, connectapi.ConfigErrorf(o.LocationKey, "it is neither an absolute path nor %s", objstore.Forms)
 	}
+	if err := objects.CheckEncryption("", o.Encryption, o.KMSKey); err != nil {
+		return nil, err
+	}
 
 	clouds := cmp.Or(o.Clouds, &buckets.Config{})
 	return clients.Open(ctx, location, objects.Properties{
@@ -178,6 +185,8 @@ func (o Options) openStore(ctx context.Context, clients *objects.Clients) (files
 		"s3.access-key-id":     o.AccessKey,
 		"s3.secret-access-key": string(o.SecretKey),
 		"s3.session-token":     string(o.SessionToken),
+		"s3.sse.type":          o.Encryption,
+		"s3.sse.key":           o.KMSKey,
 		"gcs.endpoint":         clouds.GCSEndpoint,
 		"gcs.credentials.json": string(clouds.GCSKey),
 		"gcs.credentials.path": clouds.GCSKeyFile,

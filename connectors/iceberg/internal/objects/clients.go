@@ -110,7 +110,7 @@ func (c *Clients) optionsFor(l objstore.Location, p Properties) buckets.Options 
 	o := buckets.Options{
 		Location:  l,
 		KeyPrefix: c.keyPrefix,
-		S3Keys:    buckets.Keys{Endpoint: c.keyPrefix + "s3.endpoint", Credentials: c.keyPrefix + "s3.access-key-id"},
+		S3Keys:    s3Keys(c.keyPrefix),
 		S3Rights:  "s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket",
 		S3: s3.Options{
 			Endpoint:       p["s3.endpoint"],

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/objects"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/internal/objstore"
 )
@@ -41,7 +42,8 @@ func (s *Settings) catalogOptions() (tables.Options, error) {
 	if pathStyle, isSet := o.Properties["s3.path-style-access"]; isSet {
 		o.Properties["s3.force-virtual-addressing"] = fmt.Sprint(!strings.EqualFold(pathStyle, "true"))
 	}
-	return o, cmp.Or(s.checkURI(o.Kind), s.checkWarehouse(o.Kind), s.checkLocation(), s.checkSigningKey())
+	return o, cmp.Or(s.checkURI(o.Kind), s.checkWarehouse(o.Kind), s.checkLocation(), s.checkSigningKey(),
+		objects.CheckEncryption(tables.KeyPrefix, s.Encryption, s.KMSKey))
 }
 
 // inHadoopsForm returns a location as query engines expect it in metadata. They don't know azure://.

@@ -34,6 +34,8 @@ type Config struct {
 	AccessKey    string              `connect:"iceberg.catalog.s3.access-key-id,group=Storage,affects=connection" doc:"The access key. If it is not set, it comes from the REST catalog, from AWS's environment variables and files, or from the machine's role."`
 	SecretKey    connectapi.Password `connect:"iceberg.catalog.s3.secret-access-key,group=Storage,affects=connection" doc:"The secret of the access key."`
 	SessionToken connectapi.Password `connect:"iceberg.catalog.s3.session-token,importance=low,group=Storage,affects=connection" doc:"The session token of a temporary access key."`
+	Encryption   string              `connect:"iceberg.catalog.s3.sse.type,importance=low,suggest=AES256|aws:kms|aws:kms:dsse,group=Storage,affects=connection" doc:"The server-side encryption: AES256, aws:kms or aws:kms:dsse, which Iceberg calls s3, kms and dsse-kms. If it is not set: that of the REST catalog or of the bucket."`
+	KMSKey       string              `connect:"iceberg.catalog.s3.sse.key,importance=low,group=Storage,affects=connection" doc:"The ID, alias or ARN of the KMS key. If it is not set: the default key of the account."`
 
 	// These are the keys of buckets.Config, with the prefix of the catalog.
 	GCSKeyFile     string              `connect:"iceberg.catalog.gcs.credentials.path,format=path,group=Storage,affects=connection" doc:"File with the key of a service account. Without a key: Google's application default credentials."`
@@ -95,9 +97,9 @@ var OtherKeys = []connectapi.OtherKey{
 	{Pattern: `iceberg\.catalog\.(prefix|scope|audience|resource|oauth2-server-uri|header\..+|s3\.path-style-access)`},
 	{Pattern: `iceberg\.catalog\.rest\.(sigv4-enabled|signing-region|signing-name)`},
 	{
-		Pattern: `iceberg\.catalog\.(s3\.sse\..+|s3\.acl|client\.assume-role\..+|client\.factory)|` +
+		Pattern: `iceberg\.catalog\.(s3\.sse\.md5|s3\.acl|client\.assume-role\..+|client\.factory)|` +
 			`iceberg\.hadoop\.fs\.s3a\.(.*encryption.*|acl\..+|assumed\.role\..+)`,
-		Refused: "encryption, ACLs and roles are not asked for; set them on the bucket and on the machine",
+		Refused: "set ACLs on the bucket, roles on the machine, and encryption with iceberg.catalog.s3.sse.type",
 	},
 	{Pattern: `iceberg\.catalog\.io-impl`, Ignored: "the storage follows from the location of a table"},
 	{

@@ -32,7 +32,7 @@ func NewWithTransport(c *config.Settings, l config.Destination, transport http.R
 	options := optionsOf(c, l)
 	options.Transport = transport
 	var encryptionErr error
-	options.S3.Encryption, encryptionErr = serverSideEncryption(c)
+	options.S3.Encryption, encryptionErr = serverSideEncryption(c, options.S3Keys)
 	connection, connectionErr := buckets.Open(options)
 
 	var roleErr, aclErr error
@@ -53,7 +53,7 @@ func optionsOf(c *config.Settings, l config.Destination) buckets.Options {
 		Location:    l.Location,
 		LocationKey: l.Key,
 		Config:      c.CloudConfig,
-		S3Keys:      buckets.Keys{Credentials: "aws.access.key.id"},
+		S3Keys:      buckets.Keys{Credentials: "aws.access.key.id", Encryption: "s3.ssea.name", KMSKey: "s3.sse.kms.key.id"},
 		S3Rights:    "s3:PutObject, s3:GetObject and s3:ListBucket",
 		S3: s3.Options{
 			Region:        c.BucketRegion(),
@@ -90,26 +90,18 @@ func (s *Store) ReportStallsTo(report func(waitingFor string)) {
 
 // serverSideEncryption returns the encryption to ask for, or nil. A key that would not be used is an error, because the
 // user would rely on it.
-func serverSideEncryption(c *config.Settings) (encrypt.ServerSide, error) {
-	isKMS, isAES := strings.EqualFold(c.Encryption, "aws:kms"), strings.EqualFold(c.Encryption, "AES256")
-
+func serverSideEncryption(c *config.Settings, keys buckets.Keys) (encrypt.ServerSide, error) {
+	encryption, err := keys.ParseEncryption(c.Encryption, c.KMSKey)
 	switch {
-	case c.Encryption != "" && !isKMS && !isAES:
-		return nil, connectapi.ConfigErrorf("s3.ssea.name", "%q is neither AES256 nor aws:kms", c.Encryption)
-	case c.KMSKey != "" && !isKMS:
-		return nil, connectapi.ConfigErrorf("s3.sse.kms.key.id", "needs s3.ssea.name=aws:kms")
-	case c.CustomerKey != "" && !isAES:
+	case err != nil || c.CustomerKey == "":
+		return encryption, err
+	case encryption == nil || encryption.Type() != encrypt.S3:
 		return nil, connectapi.ConfigErrorf("s3.sse.customer.key", "needs s3.ssea.name=AES256")
-	case c.CustomerKey != "":
-		key, err := base64.StdEncoding.DecodeString(string(c.CustomerKey))
-		if err != nil || len(key) != 32 {
-			return nil, connectapi.ConfigErrorf("s3.sse.customer.key", "is not 32 bytes in base64")
-		}
-		return encrypt.NewSSEC(key)
-	case isKMS:
-		return encrypt.NewSSEKMS(c.KMSKey, nil)
-	case isAES:
-		return encrypt.NewSSE(), nil
 	}
-	return nil, nil
+
+	key, err := base64.StdEncoding.DecodeString(string(c.CustomerKey))
+	if err != nil || len(key) != 32 {
+		return nil, connectapi.ConfigErrorf("s3.sse.customer.key", "is not 32 bytes in base64")
+	}
+	return encrypt.NewSSEC(key)
 }
