@@ -269,6 +269,16 @@ func TestFilesGetTheEncryptionThatTheBucketDemands(t *testing.T) {
 	}
 }
 
+func TestAFolderCatalogInADirectoryBucketIsRefused(t *testing.T) {
+	l, _ := newFakeS3Lake(t)
+
+	maps.Copy(l.config, config{
+		"iceberg.catalog.type": "folder", "iceberg.catalog.uri": "", "iceberg.catalog.warehouse": "s3://lake--use1-az4--x-s3/w",
+	})
+
+	wantFinding(t, l.config, "iceberg.catalog.warehouse", "is a directory bucket")
+}
+
 // restCatalog serves a catalog in a folder by Iceberg's REST protocol. There is no such server in Go.
 func restCatalog(t *testing.T) http.Handler {
 	backend := must1(hadoop.NewCatalog(t.Context(), "rest", t.TempDir(), nil))

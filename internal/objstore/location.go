@@ -3,6 +3,7 @@ package objstore
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/url"
 	"path"
 	"regexp"
@@ -94,6 +95,17 @@ func (l Location) Join(names ...string) Location {
 
 // Prefix returns what the names of the objects below the location begin with.
 func (l Location) Prefix() string { return strings.TrimPrefix(l.Path+"/", "/") }
+
+// CheckListings returns an error if the store does not list names as [Bucket.List] promises. A table format that finds its
+// latest commit in a listing could then lose commits.
+func (l Location) CheckListings() error {
+	isDirectoryBucket := strings.HasSuffix(l.Bucket, "--x-s3") || strings.HasSuffix(l.Bucket, "--xa-s3") // or its access point
+	if l.Cloud != S3 || !isDirectoryBucket {
+		return nil
+	}
+	return fmt.Errorf("%s is a directory bucket (S3 Express One Zone), which lists names in no order and only by whole folders, "+
+		"so the latest commit of a table can't be found. Use a general purpose bucket", l.Bucket)
+}
 
 // ParseEndpoint parses the address of a server, and reports whether it has the form http(s)://host:port, with or without a path.
 func ParseEndpoint(address string) (*url.URL, bool) {

@@ -154,3 +154,13 @@ func TestFilesGetTheEncryptionThatTheBucketDemands(t *testing.T) {
 		l.wantRows(l.read(topic), "id:1 name:A")
 	})
 }
+
+func TestADirectoryBucketIsRefused(t *testing.T) {
+	forEachFormatInS3(t, func(l *lake, _ *fakeS3) {
+		for _, bucket := range []string{"lake--use1-az4--x-s3", "point--use1-az4--xa-s3"} {
+			l.config[l.locationKey] = "s3://" + bucket + "/tables"
+
+			wantError(l, l.validate(), bucket+" is a directory bucket")
+		}
+	})
+}

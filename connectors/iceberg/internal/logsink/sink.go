@@ -174,6 +174,9 @@ func (o Options) openStore(ctx context.Context, clients *objects.Clients) (files
 	case err != nil:
 		return nil, connectapi.ConfigErrorf(o.LocationKey, "it is neither an absolute path nor %s", objstore.Forms)
 	}
+	if err := location.CheckListings(); err != nil {
+		return nil, connectapi.ConfigError(o.LocationKey, err)
+	}
 	if err := objects.CheckEncryption("", o.Encryption, o.KMSKey); err != nil {
 		return nil, err
 	}

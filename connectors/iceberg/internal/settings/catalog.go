@@ -119,6 +119,10 @@ func (s *Settings) checkWarehouse(kind string) error {
 		return connectapi.ConfigErrorf(key,
 			"%q has characters such as blanks, which readers of Iceberg decode differently: "+
 				"use another folder", s.Warehouse)
+	case kind == tables.Folder: // the other catalogs know the latest commit without a listing
+		if err := inBucket.CheckListings(); err != nil {
+			return connectapi.ConfigErrorf(key, "%w, or a REST catalog", err)
+		}
 	}
 	return nil
 }
