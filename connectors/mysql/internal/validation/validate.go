@@ -48,7 +48,9 @@ func Validate(ctx context.Context, raw map[string]string) error {
 	}
 
 	c.checkLogSettings()
-	c.checkLogPrivileges(ctx)
+	if c.binlogEngine() == "" { // otherwise the server refuses those requests to any user
+		c.checkLogPrivileges(ctx)
+	}
 	isRefusal := func(finding error) bool { return !errors.As(finding, new(*connectapi.ConfigWarning)) }
 	if s.IsReplica && slices.ContainsFunc(c.Findings, isRefusal) {
 		c.Refuse(pollspec.Key, "%s", pollspec.Offer)
@@ -123,6 +125,10 @@ func (c *checker) checkLogSettings() {
 	if c.variable("log_bin") == "0" {
 		c.Refuse(key, "%s has binary logging off (log_bin=OFF): set log-bin in its configuration and restart it", theServer)
 	}
+	if engine := c.binlogEngine(); engine != "" {
+		c.Refuse(key, "%s keeps its binlog in a storage engine (binlog_storage_engine=%s), which has no file positions to read "+
+			"from: remove binlog_storage_engine from its configuration and restart it", theServer, engine)
+	}
 	if format := c.variable("binlog_format"); format != "ROW" && format != "" {
 		c.Refuse(key, "%s logs statements, not only rows (binlog_format=%s): run SET GLOBAL binlog_format=ROW, %s",
 			theServer, format, persist)
@@ -142,6 +148,14 @@ func (c *checker) checkLogSettings() {
 				"If it was promoted, run RESET REPLICA ALL there", theServer)
 		}
 	}
+}
+
+// binlogEngine returns the storage engine in which MariaDB 12.3 and later keep their binlog, or "" for the usual files.
+func (c *checker) binlogEngine() string {
+	if dialect := c.conn.Dialect; !dialect.IsMariaDB || dialect.Version < 12_03_00 {
+		return ""
+	}
+	return c.variable("binlog_storage_engine")
 }
 
 // checkLogPrivileges tries what the connector will do, since privileges can come from roles and have several names.
