@@ -221,6 +221,41 @@ func TestTablesWhoseForeignKeysFormACycleAreMigratedAndCutOver(t *testing.T) {
 	expectRows(t, copied.DB, "SELECT x, y, z FROM `c``d`", "7,7,7")
 }
 
+// MariaDB may crash otherwise. Its slow log has the start and the duration of each statement.
+//
+//tier:long It runs a pipeline or a copy into other targets than search and lakes.
+func TestAllTasksTakeTurnsToAlterTablesWithForeignKeys(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, copied := newDatabase(t, mariaDB), newDatabaseAlone(t, mariaDB)
+	copied.exec("SET GLOBAL log_output = 'TABLE', GLOBAL long_query_time = 0, GLOBAL slow_query_log = ON")
+	forEachPair := func(statements string) {
+		for _, number := range strings.Split("123456", "") {
+			db.exec(strings.ReplaceAll(statements, "#", number))
+		}
+	}
+	forEachPair(`SET foreign_key_checks = 0;
+		CREATE TABLE a# (id int AUTO_INCREMENT PRIMARY KEY, other int, FOREIGN KEY (other) REFERENCES b# (id));
+		CREATE TABLE b# (id int AUTO_INCREMENT PRIMARY KEY, other int, FOREIGN KEY (other) REFERENCES a# (id));
+		INSERT INTO a# VALUES (1, 1); INSERT INTO b# VALUES (1, 1); SET foreign_key_checks = 1`)
+	p := newPipelineOf(t, db.url, mySQL, targetIn(copied))
+	p.useFile(db, `{name: shop, source: {url: 'SOURCE'}, targets: {a: {url: 'TARGET0', schema: full, tasks: 4}}}`)
+
+	p.once()
+	forEachPair("ALTER TABLE a# ADD late int DEFAULT 7; ALTER TABLE b# ADD late int DEFAULT 7")
+	p.once()
+	forEachPair("SET foreign_key_checks = 0; TRUNCATE a#; INSERT INTO a# VALUES (1, 1, 8); RENAME TABLE b# TO c#; SET foreign_key_checks = 1")
+	p.once()
+	p.cutOver(0, isComplete)
+
+	const statements = `WITH s AS (SELECT thread_id, start_time AS began, ADDTIME(start_time, query_time) AS ended FROM mysql.slow_log
+		WHERE sql_text RLIKE '^ALTER TABLE .*( FOREIGN KEY |ADD COLUMN .late|AUTO_INCREMENT = )|^TRUNCATE|^RENAME TABLE [^_]*$') `
+	expectRows(t, copied.DB, statements+"SELECT count(*) >= 36 FROM s", "1")
+	const overlaps = "SELECT count(*) FROM s JOIN s o ON o.thread_id > s.thread_id AND o.began < s.ended AND s.began < o.ended"
+	expectRows(t, copied.DB, statements+overlaps, "0")
+	expectRows(t, copied.DB, "SELECT count(*) FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE()", "12")
+	expectRows(t, copied.DB, "SELECT * FROM a6 UNION ALL SELECT * FROM c1", "1,1,8 1,1,7")
+}
+
 //tier:long It runs a pipeline or a copy into other targets than search and lakes.
 func TestAnIndexMayRelyOnTheSearchPathOfItsDatabase(t *testing.T) {
 	tier.In(t, tier.Full)

@@ -107,11 +107,40 @@ func (r *reconciler) linkChildren(ctx context.Context, children []replica.Name) 
 		if err := child.readCatalog(ctx); err != nil {
 			return err
 		}
-		if _, err := child.link(ctx, &r.table.Name); err != nil {
+		if err := child.linkForParent(ctx, r.table.Name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// linkForParent is link for the task of a parent.
+func (r *reconciler) linkForParent(ctx context.Context, parent replica.Name) (err error) {
+	missing := ddl.Select(r.record.Objects, func(o ddl.Object) bool {
+		return o.Kind == ddl.ForeignKey && o.Parent == parent && !o.IsDeferred && !r.present.Has(o)
+	})
+	if _, err := r.link(ctx, &parent); err != nil || len(missing) == 0 {
+		return err
+	}
+
+	if r.record, err = r.ReadRecord(ctx, r.ReaderFor(ctx), r.table.Name); err != nil || r.record.Version == 0 {
+		return err
+	}
+	return r.unlinkUnrecorded(ctx, missing)
+}
+
+// unlinkUnrecorded drops the foreign keys among some objects that the table's record no longer has.
+//
+// A parent's task may wait long before it can create a key, and the table's own task may give that key up meanwhile. Nobody would
+// drop it later. So the parent's task reads the record after it has created a key, and the table's task reads the catalog after it
+// has changed the record. At least one of them sees the work of the other.
+func (r *reconciler) unlinkUnrecorded(ctx context.Context, objects []ddl.Object) error {
+	if r.Dialect.ForeignKeys() == nil {
+		return nil
+	}
+	return r.unlink(ctx, ddl.Select(objects, func(o ddl.Object) bool {
+		return o.Kind == ddl.ForeignKey && !slices.ContainsFunc(r.record.Objects, o.Is)
+	}))
 }
 
 // unlinkChildren drops the sink's own foreign keys that refer to one of some columns of the table, or with nil to any. They stay

@@ -198,7 +198,10 @@ func (r *reconciler) adopt(ctx context.Context, s *tablestream.Structure, wanted
 		wanted[i].IsDone = slices.ContainsFunc(r.record.Objects, func(was ddl.Object) bool { return was.Equal(o) && was.IsDone })
 	}
 	r.record.Objects, r.record.Structure, r.record.Layout, r.record.Reverted = wanted, s, r.table.Layout, nil
-	return r.saveRecord(ctx)
+	if err := r.saveRecord(ctx); err != nil {
+		return err
+	}
+	return r.unlinkUnrecorded(ctx, obsolete)
 }
 
 // addSeparately adds each of the objects that the server accepts. It finds the refused objects by bisection.

@@ -36,8 +36,7 @@ type Dialect struct {
 	server     server                          // ReadFeatures sets it once, before anything else uses it
 	collations atomic.Pointer[map[string]bool] // nil until they are read, and without the full schema
 
-	loaders  store.LockedMap[sqldb.TableName, *batches.DataLoader]
-	altering chan struct{} // full while a table with a foreign key is altered, see awaitTurnToAlter
+	loaders store.LockedMap[sqldb.TableName, *batches.DataLoader]
 }
 
 // server is what the dialect knows about its server.
@@ -61,7 +60,7 @@ func New(w *rowwriter.Writer) (*Dialect, error) {
 	}
 	w.SizePool(concurrency)
 
-	d := &Dialect{Store: w.Store, full: w.Full, writer: w, altering: make(chan struct{}, 1)}
+	d := &Dialect{Store: w.Store, full: w.Full, writer: w}
 	d.Gate = d.awaitTurnToAlter
 	return d, nil
 }

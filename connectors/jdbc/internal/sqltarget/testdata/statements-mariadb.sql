@@ -159,6 +159,7 @@ SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
 SET @_penstock_foreign_key_checks = @@SESSION.foreign_key_checks
 SET SESSION foreign_key_checks = 0
+SELECT constraint_name FROM information_schema.referential_constraints WHERE constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? LIMIT 1
 TRUNCATE `mirror`
 SET SESSION foreign_key_checks = @_penstock_foreign_key_checks
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -218,7 +219,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
-SELECT constraint_name FROM information_schema.referential_constraints WHERE constraint_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? LIMIT 1
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 ALTER TABLE `mirror` DROP COLUMN `at`, CHANGE COLUMN `name` `title` LONGTEXT, ADD COLUMN `size` INT DEFAULT '7'
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -238,6 +239,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_86a698dc`
 CREATE TABLE `_penstock_new_86a698dc` (`id` BIGINT NOT NULL, `title` LONGTEXT, `size` BIGINT, PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -276,9 +278,13 @@ SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SHOW GRANTS
 SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), index_type, IF(non_unique, '', 'UNIQUE')), COALESCE(column_name, ''), COALESCE(CONCAT('(', sub_part, ')'), ''), IF(collation = 'D', ' DESC', '') FROM information_schema.statistics WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND index_name <> 'PRIMARY' AND INSTR(index_name, '_penstock_') <> 1 ORDER BY index_name, seq_in_index
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 CREATE INDEX `by_size` ON `_penstock_new_86a698dc` (`size`)
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_86a698dc`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `mirror` TO `_penstock_old_86a698dc`, `_penstock_new_86a698dc` TO `mirror`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_86a698dc`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -288,6 +294,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_86a698dc`
 CREATE TABLE `_penstock_new_86a698dc` (`id` BIGINT NOT NULL, `name` LONGTEXT, `at` DATETIME(6), PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -326,9 +333,13 @@ SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SHOW GRANTS
 SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 CREATE INDEX `by_size` ON `_penstock_new_86a698dc` (``)
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_86a698dc`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `mirror` TO `_penstock_old_86a698dc`, `_penstock_new_86a698dc` TO `mirror`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_86a698dc`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -343,7 +354,9 @@ DELETE FROM `_penstock_tables` WHERE name BETWEEN ? AND ?
 SELECT state FROM `_penstock_tables` WHERE name = ?
 DELETE FROM `_penstock_tables` WHERE name = ?
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, ?, ?)
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_86a698dc`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `mirror` TO `renamed`
 DELETE FROM `_penstock_tables` WHERE name = ?
 COMMIT
@@ -482,6 +495,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_851c03ee`
 CREATE TABLE `_penstock_new_851c03ee` (`id` BIGINT NOT NULL, `name` BIGINT, `size` BIGINT, PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -537,6 +551,7 @@ START TRANSACTION
 DELETE FROM `referred`
 INSERT INTO `referred` (`id`, `name`, `size`) SELECT n.`id`, n.`name`, n.`size` FROM `_penstock_new_851c03ee` n
 SET SESSION foreign_key_checks = @_penstock_foreign_key_checks
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_new_851c03ee`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -548,6 +563,7 @@ SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
 SET @_penstock_foreign_key_checks = @@SESSION.foreign_key_checks
 SET SESSION foreign_key_checks = 0
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 TRUNCATE `referred`
 SET SESSION foreign_key_checks = @_penstock_foreign_key_checks
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -585,6 +601,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_ab27f69b`
 CREATE TABLE `_penstock_new_ab27f69b` (`shard` VARCHAR(760) CHARACTER SET utf8mb4 COLLATE utf8mb4_nopad_bin NOT NULL, `id` BIGINT NOT NULL, `at` DATETIME(6), PRIMARY KEY (`shard`, `id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -754,6 +771,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT column_name FROM information_schema.statistics WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND seq_in_index = 1 AND column_name = ?
 SET lock_wait_timeout = 1
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 CREATE INDEX _penstock_hash ON `keyless` (`_row_hash`)
 COMMIT
 -- ^ index the hashes
@@ -765,6 +783,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_8b7c59df`
 CREATE TABLE `_penstock_new_8b7c59df` (`id` BIGINT, `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -803,8 +822,11 @@ SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SHOW GRANTS
 SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_8b7c59df`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `keyless` TO `_penstock_old_8b7c59df`, `_penstock_new_8b7c59df` TO `keyless`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_8b7c59df`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -832,8 +854,11 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_8b7c59df`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_8b7c59df`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_ref_8b7c59df`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -870,6 +895,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 CREATE TABLE IF NOT EXISTS `_penstock_tables` (name VARBINAR ... 680f4dc0
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_72578cfa`
 CREATE TABLE `_penstock_new_72578cfa` (`id` BIGINT NOT NULL, `name` LONGTEXT, `at` DATETIME(6), PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, ?, ?)
@@ -906,8 +932,11 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_72578cfa`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `adopted` TO `_penstock_old_72578cfa`, `_penstock_new_72578cfa` TO `adopted`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_72578cfa`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -928,6 +957,7 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM information_schema.statistics WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND non_unique = 0
 SELECT column_name, collation_name FROM information_schema.columns WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND collation_name IS NOT NULL
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_3725d93a`
 CREATE TABLE `_penstock_new_3725d93a` (`id` int(11) NOT NULL, `name` varchar(20) COLLATE utf8mb4_general_ci, `at` DATETIME(6), PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
@@ -974,6 +1004,7 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT column_name FROM information_schema.columns WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND extra LIKE '%on update%'
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_3725d93a`
 CREATE TABLE `_penstock_old_3725d93a` (`id` int(11) NOT NULL, `note` varchar(20) COLLATE utf8mb4_general_ci, PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 SET @_penstock_foreign_key_checks = @@SESSION.foreign_key_checks
@@ -984,7 +1015,9 @@ DELETE FROM `prepared`
 INSERT INTO `prepared` (`id`, `name`, `at`, `note`) SELECT n.`id`, n.`name`, n.`at`, t.`note` FROM `_penstock_new_3725d93a` n JOIN `_penstock_old_3725d93a` t ON n.`id` = t.`id`
 INSERT INTO `prepared` (`id`, `name`, `at`) SELECT n.`id`, n.`name`, n.`at` FROM `_penstock_new_3725d93a` n LEFT JOIN `_penstock_old_3725d93a` t ON n.`id` = t.`id` WHERE t.`id` IS NULL
 SET SESSION foreign_key_checks = @_penstock_foreign_key_checks
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_3725d93a`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_new_3725d93a`
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -1002,6 +1035,7 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_d3a0d03f`
 CREATE TABLE `_penstock_new_d3a0d03f` (`id` int(11), `_row_hash` CHAR(32) CHARACTER SET ascii, `_row_number` BIGINT NOT NULL, PRIMARY KEY (`_row_number`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
@@ -1052,6 +1086,7 @@ START TRANSACTION
 DELETE FROM `prepared_keyless`
 INSERT INTO `prepared_keyless` (`id`, `_row_hash`, `_row_number`) SELECT n.`id`, n.`_row_hash`, n.`_row_number` FROM `_penstock_new_d3a0d03f` n
 SET SESSION foreign_key_checks = @_penstock_foreign_key_checks
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_new_d3a0d03f`
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -1449,8 +1484,11 @@ SELECT state FROM `_penstock_tables` WHERE name = ?
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT GET_LOCK('penstock.alter', 10) <=> 1
 ALTER TABLE `children` ADD CONSTRAINT `has_parent` FOREIGN KEY (`id`) REFERENCES `parents` (`id`)
+DO RELEASE_LOCK('penstock.alter')
 COMMIT
+SELECT state FROM `_penstock_tables` WHERE name = ?
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
@@ -1501,6 +1539,7 @@ SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_13aa2a74`
 SELECT state FROM `_penstock_tables` WHERE name = ?
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, 0, ?) ON DUPLICATE KEY UPDATE state = VALUES(state)
@@ -1560,7 +1599,9 @@ SELECT DISTINCT 'index', '', index_name, '' FROM information ... e8f76cdd
 SELECT LOWER(constraint_type), '', constraint_name, 'true' F ... 5b2d05d7
 SELECT DISTINCT 'partitioning', '', '', '' FROM information_ ... 1d679ef6
 SELECT 'column collation', '', column_name, collation_name F ... 4ebe40ba
+SELECT GET_LOCK('penstock.alter', 10) <=> 1
 ALTER TABLE `children` DROP FOREIGN KEY `has_parent`
+DO RELEASE_LOCK('penstock.alter')
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT DISTINCT 'index', '', index_name, '' FROM information ... e8f76cdd
@@ -1593,8 +1634,11 @@ SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SHOW GRANTS
 SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_13aa2a74`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `parents` TO `_penstock_old_13aa2a74`, `_penstock_new_13aa2a74` TO `parents`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_13aa2a74`
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, 0, ?) ON DUPLICATE KEY UPDATE state = VALUES(state)
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
@@ -1709,8 +1753,11 @@ SELECT state FROM `_penstock_tables` WHERE name = ?
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT GET_LOCK('penstock.alter', 10) <=> 1
 ALTER TABLE `children` ADD CONSTRAINT `has_parent` FOREIGN KEY (`id`) REFERENCES `parents` (`id`)
+DO RELEASE_LOCK('penstock.alter')
 COMMIT
+SELECT state FROM `_penstock_tables` WHERE name = ?
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
@@ -1893,14 +1940,19 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_eb19a238`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_eb19a238`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_ref_eb19a238`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SHOW VARIABLES WHERE variable_name IN ('sql_require_primary_ ... 4ec1b455
 SELECT constraint_name FROM information_schema.referential_c ... 652abd76
+SELECT GET_LOCK('penstock.alter', 10) <=> 1
 ALTER TABLE `children` DROP COLUMN `_row_hash`, DROP COLUMN `_row_number`
+DO RELEASE_LOCK('penstock.alter')
 COMMIT
 SET wait_timeout = 30
 START TRANSACTION
@@ -1973,6 +2025,7 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT index_name, COALESCE(column_name, '') FROM informatio ... aa06ca87
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_d6628230`
 CREATE TABLE `_penstock_new_d6628230` (`id` bigint(20) NOT NULL, `size` bigint(20), PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
@@ -2015,6 +2068,7 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT column_name FROM information_schema.columns WHERE tab ... 4091d16d
 SELECT column_name, collation_name FROM information_schema.c ... 7da9e833
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_d6628230`
 CREATE TABLE `_penstock_old_d6628230` (`id` bigint(20) NOT NULL, `note` varchar(20) COLLATE utf8mb4_general_ci, `at` timestamp NULL, PRIMARY KEY (`id`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 SET SESSION innodb_strict_mode = @_penstock_innodb_strict_mode
@@ -2053,6 +2107,7 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_d6628230`, `_penstock_old_d6628230`
 COMMIT
 -- ^ clean up
@@ -2082,6 +2137,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 CREATE TABLE IF NOT EXISTS `_penstock_tables` (name VARBINAR ... 680f4dc0
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_ad133987`
 CREATE TABLE `_penstock_new_ad133987` (`id` BIGINT, `name` LONGTEXT) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, ?, ?)
@@ -2141,8 +2197,11 @@ SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
 SELECT CONCAT('the foreign key ', constraint_name, ' of tabl ... b260191d
 SELECT index_name, IF(index_type IN ('FULLTEXT', 'SPATIAL'), ... ecd808ae
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_ad133987`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 RENAME TABLE `replaced` TO `_penstock_old_ad133987`, `_penstock_new_ad133987` TO `replaced`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE `_penstock_old_ad133987`
 UPDATE `_penstock_tables` SET revision = ?, state = ? WHERE name = ? AND revision = ?
 COMMIT
@@ -2151,8 +2210,11 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_ad133987`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_ad133987`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_ref_ad133987`
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES',  ... 12fd2ad2
 SELECT @@max_allowed_packet - 1024
@@ -2199,6 +2261,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
 CREATE TABLE IF NOT EXISTS `_penstock_tables` (name VARBINAR ... 680f4dc0
 SELECT revision FROM `_penstock_tables` WHERE name = ?
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_24ba6536`
 DELETE FROM `_penstock_tables` WHERE name BETWEEN ? AND ?
 INSERT INTO `_penstock_tables` (name, revision, state) VALUES (?, ?, ?)
@@ -2253,8 +2316,11 @@ COMMIT
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, sql ... 3012c4ad
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_new_24ba6536`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_old_24ba6536`
+SELECT constraint_name FROM information_schema.referential_c ... 652abd76
 DROP TABLE IF EXISTS `_penstock_ref_24ba6536`
 COMMIT
 SET wait_timeout = 30

@@ -1434,6 +1434,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 ALTER TABLE `children` ADD CONSTRAINT `has_parent` FOREIGN KEY (`id`) REFERENCES `parents` (`id`)
 COMMIT
+SELECT state FROM `_penstock_tables` WHERE name = ?
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
@@ -1686,6 +1687,7 @@ START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892
 ALTER TABLE `children` ADD CONSTRAINT `has_parent` FOREIGN KEY (`id`) REFERENCES `parents` (`id`)
 COMMIT
+SELECT state FROM `_penstock_tables` WHERE name = ?
 SET wait_timeout = 30
 START TRANSACTION
 SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, for ... eda59892

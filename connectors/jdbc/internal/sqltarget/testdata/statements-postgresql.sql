@@ -1638,6 +1638,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 ALTER TABLE "public"."children" VALIDATE CONSTRAINT "has_parent"
 commit
+SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
@@ -1879,6 +1880,7 @@ begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 ALTER TABLE "public"."children" VALIDATE CONSTRAINT "has_parent"
 commit
+SELECT state FROM "public"."_penstock_tables" WHERE name = $1
 begin
 SET LOCAL lock_timeout = '5s'; SET LOCAL statement_timeout = ... 3800b3d6
 UPDATE "public"."_penstock_tables" SET revision = $1, state = $2 WHERE name = $3 AND revision = $4
