@@ -42,6 +42,10 @@ type StoredColumn struct {
 	Enum       uint32 // its type, or that of its elements, if that is an enum
 	Composites string // a hash of the composite and row types within its type, and of their enums; empty if there are none
 
+	// Expression is the OID of a virtual column's expression, or 0. Unlike its text, that stays when a column is renamed, and it
+	// shows a change that was undone.
+	Expression uint32
+
 	Missing MissingValue // zero unless it HasMissing, and the value is short
 }
 
@@ -83,7 +87,8 @@ const storedColumnsQuery = `
 SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.xmin, a.atthasmissing, CASE WHEN a.atttypid >= 16384 THEN (
 	WITH RECURSIVE chain(oid) AS (SELECT a.atttypid UNION SELECT greatest(typbasetype, typelem) FROM chain JOIN pg_type USING (oid))
 	SELECT min(oid::int8) FROM chain JOIN pg_type USING (oid) WHERE typtype = 'e') END,
-	CASE WHEN a.atttypid >= 16384 THEN (` + compositesQuery + `) END, missing.type, missing.text
+	CASE WHEN a.atttypid >= 16384 THEN (` + compositesQuery + `) END, missing.type, missing.text,
+	CASE WHEN a.attgenerated = 'v' THEN (SELECT oid FROM pg_attrdef WHERE adrelid = a.attrelid AND adnum = a.attnum) END
 FROM pg_attribute a LEFT JOIN LATERAL (
 	SELECT a.atttypid AS type, text FROM array_to_string(a.attmissingval, '') text WHERE a.atthasmissing AND octet_length(text) <= 1024
 ) missing ON true
@@ -120,7 +125,7 @@ func (c *Conn) readStorage(oids []uint32) (map[uint32]*Storage, error) {
 			if s, number := storage[f.oid()], f.number(); s != nil {
 				s.Columns[number] = StoredColumn{
 					Name: f.text(), Type: f.oid(), Writer: f.xid(), HasMissing: f.flag(), Enum: f.oid(), Composites: f.text(),
-					Missing: MissingValue{Type: f.oid(), Text: f.text()},
+					Missing: MissingValue{Type: f.oid(), Text: f.text()}, Expression: f.oid(),
 				}
 			}
 		}

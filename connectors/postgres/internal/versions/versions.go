@@ -45,7 +45,8 @@ type Note struct {
 	Labels    uint64 `json:"labels,omitempty"`
 	LastLabel uint32 `json:"last_label,omitempty"`
 
-	Composites map[int64]string `json:"composites,omitempty"` // see [server.StoredColumn]
+	Composites  map[int64]string `json:"composites,omitempty"`  // see [server.StoredColumn]
+	Expressions map[int64]uint32 `json:"expressions,omitempty"` // the same
 
 	JSONArrays []int64 `json:"json_arrays,omitempty"` // the columns in which an array had several dimensions
 }
@@ -293,6 +294,7 @@ func (c *Catalog) note(before Note) Note {
 		Horizon:    c.Horizon,
 		JSONArrays: before.JSONArrays,
 
+		Expressions:       map[int64]uint32{},
 		ComputesGenerated: c.Definition.ComputesGenerated,
 	}
 	if c.Table.Identity == pgoutput.IdentityFull && len(c.Definition.ImmediateKey) > 0 {
@@ -302,6 +304,9 @@ func (c *Catalog) note(before Note) Note {
 	for number, column := range c.Storage.Columns {
 		if n.Writers[number] = column.Writer; column.Composites != "" {
 			n.Composites[number] = column.Composites
+		}
+		if column.Expression != 0 {
+			n.Expressions[number] = column.Expression
 		}
 	}
 	for oid, partition := range c.Partitions {
@@ -335,11 +340,25 @@ func (c *Catalog) isRewritten(before, now Note, knownNumbers, numbers []int64) b
 		}
 	}
 
+	if slices.ContainsFunc(knownNumbers, func(number int64) bool { return hasOtherExpression(before, now, number) }) {
+		return true
+	}
+
 	hasRenamedLabel := c.hashLabels(before.LastLabel) != before.Labels
 	if c.hasLeftPublication(before, now) || mayHaveRepeatedKeys(before, now) || hasRenamedLabel {
 		return true
 	}
 	return before.File != now.File && !c.isOnlyMoved(before, now)
+}
+
+// hasOtherExpression reports whether a virtual column has got another expression, which changes its values without writing a row.
+// If the earlier note lacks the expression, any alteration of the column counts.
+func hasOtherExpression(before, now Note, number int64) bool {
+	expression, isVirtual := now.Expressions[number]
+	if former, isKnown := before.Expressions[number]; isKnown {
+		return isVirtual && expression != former
+	}
+	return isVirtual && before.Writers[number] != now.Writers[number]
 }
 
 // mayHaveRepeatedKeys reports whether two rows may have had the same key between two looks. With REPLICA IDENTITY FULL, the stream

@@ -26,3 +26,28 @@ func TestGeneratedColumnsStayLeftOutWhereverAReplacementHasThem(t *testing.T) {
 		t.Error("a new table lacks its generated column")
 	}
 }
+
+func TestANoteWithoutExpressionsCausesAResyncOnlyIfAVirtualColumnWasAltered(t *testing.T) {
+	const stored = `{"file":7,"membership":[0,0],"last_column":2,"writers":{"1":700,"2":700}}`
+	known := cdc.Version{Note: stored, Columns: []cdc.ColumnVersion{{ID: "1", Name: "id"}, {ID: "2", Name: "v"}}}
+	next := func(known cdc.Version, writer, expression uint32) cdc.Version {
+		c := Catalog{
+			Table:      &server.Table{},
+			Definition: &server.Definition{Columns: []server.Column{{Number: 1, Name: "id"}, {Number: 2, Name: "v", Generated: 'v'}}},
+			Storage: &server.Storage{File: 7, LastColumn: 2, Columns: map[int64]server.StoredColumn{
+				1: {Name: "id", Writer: 700},
+				2: {Name: "v", Writer: writer, Expression: expression},
+			}},
+		}
+		return c.Next(c.Definition.Relation(c.Table, nil), known)
+	}
+
+	upgraded := next(known, 700, 20000)
+
+	if upgraded.IsRewritten || next(upgraded, 701, 20000).IsRewritten {
+		t.Error("a table is resynced although its expression is the same")
+	}
+	if !next(known, 701, 20001).IsRewritten || !next(upgraded, 701, 20001).IsRewritten {
+		t.Error("a table is not resynced after it has got a new expression")
+	}
+}

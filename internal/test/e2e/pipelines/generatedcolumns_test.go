@@ -2,9 +2,12 @@ package pipelines
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 const generatedQuery = `SELECT table_name, column_name FROM information_schema.columns
@@ -67,5 +70,50 @@ func TestAnAlterThatComputesOrPadsValuesCausesAResync(t *testing.T) {
 
 	for _, side := range []*database{db, copied} {
 		expectRows(t, side.DB, "SELECT length(padded.v), based.v FROM padded, based", "4,11")
+	}
+}
+
+// The statements for a publication that lists its tables are those of docs/sources/postgres.md.
+func TestAVirtualColumnGetsANewExpression(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	const alter = "ALTER TABLE t ALTER total SET EXPRESSION AS (v * FACTOR)"
+	t.Run("all_tables", func(t *testing.T) { testNewExpression(t, "all_tables", alter, "") })
+	t.Run("filtered", func(t *testing.T) {
+		const statements = "BEGIN; LOCK TABLE t; ALTER PUBLICATION p DROP TABLE t; " + alter + "; ALTER PUBLICATION p ADD TABLE t; COMMIT"
+		testNewExpression(t, "filtered", statements, "target copy has the condition changes-missing")
+	})
+}
+
+func testNewExpression(t *testing.T, publicationMode, statements, problem string) {
+	port := testenv.SharedPostgresVersion(t, 18).Port
+	db, mirror, copied := newDatabaseAt(t, postgres, port, newName()), newDatabaseAt(t, postgres, port, newName()), newDatabase(t, postgres)
+	db.exec("CREATE TABLE t (id int PRIMARY KEY, v int, total int GENERATED ALWAYS AS (v * 2)); INSERT INTO t VALUES (1, 1), (2, 10)")
+	s := startServer(db)
+	s.file.Source.Config = map[string]string{"publication.name": "p", "publication.autocreate.mode": publicationMode}
+	s.file.Targets = map[string]api.PipelineTarget{"copy": {URL: copied.url, Mode: "history"}, "mirror": {URL: mirror.url, Schema: "full"}}
+	s.apply()
+	s.awaitBarrier()
+
+	migrate := func(factor int) {
+		const update = "UPDATE t SET v = v + 1 WHERE id = 1"
+		db.exec(update, strings.ReplaceAll(statements, "FACTOR", fmt.Sprint(factor)), update)
+	}
+	awaitFactor := func(factor int) {
+		s.awaitValue(copied.DB, "SELECT total FROM t WHERE id = 2 ORDER BY _row_number DESC LIMIT 1", 10*factor)
+		s.awaitValue(mirror.DB, "SELECT total FROM t WHERE id = 2", 10*factor)
+		s.awaitBarrier()
+	}
+
+	migrate(3)
+	awaitFactor(3)
+	must(t, s.Stop())
+	migrate(4)
+	s.Start(t)
+	awaitFactor(4)
+
+	s.awaitProblem(problem)
+	expectRows(t, copied.DB, "SELECT v FROM t WHERE _op = 'u' ORDER BY _row_number", "2 3 4 5")
+	for _, side := range []*database{db, mirror} {
+		expectRows(t, side.DB, "SELECT id, v, total FROM t ORDER BY id", "1,5,20 2,10,40")
 	}
 }
