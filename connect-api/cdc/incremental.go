@@ -99,7 +99,7 @@ func (d *Driver) handleChunkError(job Job, err error) error {
 	case job.IsAutomatic() && (errors.Is(err, ErrNoKey) || errors.Is(err, errOnlyBlocking)):
 		d.state.ConsistentJobs = append(d.state.ConsistentJobs, job)
 		d.state.IncrementalJobs, d.incremental.chunkRows = d.state.IncrementalJobs[1:], 0
-	case job.IsAutomatic() && errors.Is(err, ErrTableGone):
+	case (job.IsAutomatic() || job.SignalID == SchemaChangeSignal) && errors.Is(err, ErrTableGone):
 		d.status.log.Warn("a table is not read, since it is gone or no longer captured", "table", job.Table.String())
 		d.finishIncrementalJob(jobFailed)
 	case d.endsOnlyJob(failed):

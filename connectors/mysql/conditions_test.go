@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
@@ -56,4 +57,22 @@ func TestConditionsOfATableNameTheirRemedy(t *testing.T) {
 
 	isDue := func(c connectapi.Condition) bool { return c.Code == "snapshot-needed" }
 	f.must(f.Await(func() bool { return !slices.ContainsFunc(f.Conditions(), isDue) }))
+}
+
+func TestATableThatIsRenamedBackNeedsNoSnapshotOfItsOtherName(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	f.run("reload.after.schema.change", "true")
+	f.Stop()
+
+	f.session.Exec("RENAME TABLE t TO t2", "RENAME TABLE t2 TO t")
+	f.Start()
+	f.must(f.Await(func() bool { return len(f.events()) == 2 }))
+
+	f.wantEvents("r id=1", "r id=1")
+	for _, c := range f.Conditions() {
+		if c.Subject.Table == f.expand("$db.t2") && c.Remedy.Action != "" || c.Code == cdc.CodeSnapshotIncomplete {
+			t.Errorf("the status has the condition %s: %s", c.Code, c.Message)
+		}
+	}
 }

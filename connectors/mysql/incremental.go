@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -77,6 +78,8 @@ func (f *fence) Pass() error {
 	case f.isStale:
 	case f.correction != nil:
 		f.applyCorrection(f.correction)
+	case server.IsMissing(f.err):
+		return fmt.Errorf("%w: %w", cdc.ErrTableGone, f.err)
 	default:
 		return f.err
 	}
