@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // With replica.debezium.topics, each row of a table stream is also sent as one of Debezium's events. These are made from the
@@ -54,7 +55,7 @@ func (w *eventWriter) Add(route *connectapi.Route, d *tablestream.Definition, e 
 	}
 	if size := len(w.text); size > out.settings.MaxRowBytes {
 		w.text = nil
-		return out.settings.forEngine().RowTooLarge(size)
+		return out.settings.forEngine().RowTooLarge(rules.NameKey(d, e.Key), size)
 	}
 
 	var headers []outbox.Header

@@ -152,7 +152,7 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 			w.added.Unchanged = p.AppendUnchanged(w.added.Unchanged, before, after)
 		}
 	}
-	if err = cmp.Or(err, w.checkSize(&w.removed), w.checkSize(&w.added)); err != nil {
+	if err = cmp.Or(err, w.checkSize(&w.removed, p, cmp.Or(before, after)), w.checkSize(&w.added, p, after)); err != nil {
 		return err
 	}
 
@@ -195,15 +195,15 @@ func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
 	return p.LacksKey(before)
 }
 
-// checkSize returns an error if a row is too large for a record, and releases the row's buffers in that case.
-func (w *ChangeWriter) checkSize(c *tablestream.Change) error {
+// checkSize returns an error if the change for a row is too large for a record, and releases its buffers in that case.
+func (w *ChangeWriter) checkSize(c *tablestream.Change, p *rules.Projection, row *rules.Row) error {
 	size := len(c.Row) + len(c.Originals)
 	if size <= w.settings.MaxRowBytes {
 		return nil
 	}
 
 	c.Row, c.Originals = nil, nil
-	return w.settings.RowTooLarge(size)
+	return w.settings.RowTooLarge(p.NameRow(row), size)
 }
 
 // noteActivity counts a change of a table, which may be nil.

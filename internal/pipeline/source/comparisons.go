@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // This file serves the worker that resyncs a table by comparing it. The scheduler keeps the comparisons beside its loads.
@@ -127,7 +129,7 @@ func (s *scanSession) repairCompared(ctx context.Context, r comparisons.Keys) (l
 	for round := 0; round < rounds && len(keys) > 0; round++ {
 		outcomes, err := s.repairOnce(ctx, r, keys)
 		if err != nil {
-			return left, s.classify(err)
+			return left, s.classify(s.failForRow(ctx, err))
 		}
 		maps.Copy(isRepaired, outcomes)
 		keys = slices.DeleteFunc(keys, isDecided)
@@ -139,6 +141,21 @@ func (s *scanSession) repairCompared(ctx context.Context, r comparisons.Keys) (l
 		}
 	}
 	return left, nil
+}
+
+// failForRow fails a table that is compared if an error is about one of its rows, as a load would. That ends the comparison,
+// whose further attempts would meet the same row. It returns the error.
+func (s *scanSession) failForRow(ctx context.Context, err error) error {
+	_, isTooLarge := errors.AsType[*tableread.LargeRowError](err)
+	if !isTooLarge && !rules.IsFailure(err) || !s.engine.scheduler.Comparisons.MayBeCompared(s.topic) {
+		return err
+	}
+
+	_, _ = onStream(ctx, s, atOnce, func(_ context.Context, _ Log, stream *tableStream) (none struct{}, _ error) {
+		s.engine.streams.fail(stream, err, "")
+		return none, nil
+	}) // a table that has stopped or changed meanwhile has no comparison to end
+	return err
 }
 
 // repairOnce returns true for those of some keys that it has repaired or that are settled, and false for those that it can't

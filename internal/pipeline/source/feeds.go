@@ -60,7 +60,7 @@ func (f *Feed) Project(row *rules.Row, whole, key *tablestream.Change) (isSent b
 		key.Originals = settings.KeyOriginalsOf(key.Originals, p, row)
 		key.Row, err = p.AppendKey(key.Row[:0], row)
 	}
-	return true, cmp.Or(err, f.out.checkSize(whole))
+	return true, cmp.Or(err, f.out.checkSize(whole, p, row))
 }
 
 // Send adds a change that Project has encoded. It follows [ChangeWriter.At].

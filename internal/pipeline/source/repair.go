@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
@@ -239,8 +240,8 @@ func (w *ChangeWriter) addRepair(
 		return false, nil
 	}
 
-	if err := w.checkSize(&change); err != nil {
-		return false, err
+	if size := len(change.Row) + len(change.Originals); size > w.settings.MaxRowBytes {
+		return false, w.settings.RowTooLarge(rules.NameKey(d, e.Key), size)
 	}
 	if generation != 0 {
 		w.out.appendFor(generation, s, &change, insertSlot, nil)

@@ -91,6 +91,7 @@ func (s *scanSession) handle(
 		s.limits = r.Limits
 	case tablescan.OpDigests, tablescan.OpRows:
 		result.Exceptions, err = s.sendRows(ctx, r, out)
+		err = s.failForRow(ctx, err)
 	case tablescan.OpFindKey:
 		result.Place, err = s.findKey(ctx, r.Range, r.Count)
 	case tablescan.OpWatch:

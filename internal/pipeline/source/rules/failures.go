@@ -16,6 +16,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/limits/cellimits"
 )
 
@@ -98,7 +99,7 @@ func hasNull(value any) bool {
 
 // unlessAllowed returns an error, or nil if it is a failure for which the rule wants null.
 func (p *Projection) unlessAllowed(err error) error {
-	if _, isFailure := errors.AsType[failure](err); isFailure && p.setsNull {
+	if IsFailure(err) && p.setsNull {
 		return nil
 	}
 	return err
@@ -106,24 +107,56 @@ func (p *Projection) unlessAllowed(err error) error {
 
 // withRow adds the key of a row and the remedy to a failure. It returns other errors as they are.
 func (p *Projection) withRow(err error, row *Row) error {
-	if _, isFailure := errors.AsType[failure](err); !isFailure {
+	if !IsFailure(err) {
 		return err
 	}
 
+	return fmt.Errorf("in %s, %w. Correct the row or the table's rule. With on_error: set_null in that rule, a failure gives null, "+
+		"and where then leaves the row out", p.NameRow(row), err)
+}
+
+// IsFailure reports whether an error says that a rule has failed on a row.
+func IsFailure(err error) bool {
+	_, isFailure := errors.AsType[failure](err)
+	return isFailure
+}
+
+// NameRow returns how a message names a row: by its key as the targets have it, so that no hidden value is shown.
+func (p *Projection) NameRow(row *Row) string {
 	var key []string
 	for _, i := range p.key {
 		o := &p.outputs[i]
 		if field, err := p.appendField(nil, o, row); err == nil {
 			in := connectapi.NewReader(field)
-			text, _ := table.TypeOf(o.Schema.Schema).AppendText(nil, in.Value(o.Schema.Schema)) // the row is still named by the rest
-			key = append(key, fmt.Sprintf("%s=%.100s", o.Name, text))
+			key = append(key, nameField(o.Name, in.Value(o.Schema.Schema)))
 		}
 	}
+	return nameRow(key)
+}
 
-	place := "a row"
-	if len(key) > 0 {
-		place = "the row " + strings.Join(key, ", ")
+// NameKey is like NameRow for the key of a replicated row, which is null if its table has none.
+func NameKey(d *tablestream.Definition, key connectapi.Value) string {
+	if key.IsNull() {
+		return nameRow(nil)
 	}
-	return fmt.Errorf("in %s, %w. Correct the row or the table's rule. With on_error: set_null in that rule, a failure gives null, "+
-		"and where then leaves the row out", place, err)
+
+	var fields []string
+	for i, column := range d.Key {
+		if field, err := key.FieldAt(i); err == nil {
+			fields = append(fields, nameField(d.Columns[column].Name, field))
+		}
+	}
+	return nameRow(fields)
+}
+
+func nameField(name string, value connectapi.Value) string {
+	text, _ := table.TypeOf(value.Schema()).AppendText(nil, value) // the row is still named by the rest
+	return fmt.Sprintf("%s=%.100s", name, text)
+}
+
+func nameRow(key []string) string {
+	if len(key) == 0 {
+		return "a row"
+	}
+	return "the row " + strings.Join(key, ", ")
 }

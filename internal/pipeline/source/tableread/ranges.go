@@ -445,7 +445,7 @@ func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) err
 				return err
 			}
 			if size > r.settings.MaxRowBytes {
-				return r.settings.RowTooLarge(size)
+				return r.settings.RowTooLarge(m.Projection.NameRow(row), size)
 			}
 			if err := keys.Add(row); err != nil {
 				return err

@@ -49,10 +49,20 @@ func (s *Settings) KeyOriginalsOf(earlier tablestream.Originals, p *rules.Projec
 	return p.AppendKeyOriginals(earlier[:0], row)
 }
 
-// RowTooLarge returns the error for a row with more than MaxRowBytes.
-func (s *Settings) RowTooLarge(size int) error {
-	return fmt.Errorf("a row has %d bytes, and replica.max.row.bytes is %d. Exclude its large column, or raise that limit "+
-		"together with the topic's max.message.bytes", size, s.MaxRowBytes)
+// LargeRowError is the error for a row with more than MaxRowBytes.
+type LargeRowError struct {
+	row         string
+	size, limit int
+}
+
+func (e *LargeRowError) Error() string {
+	return fmt.Sprintf("%s has %d bytes, and replica.max.row.bytes is %d. Exclude its large column, or raise that limit "+
+		"together with the topic's max.message.bytes", e.row, e.size, e.limit)
+}
+
+// RowTooLarge returns a [LargeRowError]. row is a result of [rules.Projection.NameRow] or [rules.NameKey].
+func (s *Settings) RowTooLarge(row string, size int) error {
+	return &LargeRowError{row, size, s.MaxRowBytes}
 }
 
 // CheckRules returns an error for each rule that matches none of the captured tables, or does not fit their columns.

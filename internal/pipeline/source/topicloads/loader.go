@@ -96,7 +96,7 @@ func (w *Writer) AddRow(layout *tableread.Layout, row *rules.Row, origin connect
 		return err
 	}
 	if size := len(w.row.Row) + len(w.row.Originals); size > w.settings.MaxRowBytes {
-		return w.settings.RowTooLarge(size)
+		return w.settings.RowTooLarge(p.NameRow(row), size)
 	}
 	if err := w.keys.Add(row); err != nil {
 		return err
