@@ -33,6 +33,7 @@ type pipeline struct {
 	key                    []int
 	topics                 map[string][][]byte
 	formerNames            map[string]string // of the tables that are renamed
+	earlierNames           []replica.Name    // of those tables
 	position               uint64
 	nextCommit             *tablestream.Commit // nil unless the target keeps transactions whole
 	next, committed, seeks connectapi.Offsets
@@ -109,7 +110,7 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 	d.Columns = append(d.Columns, p.further...)
 	if former := p.formerNames[topic]; former != "" {
-		d.FormerName, d.FormerTopic = replica.Name{Table: former}, former
+		d.FormerName, d.FormerTopic, d.EarlierNames = replica.Name{Table: former}, former, p.earlierNames
 	}
 	must(p.t, d.Seal())
 

@@ -50,7 +50,8 @@ func (x *transactions) noteError(t *topic, err error) {
 		return
 	}
 	_, isForeign := errors.AsType[notOursError](err)
-	if errclass.Is(err, errclass.Aborted) || isForeign || errors.Is(err, errRenamePending) || q.apartUntil > t.last {
+	awaitsOtherName := errors.Is(err, errRenamePending) || errors.Is(err, errReturnPending)
+	if errclass.Is(err, errclass.Aborted) || isForeign || awaitsOtherName || q.apartUntil > t.last {
 		q.isApart = true
 		x.queues.resumeHeld()
 	}

@@ -22,7 +22,6 @@ type catalog struct {
 
 	identities map[string]string                     // by topic, see contract.Identifier; kept here since an error discards a table's replica
 	wasEmptied map[string]bool                       // by topic, see rowcounts.go
-	beganAt    map[string]int64                      // for each topic that has had no record yet, the offset at which the task has begun
 	prefetched map[contract.Name]contract.Inspection // each result is used once, or for as long as isPlanning is set
 	isPlanning bool                                  // a plan is being made, which changes no table
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
-	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 )
 
@@ -66,6 +65,8 @@ type dispatcher struct {
 	inbox      inbox
 	inspection inspection
 	flushedAt  time.Time // when tables that were due were last flushed
+
+	skippedRenames map[string]*skippedRename // by topic
 }
 
 // topic is what the task keeps of a table for as long as its topic is assigned. Unlike the replica, it outlasts errors.
@@ -86,7 +87,7 @@ type topic struct {
 	failure        error // the last error; kept until the table has stored the record at failedAt
 	failedAt       int64
 	failedAttempts int64     // in a row, since the table last got past a failure
-	waitsFrom      time.Time // since when a renamed table waits for the last changes under its former name
+	waitsFrom      time.Time // since when a renamed table waits for the changes under another name
 
 	needsOriginals bool // see originals.go
 
@@ -150,13 +151,16 @@ func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *ta
 	t := d.topics[origin.Topic]
 	if t == nil {
 		t = &topic{partition: origin.TopicPartition()}
-		delete(d.catalog.beganAt, origin.Topic)
 	}
 	if t.definition != r.Definition {
 		t.definition, t.isIgnored = r.Definition, d.catalog.ignores(r.Definition.Name)
 		d.topics[origin.Topic], d.sorted = t, nil
 	}
-	if t.isIgnored || d.waiting.isSkipped(origin) || t.refusal != nil && !d.skipToLoad(t, origin.Offset, r) {
+	if t.isIgnored || d.waiting.isSkipped(origin) {
+		d.skip(origin, r)
+		return nil
+	}
+	if t.refusal != nil && !d.skipToLoad(t, origin.Offset, r) {
 		return nil
 	}
 	defer d.reportIfDue()
@@ -209,35 +213,9 @@ func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origi
 		d.status.noteChange()
 	}
 
-	isNew := !t.replica.table.exists && t.replica.table.state.Offset == tablestate.UnknownOffset
-	mayHaveSkippedRename := len(d.cfg.Tables) > 0 && r.Definition.FormerTopic != ""
-	if isNew && (followsRename(origin, r) || mayHaveSkippedRename) || t.replica.table.awaitsName {
-		if d.transactions.mustWait(t) {
-			return d.transactions.admit(t, r)
-		}
-		t.waitsFrom = cmp.Or(t.waitsFrom, time.Now())
-		if err := t.replica.schema.takeOver(ctx, origin, r, time.Since(t.waitsFrom) < patience); err != nil {
-			// The rename may have taken effect despite the error. The replica is discarded, so that the next attempt inspects
-			// the target again.
-			t.replica = nil
-			return err
-		}
+	if err := d.followRename(ctx, t, origin, r); err != nil {
+		return err
 	}
-
-	// The table that has the wanted name has not handed it over. So the replica is opened again as if there had been no rename,
-	// which chooses another name.
-	if t.replica.table.awaitsName {
-		unrenamed := *r.Definition
-		unrenamed.FormerTopic = ""
-		if t.replica, err = d.openReplica(ctx, t, origin, &unrenamed); err == nil {
-			err = t.replica.schema.takeOver(ctx, origin, r, false)
-		}
-		if err != nil {
-			t.replica = nil
-			return err
-		}
-	}
-
 	if err := d.transactions.admit(t, r); err != nil {
 		return err
 	}
@@ -411,6 +389,9 @@ func (d *dispatcher) noteDurable(t *topic) {
 		t.hold.Release()
 		t.hold = nil
 	}
+	if t.last >= t.failedAt {
+		t.waitsFrom = time.Time{}
+	}
 	if t.failure != nil && t.last >= t.failedAt {
 		t.failure, t.failedAttempts, t.pendingFrom = nil, 0, time.Time{}
 
@@ -456,6 +437,9 @@ func (d *dispatcher) Flush(ctx context.Context, all bool) error {
 		return err
 	}
 	if err := d.resumeFinished(ctx); err != nil {
+		return err
+	}
+	if err := d.storeSkippedRenames(ctx); err != nil {
 		return err
 	}
 	if !all {
@@ -511,9 +495,8 @@ func (d *dispatcher) flushTogether(ctx context.Context, due []*topic) error {
 
 // Assigned lets topics begin at their committed offsets, which are never after those in the target (I3).
 func (d *dispatcher) Assigned(_ context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
-	for tp, offset := range committed {
+	for tp := range committed {
 		d.remove(tp.Topic)
-		d.catalog.beganAt[tp.Topic] = offset
 	}
 	return nil, nil
 }
@@ -526,7 +509,6 @@ func (d *dispatcher) Revoked(_ context.Context, partitions []connectapi.TopicPar
 	for _, tp := range partitions {
 		d.remove(tp.Topic)
 		delete(d.catalog.identities, tp.Topic)
-		delete(d.catalog.beganAt, tp.Topic)
 	}
 	d.report()
 	return nil
@@ -534,6 +516,7 @@ func (d *dispatcher) Revoked(_ context.Context, partitions []connectapi.TopicPar
 
 func (d *dispatcher) remove(name string) {
 	delete(d.inbox.byTopic, name)
+	d.forgetSkippedRename(name)
 	t := d.topics[name]
 	if t == nil {
 		return

@@ -8,8 +8,8 @@
 //	replica        begins comparisons (comparisons.go), and settles the past values of hidden columns (pastvalues.go)
 //	loader         begins and ends loads, and swaps staging tables in
 //	fullSchema     gives the table its indexes and constraints
-//	schemaChanger  creates, alters, renames and archives the table, or has it fed until its rebuild (rebuilds.go). It also
-//	               adds the column _originals (originals.go)
+//	schemaChanger  creates, alters and archives the table, or has it fed until its rebuild (rebuilds.go). It also renames it
+//	               (renames.go), and adds the column _originals (originals.go)
 //	tableWriter    buffers rows, writes them, and leaves out those that a search index refuses (leftout.go)
 //	storedTable    has the table's state, and stores it with each step of the target
 //

@@ -46,11 +46,6 @@ func (d *dispatcher) receive(ctx context.Context, origin connectapi.Origin, r *t
 	return nil
 }
 
-// followsRename reports whether a record is the first under a new name. Its table needs the records of the former name first.
-func followsRename(origin connectapi.Origin, r *tablestream.Record) bool {
-	return origin.Offset == 0 && r.Definition.FormerTopic != ""
-}
-
 // emptyInbox passes all records that wait. It only returns errors of the connection, after which the rest go on waiting.
 func (d *dispatcher) emptyInbox(ctx context.Context) error {
 	if d.inbox.bytes == 0 {

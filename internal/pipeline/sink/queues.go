@@ -218,6 +218,7 @@ func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
 	}
 	if q.definition = r.Definition; x.catalog.ignores(r.Definition.Name) {
 		q.ignore(origin, r.Commit)
+		x.dispatcher.skip(origin, r)
 		return nil
 	}
 

@@ -108,6 +108,7 @@ func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
 // the offset of this record. So the record comes again after a crash, and the state must make its step a repeat without effect.
 func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record) error {
 	t.table.state.PassRun(r)
+	t.table.keepName(r)
 	next, actions := t.progress().Next(offset, r)
 
 	// The gap is noted before the check for hidden columns below. It must count even if the table can't take the rest of the

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
-// schemaChanger gives a table the name and the columns of its source.
+// schemaChanger gives a table the columns of its source, and its name (renames.go).
 type schemaChanger struct {
 	*setup
 	catalog      *catalog
@@ -283,91 +282,6 @@ func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
 	sc.table.state.Live, sc.table.state.Staged, sc.table.state.IsPrepared = nil, nil, false
 	sc.table.state.NeedLoad("the table " + reason)
 	sc.table.stored = sc.table.state
-	return nil
-}
-
-// errRenamePending makes a table wait for the records of its former name.
-var errRenamePending = errclass.Reclassify(errclass.Waiting, errors.New("it waits for the last changes under its former name"))
-
-// takeOver renames the table of a former name, if that has all changes up to the source's rename. It is called for the first
-// record under the new name. If the former table can't be taken over, it stays, and the new name gets a load.
-//
-// If replica.tables has had only one of the two names at a time, the task has skipped records. The table is then renamed and
-// resynced.
-func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, r *tablestream.Record, mayWait bool) error {
-	d := r.Definition
-	for _, name := range sc.designer.TableNames(d.FormerName) {
-		former, err := sc.catalog.inspect(ctx, name)
-		if err != nil {
-			return err
-		}
-
-		// A table that has yet to get the rename may be in an earlier epoch, as after a new mask. It must not be left behind.
-		s, keepsName := former.state, sc.catalog.isSameName(name, sc.table.name)
-		getsRename := origin.Offset == 0 && s.Position.Compare(r.Position) < 0 && !sc.catalog.ignores(d.FormerName) &&
-			sc.catalog.beganAt[d.FormerTopic] <= s.Offset
-		switch {
-		case sc.table.awaitsName && !keepsName:
-			// The wanted name belongs to a third table, and not to this former one, so the rename would collide.
-			continue
-		case !former.exists || s.Owner != sc.cfg.Owner || s.Topic != d.FormerTopic || s.Live == nil || s.Mode != sc.cfg.Mode:
-			continue
-		case s.MovedTo == sc.table.state.Topic:
-		case s.IsDropped || s.Live.Epoch != d.Epoch && !getsRename:
-			continue
-		case sc.catalog.ignores(d.FormerName):
-		case origin.Offset > 0 && keepsName:
-		case origin.Offset > 0:
-			continue
-		case mayWait:
-			return errRenamePending
-		case sc.catalog.beganAt[d.FormerTopic] > s.Offset:
-			// This task has got no record under the former name, and the table lacks records before the task's start (I3). So
-			// the record of the rename is gone, as when an earlier task had only the new name in its list.
-		case s.KeepsPastRows():
-			// The wait has lasted long, but a table with past rows keeps waiting. A new table would lack the changes until its
-			// load (I7).
-			return holdChanges(fmt.Errorf("it waits for the last changes under its former name %s", d.FormerName))
-		case !keepsName:
-			continue
-		}
-
-		if s.TakesRanges() {
-			s.ForgetRanges("the table was renamed during its load")
-		}
-		if s.IsApplying() || s.IsComparing {
-			s.NeedResync("the table was renamed during its load")
-		}
-		if s.MovedTo == "" || origin.Offset > 0 {
-			cause := "it was renamed, and the target has not taken all changes under both names in their order"
-			if len(sc.cfg.Tables) > 0 {
-				cause = "it was renamed while the target's list of tables had only one of its names"
-			}
-			if s.NeedLoad(cause); s.KeepsPastRows() {
-				s.AddGap(cause)
-			}
-		}
-		s.Topic, s.History, s.Offset, s.Barrier = sc.table.state.Topic, origin.History, origin.Offset, 0
-		s.IsDropped, s.MovedTo, s.Staged, s.Rejoin = false, "", nil, tablestate.Rejoin{}
-		s.IsJoining = s.IsJoining || sc.transactions.mayHaveGoneOnWithout(origin.Topic)
-		s.PassOnLayout(sc.designer, d)
-		former.topic = sc.table.topic
-		if err := former.rename(ctx, sc.table.name, s); errors.Is(err, errors.ErrUnsupported) && s.Mode == contract.Mirror {
-			sc.table.inheritNames(&s)
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("renaming %s: %w", name, err)
-		}
-
-		sc.table.state, sc.table.stored, sc.table.revision, sc.table.exists = s, s, former.revision, true
-		sc.table.awaitsName = false
-		sc.table.warnOfGap()
-		return sc.table.useShape()
-	}
-
-	if sc.table.awaitsName && mayWait {
-		return errRenamePending
-	}
 	return nil
 }
 

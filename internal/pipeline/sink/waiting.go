@@ -122,11 +122,13 @@ func (r waitingDecisions) isOfPresentRules(record *tablestream.Record) bool {
 	return r.hiding == nil && record.HidingID == "" || r.hiding != nil && record.HidingID == r.hiding.ID
 }
 
+const causeOfSkipping = "a user has given up its waiting changes"
+
 // causeOfJump returns why a table has missed the records before one.
 func (r waitingDecisions) causeOfJump(origin connectapi.Origin, from int64) string {
 	origin.Offset = from
 	if r.isSkipped(origin) {
-		return "a user has given up its waiting changes"
+		return causeOfSkipping
 	}
 	return follow.CauseOfJump
 }

@@ -71,7 +71,6 @@ func newParts(cfg contract.Config, target *abilities.Target) *parts {
 		newTable:   p.newTable,
 		identities: map[string]string{},
 		wasEmptied: map[string]bool{},
-		beganAt:    map[string]int64{},
 	}
 	p.status = &reporter{memory: p.memory, counted: map[conditionKey]*connectapi.Condition{}}
 	p.background = &background{
@@ -101,6 +100,8 @@ func (p *parts) startTask(task *table.Task, waiting waitingDecisions) *dispatche
 		newReplica: p.newReplica,
 		topics:     map[string]*topic{},
 		inbox:      inbox{byTopic: map[string][]queuedRecord{}},
+
+		skippedRenames: map[string]*skippedRename{},
 	}
 }
 

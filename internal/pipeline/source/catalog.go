@@ -72,6 +72,8 @@ type sourceTable struct {
 	Stream       tablestream.Name `json:"stream,omitzero"`
 	FormerStream tablestream.Name `json:"former_stream,omitzero"`
 
+	EarlierStreams []tablestream.Name `json:"earlier_streams,omitempty"` // the last names before FormerStream, the oldest first
+
 	Namesakes []tablestream.Name `json:"namesakes,omitempty"` // those of its stream
 
 	Departures tablestream.Departures `json:"departures,omitzero"` // of its stream; another table may have later ones

@@ -246,10 +246,16 @@ func (set *Streams) move(t *sourceTable, from *tableStream) {
 		t.Namesakes = to.namesakes
 	}
 	if !isLeftEmpty || !isFree {
-		t.Epoch, t.FormerStream, t.IsStale = rand.Text()[:16], tablestream.Name{}, true
+		t.Epoch, t.IsStale = rand.Text()[:16], true
+		t.FormerStream, t.EarlierStreams = tablestream.Name{}, nil
 		return
 	}
 
+	if t.FormerStream != (tablestream.Name{}) {
+		const maxEarlierStreams = 4
+		earlier := append(slices.Clone(t.EarlierStreams), t.FormerStream)
+		t.EarlierStreams = earlier[max(len(earlier)-maxEarlierStreams, 0):]
+	}
 	from.movedTo, to.isSent, t.FormerStream = to.route.Topic, true, from.name
 	t.IsStale = t.IsStale || from.load.hasJobs() || set.scheduler.Loads.LoadsFor(from.route.Topic) != ""
 	for _, left := range set.tables.gone {
@@ -339,6 +345,7 @@ func (set *Streams) applyRules(s *tableStream) (_ *tablestream.Definition, base 
 	p.Definition.Namesakes, p.Definition.Departures = s.namesakes, s.departures
 	if former := s.members[0].FormerStream; former != (tablestream.Name{}) && !s.isMerged {
 		p.Definition.FormerName, p.Definition.FormerTopic = former, set.topicOf(former)
+		p.Definition.EarlierNames = s.members[0].EarlierStreams
 	}
 
 	p.Problem = cmp.Or(p.Problem, set.checkSpellings(tables))

@@ -64,6 +64,23 @@ func (f Flow) AllTables() map[string]connectapi.TableStatus {
 	return all
 }
 
+// WithFormerNames returns a flow whose source also lists, as dropped, the tables that have halted in a target under a name that
+// the source has forgotten. Their changes wait in the topic of that name.
+func (f Flow) WithFormerNames() Flow {
+	tables := map[string]connectapi.TableStatus{}
+	for _, target := range f.Targets {
+		for topic, table := range target.Tables {
+			if isHalted(table) {
+				tables[topic] = connectapi.TableStatus{Topic: topic, Table: table.Table, State: connectapi.TableDropped}
+			}
+		}
+	}
+
+	maps.Copy(tables, f.Source.Tables)
+	f.Source.Tables = tables
+	return f
+}
+
 // HasSameStates reports whether two observations differ at most in what the source says of its log, and in traffic. That takes no
 // time for each table unless a task has reported in between.
 func (f Flow) HasSameStates(other Flow) bool {

@@ -120,6 +120,10 @@ type State struct {
 
 	IsDropped bool   `json:"dropped,omitempty"`
 	MovedTo   string `json:"moved_to,omitempty"`
+
+	// These are for renames.go. NamedAt is the position at which the table has got its name, or has kept it despite a rename.
+	NamedAt    tablestream.Position `json:"named_at,omitzero"`
+	LeftTopics []LeftTopic          `json:"left_topics,omitempty"` // the oldest is first
 }
 
 // Base has the [tablestream.Header.BaseEpoch] of an epoch.

@@ -183,6 +183,9 @@ func selectIn(flow pipeline.Flow, request api.PipelineRequest) ([]connectapi.Tab
 		return nil, nil, errs.Errorf(errs.NotReady,
 			"The source has not listed its tables: try again when it runs; see the pipeline's status")
 	}
+	if request.SkipsWaiting {
+		flow = flow.WithFormerNames()
+	}
 	tables, err := pipeline.Select(flow, request.Tables)
 	if err != nil {
 		return nil, nil, errs.Errorf(errs.Invalid, "%v", err)
@@ -226,8 +229,12 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 			return resync(signal)
 		}
 
-		loads := map[string][]string{}
+		loads, isRenamed := map[string][]string{}, false
 		for _, table := range tables {
+			if _, isListed := flow.Source.Tables[table.Topic]; !isListed {
+				isRenamed = true // its target asks for a load under the new name
+				continue
+			}
 			if table.State == connectapi.TablePaused || table.State == connectapi.TableDropped {
 				result.Warnings = append(result.Warnings,
 					fmt.Sprintf("table %s is %s in the source, and is left out", table.Table, table.State))
@@ -239,7 +246,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 				}
 			}
 		}
-		if len(loads) == 0 {
+		if len(loads) == 0 && !isRenamed {
 			result.Result = "unchanged"
 		}
 
