@@ -15,6 +15,26 @@ import (
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
+func TestAFileTellsSparkItsCalendar(t *testing.T) {
+	dir := t.TempDir()
+	h := newHarness(t, "location", dir)
+
+	h.write(rec{topic: "t", schema: connectapi.StringSchema, value: "a"})
+	h.commit(true)
+
+	file, err := os.ReadFile(filepath.Join(dir, "t/partition=0/t+0+0000000000.parquet"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	read, err := parquet.OpenFile(bytes.NewReader(file), int64(len(file)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if version, _ := read.Lookup("org.apache.spark.version"); version < "3.0.0" { // as Spark compares it
+		t.Errorf("the file names the version %q", version)
+	}
+}
+
 // TestLongValuesAreReadable writes values that are too long to be repeated as statistics, and reads them with pyarrow.
 func TestLongValuesAreReadable(t *testing.T) {
 	const size = 5_000_000

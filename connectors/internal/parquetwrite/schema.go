@@ -31,6 +31,7 @@ type footer struct {
 	Schema       []element            `thrift:"2,required"`
 	NumRows      int64                `thrift:"3,required"`
 	RowGroups    []format.RowGroup    `thrift:"4,required"`
+	Metadata     []format.KeyValue    `thrift:"5,optional"`
 	CreatedBy    string               `thrift:"6,optional"`
 	ColumnOrders []format.ColumnOrder `thrift:"7,optional"`
 }

@@ -11,6 +11,11 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
+// CalendarKey and CalendarValue are an entry of a footer's metadata, which tells Spark that the dates of the file are in the
+// proleptic Gregorian calendar. Spark has no other sign for that than a version of its own from 3.0.0 on. Without the entry,
+// Spark 3 fails at a date before 1582-10-15 or a timestamp before 1900, or is set to shift those as if they were Julian.
+const CalendarKey, CalendarValue = "org.apache.spark.version", "3.0.0"
+
 // Writer writes a file. Give each column the values of the same rows, and then call EndRows. A row group is in memory, with its pages
 // compressed, until it ends. After an error the file is of no use.
 type Writer struct {
@@ -33,6 +38,7 @@ type Writer struct {
 func NewWriter(out io.Writer, s *Schema, codec Codec, version string) *Writer {
 	w := &Writer{Columns: make([]Column, len(s.Leaves)), out: out, codec: codec}
 	w.footer = footer{Version: 1, Schema: s.elements, CreatedBy: "penstock version " + version}
+	w.footer.Metadata = []format.KeyValue{{Key: CalendarKey, Value: CalendarValue}}
 	for i := range s.Leaves {
 		w.Columns[i] = Column{Leaf: &s.Leaves[i], file: w}
 		w.Columns[i].beginChunk()

@@ -127,6 +127,19 @@ func TestALibraryReadsTheValuesAndTheirBounds(t *testing.T) {
 	}
 }
 
+func TestAFileTellsSparkItsCalendar(t *testing.T) {
+	var file bytes.Buffer
+	_, err := newWriterFor(t, &file, parquet.Date(), Zstd).Close()
+	must(t, err)
+
+	read, err := parquet.OpenFile(bytes.NewReader(file.Bytes()), int64(file.Len()))
+	must(t, err)
+
+	if version, _ := read.Lookup("org.apache.spark.version"); version < "3.0.0" { // as Spark compares it
+		t.Errorf("the file names the version %q", version)
+	}
+}
+
 func areStatisticsOf(s format.Statistics, all []parquet.Value, typ parquet.Type) bool {
 	present := slices.DeleteFunc(slices.Clone(all), parquet.Value.IsNull)
 	if s.NullCount != int64(len(all)-len(present)) {

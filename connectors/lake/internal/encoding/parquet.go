@@ -12,6 +12,7 @@ import (
 	"github.com/parquet-go/parquet-go/compress/snappy"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/parquetwrite"
 )
 
 // The columns that say where a record was consumed.
@@ -129,6 +130,7 @@ func NewParquet(out io.Writer, l *Layout, codec, version string) Encoder {
 		parquet.DictionaryMaxBytes(maxDictionaryBytes),
 		parquet.DataPageStatistics(false), // would put whole values into page headers; the column index has short ones
 		parquet.CreatedBy("penstock", version, "lake"),
+		parquet.KeyValueMetadata(parquetwrite.CalendarKey, parquetwrite.CalendarValue),
 	)
 	return e
 }
