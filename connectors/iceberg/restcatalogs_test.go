@@ -2,9 +2,11 @@ package iceberg
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"regexp"
 	"strings"
@@ -55,6 +57,63 @@ func TestOnlyALastingRefusalOfARenameLeadsToACopy(t *testing.T) {
 				t.Errorf("after %d %q the table is %s, want %s: %v", status, body, got, want, err)
 			}
 		}
+	}
+}
+
+// onlyHeads makes a stand-in send a configuration, and leave out earlier snapshots if a load asks for that.
+func (c *awsCatalog) onlyHeads(configuration string) {
+	c.server.fault.Store(new(func(w http.ResponseWriter, r *http.Request, _ http.Handler) bool {
+		switch {
+		case r.URL.Path == "/v1/config":
+			fmt.Fprint(w, configuration)
+		case r.URL.Query().Get("snapshots") == "refs":
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			var metadata map[string]any
+			_ = json.Unmarshal(must1(json.Marshal(c.metadata)), &metadata)
+			metadata["snapshots"], metadata["snapshot-log"] = []any{c.metadata.CurrentSnapshot()}, nil
+			metadata["current-snapshot-id"], metadata["refs"] = c.metadata.CurrentSnapshot().SnapshotID, maps.Collect(c.metadata.Refs())
+			_ = json.NewEncoder(w).Encode(map[string]any{"metadata-location": c.metadataLocation(), "metadata": metadata})
+		default:
+			return false
+		}
+		return true
+	}))
+}
+
+func TestUpkeepSeesAllSnapshotsWhateverTheLoadingMode(t *testing.T) {
+	const refs = `{"snapshot-loading-mode": "refs"}`
+	for name, c := range map[string]struct {
+		configuration string
+		settings      config
+	}{
+		"the server's default":  {`{"defaults": ` + refs + `}`, nil},
+		"the server's override": {`{"overrides": ` + refs + `}`, nil},
+		"the user's setting":    {`{}`, config{"iceberg.catalog.snapshot-loading-mode": "refs"}},
+		"a catalog that takes unsigned requests": {`{"overrides": ` + refs + `}`, config{
+			"iceberg.catalog.rest.sigv4-enabled":   "false",
+			"iceberg.catalog.header.Authorization": "AWS4-HMAC-SHA256 Credential=key/day/region/service", // which the stand-in wants
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			service, l := newLakeWithTableConfig(t, nil)
+			task := l.start()
+			for i := range int64(3) {
+				task.commit(numbers(i, i+1)...)
+			}
+			service.onlyHeads(c.configuration)
+			maps.Copy(l.config, c.settings)
+			l = l.reopened()
+
+			orphans, err := upkeep.RemoveOrphans(t.Context(), l.table(tableName), time.Nanosecond)
+			must(t, err)
+			must(t, l.table(tableName).Alter(t.Context(), nil, config{"history.expire.max-snapshot-age-ms": "0"}))
+			expired, err := upkeep.ExpireSnapshots(t.Context(), l.table(tableName))
+
+			if orphans != 0 || expired != 2 || err != nil {
+				t.Errorf("%d files have gone as orphans, and %d snapshots have expired, want 0 and 2: %v", orphans, expired, err)
+			}
+		})
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // openSigned opens a REST catalog whose requests are signed with SigV4. Only the library's options can pass credentials.
-func openSigned(ctx context.Context, name string, p iceberg.Properties) (*rest.Catalog, error) {
+func openSigned(ctx context.Context, name string, p iceberg.Properties) (backend, error) {
 	config, err := awsconfig.LoadDefaultConfig(ctx)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,8 @@ func openSigned(ctx context.Context, name string, p iceberg.Properties) (*rest.C
 
 	options := append(firstRequestOptions(p),
 		sigv4.WithAWSConfig(config), rest.WithSigV4RegionSvc(p["rest.signing-region"], p["rest.signing-name"]))
-	return rest.NewCatalog(ctx, name, p["uri"], options...)
+	opened, err := rest.NewCatalog(ctx, name, p["uri"], options...)
+	return fullHistory{opened}, err
 }
 
 func keysIn(p iceberg.Properties, prefix string) credentials.StaticCredentialsProvider {

@@ -33,8 +33,17 @@ type restCatalog struct {
 }
 
 type restSession struct {
-	*rest.Catalog
+	fullHistory
 	omitsDelegation bool
+}
+
+// fullHistory is a REST catalog that loads all snapshots of a table. The user or the server can set snapshot-loading-mode=refs, with
+// which a load would have only the heads of branches and tags. No snapshot would expire then, and the files of the others would
+// pass for orphans.
+type fullHistory struct{ *rest.Catalog }
+
+func (c fullHistory) LoadTable(ctx context.Context, id table.Identifier) (*table.Table, error) {
+	return c.LoadTableWithFullSnapshotHistory(ctx, id)
 }
 
 func openREST(ctx context.Context, name string, properties iceberg.Properties) (*restCatalog, error) {
@@ -54,7 +63,7 @@ func (c *restCatalog) open(ctx context.Context, omitsDelegation bool) error {
 	}
 
 	if err == nil {
-		c.session.Store(&restSession{opened.(*rest.Catalog), omitsDelegation})
+		c.session.Store(&restSession{fullHistory{opened.(*rest.Catalog)}, omitsDelegation})
 	}
 	return err
 }
@@ -93,9 +102,9 @@ func (t withoutDelegation) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // call makes a request, and repeats it if another session may get past its error.
-func (c *restCatalog) call(ctx context.Context, request func(*rest.Catalog) error) error {
+func (c *restCatalog) call(ctx context.Context, request func(fullHistory) error) error {
 	used := c.session.Load()
-	err := request(used.Catalog)
+	err := request(used.fullHistory)
 
 	needsOmission := !used.omitsDelegation && refusesDelegation(err)
 	needsToken := refusesToken(err) && c.properties["credential"] != "" && c.properties["token"] == ""
@@ -106,7 +115,7 @@ func (c *restCatalog) call(ctx context.Context, request func(*rest.Catalog) erro
 	if err := c.renew(ctx, used, needsOmission || used.omitsDelegation); err != nil {
 		return err
 	}
-	return request(c.session.Load().Catalog)
+	return request(c.session.Load().fullHistory)
 }
 
 // renew replaces a session, unless another request has done that meanwhile.
@@ -127,7 +136,7 @@ func (c *restCatalog) renew(ctx context.Context, used *restSession, omitsDelegat
 func (c *restCatalog) Close() error { return c.session.Load().Close() }
 
 func (c *restCatalog) LoadTable(ctx context.Context, id table.Identifier) (loaded *table.Table, err error) {
-	err = c.call(ctx, func(s *rest.Catalog) (err error) {
+	err = c.call(ctx, func(s fullHistory) (err error) {
 		loaded, err = s.LoadTable(ctx, id)
 		return err
 	})
@@ -137,7 +146,7 @@ func (c *restCatalog) LoadTable(ctx context.Context, id table.Identifier) (loade
 func (c *restCatalog) CommitTable(
 	ctx context.Context, id table.Identifier, requirements []table.Requirement, updates []table.Update,
 ) (metadata table.Metadata, location string, err error) {
-	err = c.call(ctx, func(s *rest.Catalog) (err error) {
+	err = c.call(ctx, func(s fullHistory) (err error) {
 		metadata, location, err = s.CommitTable(ctx, id, requirements, updates)
 		return err
 	})
@@ -148,7 +157,7 @@ func (c *restCatalog) CreateTable(
 	ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt,
 ) (created *table.Table, err error) {
 	mayBeCreated := false // Polaris creates the table before it finds that it has no credentials
-	err = c.call(ctx, func(s *rest.Catalog) (err error) {
+	err = c.call(ctx, func(s fullHistory) (err error) {
 		if created, err = s.CreateTable(ctx, id, schema, options...); mayBeCreated && errors.Is(err, catalog.ErrTableAlreadyExists) {
 			created, err = s.LoadTable(ctx, id)
 		}
@@ -159,15 +168,15 @@ func (c *restCatalog) CreateTable(
 }
 
 func (c *restCatalog) DropTable(ctx context.Context, id table.Identifier) error {
-	return c.call(ctx, func(s *rest.Catalog) error { return s.DropTable(ctx, id) })
+	return c.call(ctx, func(s fullHistory) error { return s.DropTable(ctx, id) })
 }
 
 func (c *restCatalog) PurgeTable(ctx context.Context, id table.Identifier) error {
-	return c.call(ctx, func(s *rest.Catalog) error { return s.PurgeTable(ctx, id) })
+	return c.call(ctx, func(s fullHistory) error { return s.PurgeTable(ctx, id) })
 }
 
 func (c *restCatalog) RenameTable(ctx context.Context, from, to table.Identifier) (renamed *table.Table, err error) {
-	err = c.call(ctx, func(s *rest.Catalog) (err error) {
+	err = c.call(ctx, func(s fullHistory) (err error) {
 		renamed, err = s.RenameTable(ctx, from, to)
 		return err
 	})
@@ -180,11 +189,11 @@ func (c *restCatalog) ListTables(ctx context.Context, namespace table.Identifier
 }
 
 func (c *restCatalog) CreateNamespace(ctx context.Context, namespace table.Identifier, properties iceberg.Properties) error {
-	return c.call(ctx, func(s *rest.Catalog) error { return s.CreateNamespace(ctx, namespace, properties) })
+	return c.call(ctx, func(s fullHistory) error { return s.CreateNamespace(ctx, namespace, properties) })
 }
 
 func (c *restCatalog) LoadNamespaceProperties(ctx context.Context, namespace table.Identifier) (p iceberg.Properties, err error) {
-	err = c.call(ctx, func(s *rest.Catalog) (err error) {
+	err = c.call(ctx, func(s fullHistory) (err error) {
 		p, err = s.LoadNamespaceProperties(ctx, namespace)
 		return err
 	})
@@ -192,7 +201,7 @@ func (c *restCatalog) LoadNamespaceProperties(ctx context.Context, namespace tab
 }
 
 func (c *restCatalog) ListNamespaces(ctx context.Context, parent table.Identifier) (children []table.Identifier, err error) {
-	err = c.call(ctx, func(s *rest.Catalog) (err error) {
+	err = c.call(ctx, func(s fullHistory) (err error) {
 		children, err = s.ListNamespaces(ctx, parent)
 		return err
 	})
