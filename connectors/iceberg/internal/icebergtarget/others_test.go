@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
+	"github.com/penstockio/penstock/internal/test/testenv"
+	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // In these tests another process changes a table whose version the target has in its cache.
@@ -280,4 +283,32 @@ func TestACommitWhoseResponseIsLostCountsOnce(t *testing.T) {
 		t.Errorf("the table has %d snapshots and the hint %s", count, r.hint(t))
 	}
 	p.expect("1 2", "")
+}
+
+func TestATableTakesChangesAfterDuckDBHasWrittenIt(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	url := testenv.StartIcebergCatalog(t)
+	options := tables.Options{Kind: tables.REST, Name: "test", Properties: map[string]string{"uri": url}}
+	p := newPartitioned(t, options, "", tableWith())
+	must(t, p.write(p.table, 1, 2, 3))
+	inDuckDB := func(statement string) []string {
+		result, err := testenv.DuckDB(statement)
+		must(t, err)
+		return result.Lines()
+	}
+	testenv.Need(t, "duckdb-s3") // DuckDB needs that extension for any request over HTTP
+	httpfs, _ := filepath.Glob(filepath.Join(testenv.Cache(), "venv/lib/*/site-packages/duckdb_extension_httpfs/extensions/*/*_extension"))
+	inDuckDB("LOAD '" + httpfs[0] + "'")
+	inDuckDB("ATTACH '' AS written (TYPE iceberg, ENDPOINT '" + url + "', AUTHORIZATION_TYPE 'none')")
+	defer inDuckDB("DETACH written")
+
+	inDuckDB("DELETE FROM written.shop.t WHERE id = 2")
+	inDuckDB("INSERT INTO written.shop.t VALUES (4), (5)")
+	must(t, p.write(p.table, 3, 4))
+	_, err := upkeep.Run(t.Context(), p.load(), upkeep.Options{MaxBytes: 1 << 30})
+	must(t, err)
+
+	if got := inDuckDB("SELECT id FROM written.shop.t"); !slices.Equal(got, []string{"1", "3", "4", "5"}) {
+		t.Errorf("DuckDB reads %q", got)
+	}
 }

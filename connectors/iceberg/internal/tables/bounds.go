@@ -11,29 +11,8 @@ import (
 )
 
 // Readers skip manifests and files by their bounds, so a wrong bound hides rows or deletes from queries with a filter.
-// This file corrects the bounds that iceberg-go 0.7.0 gets wrong (I4).
-
-// withEmptyBounds returns a new manifest with summaries that can be written. The library makes a nil slice of the
-// empty string, and would write that as null. To readers, null means that the manifest has no value in that field.
-func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
-	summaries := m.Partitions()
-	for _, summary := range summaries {
-		for _, bound := range []*[]byte{summary.LowerBound, summary.UpperBound} {
-			if bound != nil && *bound == nil {
-				*bound = []byte{}
-			}
-		}
-	}
-
-	return iceberg.NewManifestBuilder(m.Version(), m.FilePath(), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
-		Content(m.ManifestContent()).
-		SequenceNumber(m.SequenceNumber(), m.MinSequenceNumber()).
-		AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
-		ExistingFiles(m.ExistingDataFiles()).ExistingRows(m.ExistingRows()).
-		DeletedFiles(m.DeletedDataFiles()).DeletedRows(m.DeletedRows()).
-		Partitions(summaries).
-		Build()
-}
+// This file keeps the bounds right (I4). It repairs the manifests in which an earlier release has written the empty string as null,
+// which to readers means that the manifest has no value in that field.
 
 // RepairBounds commits a snapshot without changes if manifests lack bounds. Any commit writes those manifests again.
 func (t *Table) RepairBounds(ctx context.Context) error {

@@ -304,11 +304,7 @@ func (w *snapshotWriter) writeManifest(u *uploads, plan *newManifest) (iceberg.M
 		return nil, err
 	}
 
-	file, err := manifest.ToManifestFile(path, size)
-	if err != nil {
-		return nil, err
-	}
-	return withEmptyBounds(file), nil
+	return manifest.ToManifestFile(path, size)
 }
 
 func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan *newManifest) error {
