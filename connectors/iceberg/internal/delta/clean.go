@@ -10,8 +10,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
 
-// Clean removes the sink's own data files and the deletion vectors that no version within the retention has, and the expired
-// part of the log.
+// Clean removes the sink's own data files and the deletion vectors that no version within the retention has, the lists of
+// staged files that a commit has left behind, and the expired part of the log.
 func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 	v, err := l.Load(ctx)
 	if err != nil || !v.Exists() {
@@ -43,7 +43,8 @@ func (l *tableLog) Clean(ctx context.Context, now time.Time) error {
 	for _, e := range entries {
 		isOurs := strings.HasSuffix(e.Name, dataSuffix) || strings.HasPrefix(e.Name, vectorPrefix) || e.IsUnfinished()
 		isAwaited := v.IsLoading() && strings.HasSuffix(e.Name, loadSuffix)
-		if isOurs && !isNeeded[e.Name] && !isAwaited && e.Modified.Before(expiry) {
+		isOrphan := isOurs && !isNeeded[e.Name] && !isAwaited && e.Modified.Before(expiry)
+		if isOrphan || l.isDeadList(e) {
 			unneeded = append(unneeded, e.Name)
 		}
 	}
@@ -98,7 +99,7 @@ func (l *tableLog) Drop(ctx context.Context) error {
 // DataFolders returns the table's own folder.
 func (*tableLog) DataFolders() []string { return []string{""} }
 
-// DropHistory writes a checkpoint, and removes the files that have tombstones and the log before it.
+// DropHistory writes a checkpoint, and removes the log before it, the files that have tombstones, and dead lists of staged files.
 func (l *tableLog) DropHistory(ctx context.Context) error {
 	isNeeded := map[string]bool{}
 	for _, a := range l.files {
@@ -111,6 +112,9 @@ func (l *tableLog) DropHistory(ctx context.Context) error {
 		}
 	}
 	if err := filestore.RemoveEach(ctx, l.folder, unneeded); err != nil {
+		return err
+	}
+	if err := filestore.RemoveFiles(ctx, l.folder, "", l.isDeadList); err != nil {
 		return err
 	}
 

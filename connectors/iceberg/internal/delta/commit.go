@@ -36,7 +36,9 @@ func (*tableLog) NewFile(c *logtables.Contents, _ time.Time, _ *logtables.File) 
 		Path:     name + dataSuffix,
 		LoadPath: name + loadSuffix,
 		Columns:  columns,
-		Stats:    func(footer *parquetmetadata.FileMetaData) string { return statsOf(columns, footer) },
+		Stats: func(footer *parquetmetadata.FileMetaData, sortedBy []string) string {
+			return statsOf(columns, footer, sortedBy)
+		},
 	}
 }
 
@@ -51,12 +53,17 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 	if err != nil {
 		return err
 	}
+	lists, err := l.writeLists(ctx, next.StagedFiles())
+	if err != nil {
+		return err
+	}
+
 	info, isReset := l.commitInfo(op, now), l.chain.isBroken && !next.LacksCommit
 	l.link(info.CommitInfo, isReset)
 	if next.LacksCommit && l.mayLackChanges() {
 		info.CommitInfo[restoredMember] = true
 	}
-	actions := slices.Concat([]*action{info}, l.tableActions(next, now), ofFiles)
+	actions := slices.Concat([]*action{info}, l.tableActions(next, lists, now), ofFiles)
 
 	var text bytes.Buffer
 	for _, a := range actions {
@@ -65,12 +72,17 @@ func (l *tableLog) Commit(ctx context.Context, next *logtables.Version, op logta
 		}
 	}
 	if err := l.writeNext(ctx, text.Bytes()); err != nil {
-		if errors.Is(err, fs.ErrExist) && !vectors.isEmpty() {
-			_ = l.folder.Remove(ctx, vectors.path()) // or else Clean finds it
+		if errors.Is(err, fs.ErrExist) {
+			l.removeLists(ctx, lists, l.lists)
+			if !vectors.isEmpty() {
+				_ = l.folder.Remove(ctx, vectors.path()) // or else Clean finds it
+			}
 		}
 		return fmt.Errorf("committing version %d of %s: %w", l.commits, l.folder.URL(), err)
 	}
 
+	l.removeLists(ctx, l.lists, lists)
+	l.lists = lists
 	for _, a := range actions {
 		l.apply(a)
 	}
@@ -119,7 +131,7 @@ func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {
 }
 
 // tableActions returns the protocol and the metadata of a version, as far as they are new, and its replica.
-func (l *tableLog) tableActions(next *logtables.Version, now int64) (actions []*action) {
+func (l *tableLog) tableActions(next *logtables.Version, lists fileLists, now int64) (actions []*action) {
 	p, m := l.protocol, metadata{
 		ID:               uuid.NewString(),
 		Format:           fileFormat{"parquet", map[string]string{}},
@@ -141,13 +153,16 @@ func (l *tableLog) tableActions(next *logtables.Version, now int64) (actions []*
 	if m.Configuration = properties; !slices.Equal(next.Key, l.version.Key) {
 		properties[keyProperty] = textOf(next.Key)
 	}
+	widenSkipping(properties, next.Columns, next.SortedBy)
+
 	switch {
 	case next.Replica == nil:
 	case slices.Contains(p.WriterFeatures, domainsFeature):
 		delete(properties, replicaProperty)
-		actions = append(actions, &action{Domain: &domain{Name: replicaProperty, Configuration: textOf(next.Replica)}})
+		text := textOf(stateOf(*next.Replica, lists))
+		actions = append(actions, &action{Domain: &domain{Name: replicaProperty, Configuration: text}})
 	default:
-		properties[replicaProperty] = textOf(next.Replica)
+		properties[replicaProperty] = textOf(stateOf(*next.Replica, lists))
 	}
 
 	if next.Columns.Contains(func(f iceberg.NestedField) bool { return f.Type == types.Timestamp }) {

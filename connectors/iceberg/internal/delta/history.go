@@ -25,22 +25,58 @@ func (l *tableLog) DescribeVersions(ctx context.Context) (string, error) {
 	return fmt.Sprintf("versions %d to %d", first, l.commits-1), err
 }
 
-// MayHaveBounds reads the whole log, which keeps the lowest and highest values of files long after they are deleted.
+// MayHaveBounds reads the lists of staged files and the whole log. These keep the lowest and highest values of files long after
+// the files are deleted.
 func (l *tableLog) MayHaveBounds(ctx context.Context, s logtables.Selection, isClean func(string) bool) (bool, error) {
+	mayHaveRow := func(statsByFile map[string]string) bool {
+		for uri, stats := range statsByFile {
+			if hasOtherBounds(stats, s) {
+				continue
+			}
+			if path, err := localPath(uri); err != nil || !isClean(path) {
+				return true
+			}
+		}
+		return false
+	}
+
+	if isFound, err := l.searchLists(ctx, mayHaveRow); isFound || err != nil {
+		return isFound, err
+	}
+	return l.searchLog(ctx, mayHaveRow)
+}
+
+// searchLists reports whether the statistics in any list of staged files match. A list that is damaged counts as a match.
+func (l *tableLog) searchLists(ctx context.Context, matches func(statsByFile map[string]string) bool) (bool, error) {
+	entries, err := l.folder.List(ctx, "", "")
+	if err != nil {
+		return false, err
+	}
+
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name, listPrefix) {
+			continue
+		}
+		list, err := l.readList(ctx, e.Name)
+		if err != nil {
+			return false, err
+		}
+		if list == nil || matches(statsOfFiles(list.Files)) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// searchLog reports whether the statistics in any action of the log match.
+func (l *tableLog) searchLog(ctx context.Context, matches func(statsByFile map[string]string) bool) (bool, error) {
 	entries, err := l.log.List(ctx, "", "")
 	if err != nil {
 		return false, err
 	}
 
 	isFound := false
-	visit := func(a *action) {
-		for uri, stats := range a.statsByFile() {
-			if !isFound && !hasOtherBounds(stats, s) {
-				path, err := localPath(uri)
-				isFound = err != nil || !isClean(path)
-			}
-		}
-	}
+	visit := func(a *action) { isFound = isFound || matches(a.statsByFile()) }
 
 	// A checkpoint only repeats what the checkpoint before it and the commits since then have.
 	readCheckpoint, lastCommit := int64(-1), int64(-1)
@@ -78,25 +114,26 @@ func (l *tableLog) MayHaveBounds(ctx context.Context, s logtables.Selection, isC
 	return false, nil
 }
 
-// statsByFile returns the statistics in an action. Those of a staging table are in the state of its replica.
+// statsByFile returns the statistics in an action. A state of the first format has those of its staging table.
 func (a *action) statsByFile() map[string]string {
-	var state string
 	switch {
 	case a.Add != nil:
 		return map[string]string{a.Add.Path: a.Add.Stats}
 	case a.Remove != nil && a.Remove.Stats != "":
 		return map[string]string{a.Remove.Path: a.Remove.Stats}
-	case a.Metadata != nil:
-		state = a.Metadata.Configuration[replicaProperty]
-	case a.Domain != nil && a.Domain.Name == replicaProperty:
-		state = a.Domain.Configuration
 	}
 
 	var v logtables.Version
-	_ = json.Unmarshal([]byte(state), &v.Replica) // most actions have none
+	_ = json.Unmarshal([]byte(a.stateText()), &v.Replica) // most actions have none
+	return statsOfFiles(v.StagedFiles())
+}
+
+func statsOfFiles(files map[string]*logtables.File) map[string]string {
 	stats := map[string]string{}
-	for path, f := range v.StagedFiles() {
-		stats[path] = f.Stats
+	for path, f := range files {
+		if f != nil {
+			stats[path] = f.Stats
+		}
 	}
 	return stats
 }
@@ -120,7 +157,8 @@ func hasOtherBounds(text string, s logtables.Selection) bool {
 // decodeBound returns the bound of an integer or a string, and otherwise nil.
 func decodeBound(columnType iceberg.Type, bound json.RawMessage) any {
 	var number *int64
-	if json.Unmarshal(bound, &number) == nil && number != nil {
+	isInteger := columnType == types.Int32 || columnType == types.Int64
+	if isInteger && json.Unmarshal(bound, &number) == nil && number != nil {
 		return *number
 	}
 	var text *string

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/logtables"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
@@ -32,6 +33,7 @@ type tableLog struct {
 	folder, log filestore.Store
 	properties  map[string]string // of a new table
 	chain       chain
+	lists       fileLists // of the staging table in the version that was loaded or committed last
 	snapshot
 }
 
@@ -66,6 +68,10 @@ func newSnapshot() snapshot {
 
 func (s *snapshot) apply(a *action) {
 	s.version = nil
+	if len(a.stateText()) > maxStateBytes {
+		s.needsCheckpoint = true
+	}
+
 	switch {
 	case a.CommitInfo[resetMember] == true:
 		// Readers may have replayed other commits than the sink, and agree with it again from its checkpoint on. A sink that was
@@ -92,11 +98,12 @@ func (s *snapshot) apply(a *action) {
 	}
 }
 
-// MemoryBytes counts the files and the tombstones.
-func (s *snapshot) MemoryBytes() int64 {
-	const bytesPerFile, bytesPerTombstone = 1 << 10, 400 // without statistics and vectors
-	size := int64(len(s.tombstones)) * bytesPerTombstone
-	for _, a := range s.files {
+const bytesPerFile, bytesPerTombstone = 1 << 10, 400 // in memory, without statistics and vectors
+
+// MemoryBytes counts the files, the staged files and the tombstones.
+func (l *tableLog) MemoryBytes() int64 {
+	size := int64(len(l.tombstones))*bytesPerTombstone + l.lists.memoryBytes()
+	for _, a := range l.files {
 		if size += bytesPerFile + int64(len(a.Stats)); a.Vector != nil {
 			size += int64(a.Vector.Size)
 		}
@@ -105,7 +112,17 @@ func (s *snapshot) MemoryBytes() int64 {
 }
 
 // Load reads the commits since the last call, or else the whole log.
-func (l *tableLog) Load(ctx context.Context) (_ *logtables.Version, err error) {
+func (l *tableLog) Load(ctx context.Context) (v *logtables.Version, err error) {
+	const maxAttempts = 10
+	for range maxAttempts {
+		if v, err = l.load(ctx); !errors.Is(err, errOvertaken) {
+			return v, err
+		}
+	}
+	return nil, connectapi.Retry(err, 0)
+}
+
+func (l *tableLog) load(ctx context.Context) (_ *logtables.Version, err error) {
 	if err = l.catchUp(ctx); err != nil {
 		l.snapshot = newSnapshot()
 	} else if err = l.checkChainIfDue(ctx); err == nil && l.version == nil {
@@ -240,6 +257,7 @@ func splitName(name string) (number int64, rest string, isNumbered bool) {
 func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err error) {
 	v := &logtables.Version{LacksCommit: l.chain.isBroken || l.mayLackChanges()}
 	if l.commits == 0 {
+		l.lists = nil
 		return v, nil
 	}
 	if l.protocol == nil || l.metadata == nil {
@@ -252,18 +270,11 @@ func (l *tableLog) newVersion(ctx context.Context) (_ *logtables.Version, err er
 		return nil, err
 	}
 
-	for property, into := range map[string]any{keyProperty: &v.Key, replicaProperty: &v.Replica} {
-		if text, isSet := l.metadata.Configuration[property]; isSet {
-			if err := json.Unmarshal([]byte(text), into); err != nil {
-				return nil, fmt.Errorf("its property %s is not valid: %w. Correct it, or drop the table", property, err)
-			}
-		}
+	if err := l.metadata.decode(keyProperty, &v.Key); err != nil {
+		return nil, err
 	}
-	if d := l.domains[replicaProperty]; d != nil {
-		v.Replica = nil
-		if err := json.Unmarshal([]byte(d.Configuration), &v.Replica); err != nil {
-			return nil, fmt.Errorf("its domain %s is not valid: %w. Drop the table", d.Name, err)
-		}
+	if v.Replica, err = l.readReplica(ctx); err != nil {
+		return nil, err
 	}
 	if slices.Contains(v.KeyIndexes(), -1) { // somebody has replaced the schema
 		v.Key = nil

@@ -1,6 +1,7 @@
 package delta
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ const (
 	appendOnlyProperty    = "delta.appendOnly"
 	vectorsProperty       = "delta.enableDeletionVectors"
 	checkpointsProperty   = "delta.checkpointInterval"
+	statsColumnsProperty  = "delta.dataSkippingNumIndexedCols"
 	fileRetentionProperty = "delta.deletedFileRetentionDuration"
 	logRetentionProperty  = "delta.logRetentionDuration"
 
@@ -93,6 +95,18 @@ func checkSupport(p *protocol, m *metadata) error {
 
 func (m *metadata) isTrue(property string) bool {
 	return strings.EqualFold(m.Configuration[property], "true")
+}
+
+// decode decodes the JSON in a property, if that is set.
+func (m *metadata) decode(property string, into any) error {
+	text, isSet := m.Configuration[property]
+	if !isSet {
+		return nil
+	}
+	if err := json.Unmarshal([]byte(text), into); err != nil {
+		return fmt.Errorf("its property %s is not valid: %w. Correct it, or drop the table", property, err)
+	}
+	return nil
 }
 
 const day = 24 * time.Hour

@@ -148,7 +148,7 @@ func (w *FileWriter) finishFile() error {
 
 	f := &File{Path: w.plan.Path, Size: w.counter.size, Rows: footer.NumRows, RowBytes: int64(w.rowBytes), Order: w.orderID}
 	if w.plan.Stats != nil {
-		f.Stats = w.plan.Stats(footer)
+		f.Stats = w.plan.Stats(footer, w.edit.SortedBy)
 	}
 	if w.key != nil {
 		w.edit.table.warehouse.keyRanges.Add(path.Base(f.Path), w.keyRange)

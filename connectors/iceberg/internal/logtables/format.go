@@ -78,8 +78,8 @@ type FilePlan struct {
 	// copied. Nil: the file has the rows as they are.
 	Encode func(dst, row rows.Row) rows.Row
 
-	// Stats returns [File.Stats]. It may be nil.
-	Stats func(*metadata.FileMetaData) string
+	// Stats returns [File.Stats], given [Version.SortedBy]. It may be nil.
+	Stats func(footer *metadata.FileMetaData, sortedBy []string) string
 }
 
 // Operation is what a commit does to the rows.
@@ -99,6 +99,7 @@ type Version struct {
 	Replica *Replica  // nil if no pipeline has written the table
 
 	AllowsVectors bool
+	SortedBy      []string // the columns of [Table.Order]. It is only set in the version of an [Edit]
 
 	// LacksCommit says that another writer has overwritten a commit or may have restored the table, so that rows may be wrong.
 	// It stays until a commit unsets it.

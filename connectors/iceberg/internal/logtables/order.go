@@ -15,6 +15,13 @@ type Order struct {
 	ID     string // see File.Order. It stays when a column is renamed
 }
 
+func (o Order) columnNames() (names []string) {
+	for _, f := range o.Fields {
+		names = append(names, f.Column)
+	}
+	return names
+}
+
 // of returns the order for rows with some columns, or nil if they are not sorted.
 func (o Order) of(columns Columns) *rows.Order {
 	if len(o.Fields) == 0 {

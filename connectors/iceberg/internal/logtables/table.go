@@ -205,7 +205,10 @@ func (t *Table) Begin(ctx context.Context) (*Edit, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Edit{Version: v.successor(), table: t, base: v}, nil
+
+	next := v.successor()
+	next.SortedBy = t.Order.columnNames()
+	return &Edit{Version: next, table: t, base: v}, nil
 }
 
 // Continue reuses the commit time of an earlier edit whose files e commits, since their rows may contain that time. It
