@@ -151,12 +151,7 @@ func (t *storedTable) unlessMisfit(err error) error {
 		return err
 	}
 
-	text, remedy := "a row does not fit the prepared table", "Alter the table so that it holds the row"
-	if _, isOfDefinition := errors.AsType[contract.DefinitionError](err); isOfDefinition {
-		text = "the prepared table does not fit its source"
-		remedy = "The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
-	}
-
+	text, remedy := describeMisfit(err)
 	if t.isLoadedDirectly() {
 		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
 	}
@@ -171,6 +166,15 @@ func (t *storedTable) unlessMisfit(err error) error {
 		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
 	}
 	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)})
+}
+
+// describeMisfit returns what it means that a prepared table has refused a step with an error, and what the user can do.
+func describeMisfit(err error) (text, remedy string) {
+	if _, isOfDefinition := errors.AsType[contract.DefinitionError](err); isOfDefinition {
+		return "the prepared table does not fit its source",
+			"The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
+	}
+	return "a row does not fit the prepared table", "Alter the table so that it holds the row"
 }
 
 // noteLoad notes when a load has begun, for unlessMisfit. A load from before the task was opened does not count unless the

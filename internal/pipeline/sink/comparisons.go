@@ -86,6 +86,7 @@ func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) e
 	// A prepared table has no state yet, and a write can't store a table's first state. Alter can, and here it changes no
 	// column.
 	if isPrepared {
+		next.IsAdopting = true
 		return t.writer.unlessLoadIsNeeded(t.table.change(ctx, next, shape, t.target.Alter))
 	}
 	t.table.state = next

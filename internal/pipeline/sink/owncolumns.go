@@ -18,6 +18,11 @@ func (t *storedTable) checkOwnColumns(ctx context.Context, d *tablestream.Defini
 		return nil
 	}
 
+	// To adopt a table is to have its rows replaced. That also holds if a comparison is tried first, and is given up.
+	if s.IsAdopting {
+		return nil
+	}
+
 	from, err := t.newEncoder(t.name, s.Live, false)
 	if err != nil {
 		return err

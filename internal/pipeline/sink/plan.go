@@ -20,7 +20,7 @@ import (
 )
 
 // A plan says what a task would do with a table. It makes the decisions with the task's own functions, and stops before the
-// first step. So it does not know of the obstacles that only a step meets, such as a prepared table that does not fit.
+// first step. So it does not know of the obstacles that only a step meets, such as a row that a prepared table refuses.
 
 // planner makes plans.
 type planner struct {
@@ -134,7 +134,10 @@ func (pl *planner) planTable(
 		if err := t.adoptCurrentRows(ctx, &former, d); err != nil {
 			return p, err
 		}
-		return p, pl.planComparison(ctx, t, &p, stream)
+		if err = pl.planPrepared(ctx, t, &p, d); err == nil {
+			err = pl.planComparison(ctx, t, &p, stream)
+		}
+		return p, err
 	}
 
 	p.Cause = "the past rows of the existing table are kept"
@@ -142,6 +145,29 @@ func (pl *planner) planTable(
 		p.Cause = "the existing table is archived, because it " + reason
 	}
 	return p, nil
+}
+
+// planPrepared returns a *BlockedError if a table that is adopted is a prepared one, and does not fit. Otherwise it adds the
+// columns that a load would empty.
+func (pl *planner) planPrepared(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, d *tablestream.Definition) error {
+	checker := t.target.PreparedChecker
+	if checker == nil || !t.state.IsPrepared {
+		return nil
+	}
+	encoder, err := t.newEncoder(t.name, t.firstShape(d), false)
+	if err != nil {
+		return err
+	}
+
+	emptied, err := checker.CheckPrepared(ctx, encoder.Table)
+	if errclass.Is(err, errclass.Rejected) {
+		text, remedy := describeMisfit(err)
+		return &contract.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)}
+	}
+	if len(emptied) > 0 {
+		p.Cause = fmt.Sprintf("the columns that the pipeline does not write (%.500s) become null, and %s", strings.Join(emptied, ", "), p.Cause)
+	}
+	return err
 }
 
 // planPast adds what becomes of the clear values that the past rows of a table have of newly hidden columns. It does not look at

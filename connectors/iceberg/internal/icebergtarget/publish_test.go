@@ -171,6 +171,9 @@ func TestAColumnThatAnotherEngineHasAddedStays(t *testing.T) {
 		t.Errorf("after a schema change, the table has the columns %s", got)
 	}
 
+	filled := tableWith("a", number, "c", number, "segment", connectapi.StringSchema)
+	must(t, p.write(filled, 0)) // the number 0 is encoded as the empty string is
+
 	change(t, p.load(), func(tx *table.Transaction) error {
 		return tx.UpdateSchema(true, false).RenameColumn([]string{"a"}, "renamed").Commit()
 	})

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 	icebergtable "github.com/apache/iceberg-go/table"
@@ -130,37 +129,10 @@ func partitionFieldsOf(t *tables.Table, other *iceberg.Schema) (fields []rows.Pa
 	return fields
 }
 
-// Survey implements [replica.Adopter].
-func (t *Target) Survey(ctx context.Context, name replica.Name) (replica.Survey, error) {
-	loaded, err := t.load(ctx, &replica.Table{Name: name})
-	if err != nil {
-		return replica.Survey{}, err
-	}
-	return targetrows.Survey(loaded.Schema().Fields(), loaded.Head() != nil), nil
-}
-
-// WhyNotCompared implements abilities.ComparisonChecker. Any table can be compared, unless it is prepared and does not fit.
-func (t *Target) WhyNotCompared(ctx context.Context, of *replica.Table) (string, error) {
-	if !of.IsPrepared {
-		return "", nil
-	}
-
-	loaded, err := t.load(ctx, of)
-	if err != nil {
-		return "", err
-	}
-	return "", checkPrepared(&replica.Step{Table: of}, loaded.Schema())
-}
-
-func checkPrepared(s *replica.Step, present *iceberg.Schema) error {
-	typeOf := func(c replica.Column) iceberg.Type { return rows.ExactType(c.Type, func() int { return 0 }) }
-	return targetrows.CheckPrepared(s, present.Fields(), typeOf)
-}
-
 // Stage empties the staging branch, and gives it the schema. Columns keep their ids where they can, so partitions and sort orders stay valid.
 func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	return t.commitStep(ctx, s.Table, s, func(c *commit) error {
-		if err := checkPrepared(s, c.table.Table.Schema()); err != nil {
+		if err := checkPrepared(s, c.table.Main()); err != nil {
 			return err
 		}
 		if !c.table.HasBranches() {
@@ -179,45 +151,6 @@ func (t *Target) Stage(ctx context.Context, s *replica.Step) error {
 	})
 }
 
-// LostColumns implements abilities.OwnColumnChecker. It takes each added column to have values, since only a scan could tell.
-func (t *Target) LostColumns(ctx context.Context, s *replica.Step) ([]string, error) {
-	loaded, err := t.load(ctx, s.From)
-	if err != nil {
-		return nil, err
-	}
-	return namesOf(addedColumns(loaded, s)), nil
-}
-
-// addedColumns returns the columns of the main branch that another engine has added, and that stay through a step. One that the
-// source now has too gives way. So does one of the replica that somebody has renamed, and all of a table that is adopted.
-func addedColumns(t *tables.Table, s *replica.Step) (added []iceberg.NestedField) {
-	if s.From == nil {
-		return nil
-	}
-
-	isTaken := func(name string, in *replica.Table) bool {
-		return slices.ContainsFunc(in.Columns, func(c replica.Column) bool { return strings.EqualFold(c.Name, name) })
-	}
-	for _, column := range t.Table.Schema().Fields() {
-		wasOurs := slices.ContainsFunc(t.Metadata().Schemas(), func(earlier *iceberg.Schema) bool {
-			name, existed := earlier.FindColumnName(column.ID)
-			return existed && isTaken(name, s.From)
-		})
-		if !wasOurs && !isTaken(column.Name, s.Table) {
-			column.Required = false
-			added = append(added, column)
-		}
-	}
-	return added
-}
-
-func namesOf(columns []iceberg.NestedField) (names []string) {
-	for _, column := range columns {
-		names = append(names, column.Name)
-	}
-	return names
-}
-
 // Swap gives the main branch the rows and the columns of the staging branch.
 func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 	if s.Scope != nil {
@@ -232,9 +165,13 @@ func (t *Target) Swap(ctx context.Context, s *replica.Step) error {
 		}
 
 		staged := c.table.Schema()
-		if added := addedColumns(c.table, s); len(added) > 0 {
-			c.Schema = c.table.NewSchema(staged.IdentifierFieldIDs, append(staged.Fields(), added...))
-			c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), namesOf(added)
+		if own := ownColumns(c.table, s); len(own) > 0 {
+			emptied, err := t.namesWithValues(ctx, c.table, own)
+			if err != nil {
+				return err
+			}
+			c.Schema = c.table.NewSchema(staged.IdentifierFieldIDs, append(staged.Fields(), own...))
+			c.table, s.EmptiedColumns = c.table.WithSchema(c.Schema), emptied
 		}
 		if err := c.table.CheckRefs(c.table.Schema()); err != nil {
 			return err
@@ -290,7 +227,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 	}
 
 	return t.commitColumns(ctx, s.Table, s, func(c *commit) error {
-		if err := checkPrepared(s, c.table.Schema()); err != nil {
+		if err := checkPrepared(s, c.table); err != nil {
 			return err
 		}
 
@@ -314,8 +251,8 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 			}
 		}
 
-		added := addedColumns(c.table, s)
-		c.Schema = c.table.NewSchema(identifiers, append(columns, added...))
+		own := ownColumns(c.table, s)
+		c.Schema = c.table.NewSchema(identifiers, append(columns, own...))
 		if before := c.table.Misfits(c.table.Schema()); slices.ContainsFunc(c.table.Misfits(c.Schema), func(id int) bool {
 			return !slices.Contains(before, id)
 		}) {
@@ -325,8 +262,10 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		if fill == nil && !s.Erases {
 			return nil
 		}
-		if len(added) > 0 {
-			return s.LosesColumns(namesOf(added))
+		if lost, err := t.namesWithValues(ctx, c.table, own); err != nil {
+			return err
+		} else if len(lost) > 0 {
+			return s.LosesColumns(lost)
 		}
 		c.table, c.ErasesColumns = c.table.WithSchema(c.Schema), s.Erases
 		return c.rewriteAll(ctx, s.Table, fill)

@@ -93,5 +93,5 @@ func (t *Target) ScanScope(
 	}
 
 	visit := func(_ *tables.File, _ uint32, row rows.Row) error { return emit(reader.Of(row)) }
-	return explain(t.scanFiles(ctx, loaded, reader.layout, mayBeInScope(loaded, of, scope), visit))
+	return explain(alteredIfUnreadable(t.scanFiles(ctx, loaded, reader.layout, mayBeInScope(loaded, of, scope), visit)))
 }

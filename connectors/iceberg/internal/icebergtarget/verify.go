@@ -50,8 +50,23 @@ func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []repl
 	return nil
 }
 
-// Scan implements [replica.Scanner]. With a filter it first reads only the columns that decide, and then the files that have a match.
+// Scan implements [replica.Scanner].
 func (t *Target) Scan(
+	ctx context.Context, of *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
+) error {
+	return alteredIfUnreadable(t.scanMatches(ctx, of, columns, f, emit))
+}
+
+// alteredIfUnreadable marks the error for a file that can never be read, so that the table is loaded instead of being scanned again.
+func alteredIfUnreadable(err error) error {
+	if isUnreadable(err) {
+		return fmt.Errorf("%w: %w", tablescan.ErrAltered, err)
+	}
+	return err
+}
+
+// scanMatches first reads only the columns by which a filter decides, and then the files that have a match.
+func (t *Target) scanMatches(
 	ctx context.Context, of *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
 	loaded, err := t.load(ctx, of)

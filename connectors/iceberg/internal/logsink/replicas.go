@@ -112,8 +112,18 @@ func (r *Replicas) Survey(ctx context.Context, name replica.Name) (replica.Surve
 	return targetrows.Survey(v.Columns, len(v.Files) > 0), nil
 }
 
+// CheckPrepared implements abilities.PreparedChecker.
+func (r *Replicas) CheckPrepared(ctx context.Context, t *replica.Table) (emptied []string, _ error) {
+	v, err := r.table(t.Name).Load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return nil, r.checkPrepared(&replica.Step{Table: t}, v)
+}
+
+// checkPrepared allows no column that the pipeline does not write.
 func (r *Replicas) checkPrepared(s *replica.Step, v *logtables.Version) error {
-	return targetrows.CheckPrepared(s, v.Columns, r.typeOf)
+	return targetrows.CheckPrepared(s, v.Columns, r.typeOf, func(iceberg.NestedField) string { return "is in the table" })
 }
 
 func stateOf(v *logtables.Version) replica.State {

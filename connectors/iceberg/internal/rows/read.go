@@ -31,6 +31,23 @@ func ReadByName(ctx context.Context, in parquet.ReaderAtSeeker, l *Layout, visit
 	return reader{usesNames: true}.read(ctx, in, l, visit)
 }
 
+// FormError says that a file is in a form that this package does not read.
+type FormError string
+
+func (e FormError) Error() string { return string(e) }
+
+// ErrNoFieldIDs is the error of [Read] for a file that only a name mapping assigns to the columns of its table.
+const ErrNoFieldIDs = FormError("its columns have no ids, as in a file that was imported. Rewrite it with a query engine")
+
+// CheckFieldIDs returns [ErrNoFieldIDs] if Read would. It reads only the footer.
+func CheckFieldIDs(ctx context.Context, in parquet.ReaderAtSeeker) error {
+	parquetFile, err := openParquet(ctx, in)
+	if err == nil {
+		_, err = reader{}.leavesOf(parquetFile, &Layout{})
+	}
+	return err
+}
+
 // reader plans how the columns of a file are read.
 type reader struct {
 	usesNames bool // in place of ids
@@ -111,7 +128,7 @@ func (r reader) leavesOf(f *file.Reader, l *Layout) (leaves []int, err error) {
 				leaves = append(leaves, i)
 			}
 		case root.FieldID() <= 0:
-			return nil, errors.New("its columns have no ids, as in a file that was imported. Rewrite it with a query engine")
+			return nil, ErrNoFieldIDs
 		case indexOfID(l.columns, int(root.FieldID())) >= 0:
 			leaves = append(leaves, i)
 		}
@@ -211,7 +228,7 @@ func (r reader) planValueReader(t iceberg.Type, values arrow.Array) (readFunc, e
 	case array.ListLike:
 		return r.planRepeatedReader(childrenOf(t), a, a.ListValues())
 	}
-	return nil, fmt.Errorf("values of the type %s can't be read", values.DataType())
+	return nil, FormError(fmt.Sprintf("values of the type %s can't be read", values.DataType()))
 }
 
 func integerReader[T ~int8 | ~int16 | ~int32 | ~int64](values []T, factor int64) readFunc {
@@ -221,7 +238,7 @@ func integerReader[T ~int8 | ~int16 | ~int32 | ~int64](values []T, factor int64)
 func timeReader[T ~int64](values []T, t arrow.DataType) (readFunc, error) {
 	microseconds := t.(arrow.TemporalWithUnit).TimeUnit().Multiplier().Microseconds()
 	if microseconds == 0 {
-		return nil, fmt.Errorf("values of the type %s are finer than microseconds", t)
+		return nil, FormError(fmt.Sprintf("values of the type %s are finer than microseconds", t))
 	}
 	return integerReader(values, microseconds), nil
 }
@@ -229,7 +246,7 @@ func timeReader[T ~int64](values []T, t arrow.DataType) (readFunc, error) {
 // planRepeatedReader plans a list or a map. Each of its elements has these parts.
 func (r reader) planRepeatedReader(columns []iceberg.NestedField, list array.ListLike, parts ...arrow.Array) (_ readFunc, err error) {
 	if len(columns) != len(parts) {
-		return nil, fmt.Errorf("the file has values of the type %s", list.DataType())
+		return nil, FormError(fmt.Sprintf("the file has values of the type %s", list.DataType()))
 	}
 
 	readers := make([]readFunc, len(parts))

@@ -228,6 +228,11 @@ func (o *output) end(err error) error {
 
 // Read calls visit for all rows of a file, also for deleted ones. See [rows.Read].
 func (t *Table) Read(ctx context.Context, f iceberg.DataFile, l *rows.Layout, visit func(uint32, rows.Row) error) error {
+	return t.withParquet(f, func(in *io.SectionReader) error { return rows.Read(ctx, in, l, visit) })
+}
+
+// withParquet opens a file, which must be in Parquet, for the time of a call.
+func (t *Table) withParquet(f iceberg.DataFile, read func(*io.SectionReader) error) error {
 	if f.FileFormat() != iceberg.ParquetFile || f.Count() > math.MaxUint32 {
 		return fmt.Errorf("%s has the format %s and %d rows, which is %w: rewrite it as Parquet with a query engine",
 			f.FilePath(), f.FileFormat(), f.Count(), ErrUnsupported)
@@ -239,7 +244,7 @@ func (t *Table) Read(ctx context.Context, f iceberg.DataFile, l *rows.Layout, vi
 	}
 	defer func() { _ = file.Close() }()
 
-	if err := rows.Read(ctx, io.NewSectionReader(file, 0, f.FileSizeBytes()), l, visit); err != nil {
+	if err := read(io.NewSectionReader(file, 0, f.FileSizeBytes())); err != nil {
 		return fmt.Errorf("reading %s: %w", f.FilePath(), err)
 	}
 	return nil

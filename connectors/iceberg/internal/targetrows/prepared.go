@@ -3,6 +3,7 @@ package targetrows
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 
@@ -19,18 +20,28 @@ func Survey(columns []iceberg.NestedField, hasRows bool) replica.Survey {
 	return found
 }
 
-// CheckPrepared returns an error if a step would retype or relax a column of a prepared table, or remove one that the source has
-// never had. Files are written with the types that typeOf returns, so no other type fits.
-func CheckPrepared(s *replica.Step, present []iceberg.NestedField, typeOf func(replica.Column) iceberg.Type) error {
+// CheckPrepared returns an error if a step would retype, relax or rename a column of a prepared table. Files are written with the
+// types that typeOf returns, so no other type fits.
+//
+// whyNotKept is called for each column that the pipeline does not write. It returns a predicate such as "is required" if the table
+// can't have that column, and otherwise "".
+func CheckPrepared(
+	s *replica.Step, present []iceberg.NestedField, typeOf func(replica.Column) iceberg.Type, whyNotKept func(iceberg.NestedField) string,
+) error {
 	if !s.Table.IsPrepared {
 		return nil
 	}
 
 	var problems []string
 	for _, column := range present {
+		namesake := slices.IndexFunc(s.Table.Columns, func(c replica.Column) bool { return strings.EqualFold(c.Name, column.Name) })
 		switch c, isKnown := successorOf(s, column.Name); {
+		case !isKnown && namesake >= 0:
+			problems = append(problems, fmt.Sprintf("column %s needs the name %s", column.Name, s.Table.Columns[namesake].Name))
 		case !isKnown:
-			problems = append(problems, fmt.Sprintf("the source has no column %s", column.Name))
+			if why := whyNotKept(column); why != "" {
+				problems = append(problems, fmt.Sprintf("column %s %s, but the source lacks it or a rule excludes it", column.Name, why))
+			}
 		case c == nil:
 		case !rows.HasSameForm(column.Type, typeOf(*c)):
 			problems = append(problems, fmt.Sprintf("column %s has the type %s, and needs %s", column.Name, column.Type, typeOf(*c)))

@@ -34,6 +34,14 @@ func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	return found, r.Explain(err)
 }
 
+// CheckPrepared implements abilities.PreparedChecker. A load keeps the values of the user's own columns.
+func (r *Target) CheckPrepared(ctx context.Context, t *replica.Table) (emptied []string, _ error) {
+	return nil, r.Explain(r.InTransaction(ctx, func(tx *batches.Transaction) error {
+		_, err := r.fit(ctx, tx, &replica.Step{Table: t})
+		return err
+	}))
+}
+
 // HasValues implements abilities.ColumnEmptier.
 func (r *Target) HasValues(ctx context.Context, name replica.Name, column string) (bool, error) {
 	hasValues, err := sqldb.HasRows(ctx, r.DB, "FROM "+r.QuoteTable(r.SQLName(name))+" WHERE "+r.Quote(column)+" IS NOT NULL")

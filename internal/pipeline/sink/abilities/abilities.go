@@ -36,6 +36,7 @@ type Target struct {
 	EmptyFinder        EmptyFinder
 	Identifier         contract.Identifier
 	OwnColumnChecker   OwnColumnChecker
+	PreparedChecker    PreparedChecker
 	Replacer           contract.Replacer
 	RowCounter         RowCounter
 
@@ -92,6 +93,7 @@ func Of(target contract.Target) *Target {
 	t.EmptyFinder, _ = target.(EmptyFinder)
 	t.Identifier, _ = target.(contract.Identifier)
 	t.OwnColumnChecker, _ = target.(OwnColumnChecker)
+	t.PreparedChecker, _ = target.(PreparedChecker)
 	t.Replacer, _ = target.(contract.Replacer)
 	t.RowCounter, _ = target.(RowCounter)
 
@@ -131,6 +133,13 @@ type ColumnEmptier interface {
 
 	// EmptyColumn sets such a column to null in all rows.
 	EmptyColumn(ctx context.Context, name contract.Name, column string) error
+}
+
+// PreparedChecker is a [contract.Adopter] that can tell a plan what the first load does with a prepared table.
+type PreparedChecker interface {
+	// CheckPrepared returns the error of [contract.Misfit] if the table does not fit. Otherwise it returns the columns that the
+	// pipeline does not write, and whose values the load would lose. It changes nothing.
+	CheckPrepared(ctx context.Context, t *contract.Table) (emptied []string, _ error)
 }
 
 // OwnColumnChecker is a [contract.Target] in which users can add columns of their own to a table.

@@ -34,6 +34,7 @@ type declined interface {
 	abilities.DirectLoader
 	abilities.InPlaceStager
 	abilities.OwnColumnChecker
+	abilities.PreparedChecker
 
 	// These would count the rows of other servers too.
 	abilities.EmptyFinder

@@ -270,7 +270,7 @@ func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
 // EndLoad notes that a load has ended, and with it any gap that it has marked.
 func (s *State) EndLoad() {
 	s.setProgress(s.Progress().EndLoad())
-	s.HasLoaded, s.Cause, s.WhyLoaded = true, "", ""
+	s.HasLoaded, s.IsAdopting, s.Cause, s.WhyLoaded = true, false, "", ""
 	s.FailedLoads, s.IsSwapRefused, s.IsHalfChanged, s.Feed = 0, false, false, Feed{}
 	if s.Stale != nil {
 		s.Cause = "some of its partitions or shards have changed during its load"

@@ -94,6 +94,9 @@ type State struct {
 	WhyLoaded   string `json:"why_loaded,omitempty"`  // why it would not, for users
 	Hidden      string `json:"hidden,omitempty"`      // the tablestream.Header.Hidden that all its rows obey
 
+	// IsAdopting says that a prepared table has begun with a comparison, and that neither that nor a load has ended yet.
+	IsAdopting bool `json:"adopting,omitempty"`
+
 	Scopes // see scopes.go
 
 	LeftOut LeftOut `json:"left_out,omitzero"`

@@ -232,6 +232,7 @@ for name in ("fits", "typed"):
     deltalake.write_deltalake(location + "/public/" + name, result)`, folder, nil)
 	must(t, err)
 
+	p.expectPrinted([]string{"plan", "-f", p.args[1]}, 1, "does not fit its source")
 	p.expectFailure("typed is paused", "column v has the type int, and needs string")
 	db.exec("ALTER TABLE typed ALTER v TYPE INT USING 1")
 	p.once()

@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"os/exec"
 	"path/filepath"
@@ -131,6 +132,74 @@ func TestACopyByPyIcebergIsComparedAndKept(t *testing.T) {
 	db.exec("ALTER TABLE orders ADD size INT", "UPDATE orders SET size = 1 WHERE id = 7", "DELETE FROM orders WHERE id = 8")
 	p.adoptOnce()
 	expectEqual(db, p.targets...)
+}
+
+// pyIcebergLeftovers writes a table for each of its arguments, as another tool may have left it. All have the columns of the source.
+const pyIcebergLeftovers = `
+import shutil, sys
+import pyarrow as pa, pyarrow.parquet as pq
+from pyiceberg.catalog.sql import SqlCatalog
+
+catalog = SqlCatalog("own", uri="sqlite:///:memory:")
+catalog.create_namespace("public")
+for name in sys.argv[2:]:
+    folder, ids = sys.argv[1] + "/public/" + name, list(range(1, 201)) * (2 if name == "repeated" else 1)
+    rows = pa.table({"id": pa.array(ids, "int32"), "secret": ["zzclear"] * len(ids)})
+    if name != "hidden":
+        rows = rows.append_column(pa.field("__op", pa.string(), nullable=name != "required"), [["c"] * len(ids)])
+    table = catalog.create_table("public." + name, rows.schema, location=folder, properties={"write.parquet.compression-codec": "uncompressed"})
+    if name.startswith("imported"):
+        pq.write_table(rows, folder + "/import.parquet", compression="none")
+        table.add_files([folder + "/import.parquet"])
+    else:
+        table.append(rows)
+    shutil.copy(table.metadata_location, folder + "/metadata/v1.metadata.json")
+    open(folder + "/metadata/version-hint.text", "w").write("1")
+`
+
+func TestIcebergTablesOfOtherToolsAreAdoptedAsThePlanSays(t *testing.T) {
+	tier.In(t, tier.Full)
+	const emptied = "the columns that the pipeline does not write (%s) become null, and the rows of the existing table are replaced, since %s"
+	cases := map[string]struct{ plan, counts string }{ // the counts are those of rows, secrets and values of __op
+		"extra":           {"the existing table is compared", "200|200|199"},
+		"repeated":        {"the existing table is compared", "200|200|0"},
+		"imported":        {fmt.Sprintf(emptied, "__op", "it has files without field ids"), "200|200|0"},
+		"hidden":          {fmt.Sprintf(emptied, "secret", "its rules hide"), "200|0"},
+		"imported_hidden": {fmt.Sprintf(emptied, "secret, __op", "its rules hide"), "200|0|0"},
+		"required":        {"column __op is required, but the source lacks it or a rule excludes it", "200|200|200"},
+	}
+	db := newDatabase(t, postgres)
+	p := newPipeline(db, iceberg)
+	warehouse, names := strings.TrimPrefix(p.targets[0].url, "iceberg://"), slices.Sorted(maps.Keys(cases))
+	for _, name := range names {
+		db.exec("CREATE TABLE "+name+" (id INT PRIMARY KEY, secret TEXT)", "INSERT INTO "+name+" SELECT generate_series(1, 200), 'zzclear'")
+	}
+	db.exec("UPDATE extra SET secret = 'changed' WHERE id = 7")
+	python, err := testenv.Python("pyiceberg")
+	must(t, err)
+	if output, err := exec.Command(python, append([]string{"-c", pyIcebergLeftovers, warehouse}, names...)...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	p.useFile(db, "name: shop\nsource: {url: 'SOURCE'}\ntables: [{match: '*hidden', exclude: [secret]}, {match: '*', allow: [secret]}]\n"+
+		"targets: {lake: {url: 'TARGET0', adopt: true}}")
+
+	_, plan := p.run("plan", "-f", p.args[1])
+	p.expectFailure("required is paused", cases["required"].plan)
+
+	for name, c := range cases {
+		if !strings.Contains(strings.Join(strings.Fields(plan), " "), c.plan) {
+			t.Errorf("the plan lacks %q:\n%s", c.plan, plan)
+		}
+		counted, err := testenv.DuckDB("SELECT count(COLUMNS(*)) FROM iceberg_scan('" + filepath.Join(warehouse, "public", name) + "')")
+		if err != nil || counted.Lines()[0] != c.counts {
+			t.Errorf("table %s has the counts %v, want %s: %v", name, counted.Lines(), c.counts, err)
+		}
+	}
+
+	db.exec("DROP TABLE required", "UPDATE imported SET secret = 'later' WHERE id = 8", "ALTER TABLE hidden ADD flag BOOLEAN")
+	p.expectOf("resync shop hidden", 0)
+	p.once()
+	p.expectVerified()
 }
 
 func TestACopyWithOtherColumnsOrUnmaskedValuesIsReplaced(t *testing.T) {
