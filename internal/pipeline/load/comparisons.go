@@ -176,9 +176,17 @@ func (cs *Comparisons) review(now time.Time) {
 	}
 }
 
+// AdoptionReason is shown in the place of [tablestream.FirstLoadReason] for a table that its target has already.
+const AdoptionReason = "the table was adopted"
+
 func (cs *Comparisons) loadInstead(l *load, why string) {
+	reason := l.Reason
+	if reason == tablestream.FirstLoadReason { // a new table is only compared if its target has adopted it
+		reason = AdoptionReason
+	}
+
 	cs.loads.end(l)
-	cs.loads.queue(l.table, Request{Targets: l.Targets, Reason: l.Reason + ". It is loaded, since " + why})
+	cs.loads.queue(l.table, Request{Targets: l.Targets, Reason: reason + ". It is loaded, since " + why})
 }
 
 func (l *load) describeComparison() Progress {

@@ -80,7 +80,7 @@ func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) e
 		next.Fidelity = t.table.formerFidelity
 	}
 	if isAdopted && next.Cause == tablestream.FirstLoadReason {
-		next.Cause = "the table was adopted"
+		next.Cause = load.AdoptionReason
 	}
 
 	// A prepared table has no state yet, and a write can't store a table's first state. Alter can, and here it changes no

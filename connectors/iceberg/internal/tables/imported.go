@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"path"
@@ -30,4 +31,13 @@ func (t *Table) CheckImportedFiles(ctx context.Context, c *Contents) error {
 	return forEach(suspects, func(_ int, f *File) error {
 		return t.withParquet(f, func(in *io.SectionReader) error { return rows.CheckFieldIDs(ctx, in) })
 	})
+}
+
+// hasInFolder reports whether a file is below the table's location. The two may spell their scheme in different ways.
+func (t *Table) hasInFolder(location string) bool {
+	withoutScheme := func(location string) string {
+		_, rest, _ := strings.Cut(location, "://")
+		return cmp.Or(LocalFolder(location), rest)
+	}
+	return strings.HasPrefix(withoutScheme(location), strings.TrimSuffix(withoutScheme(t.Location()), "/")+"/")
 }

@@ -69,7 +69,9 @@ func (t *Table) Purge(ctx context.Context, s Selection) error {
 		}
 	}
 	for location := range unused {
-		if isInUse[path.Base(location)] {
+		// An imported file in another folder is the user's original, which other programs may still read.
+		isOriginal := tr.isImported[location] && !t.hasInFolder(location)
+		if isInUse[path.Base(location)] || isOriginal {
 			continue
 		}
 		if err := t.fs.Remove(t.ctx, location); err != nil && !errors.Is(err, fs.ErrNotExist) {

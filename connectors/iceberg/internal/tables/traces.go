@@ -35,6 +35,8 @@ type tracer struct {
 	manifests map[string][]string // the paths of their files, including the removed ones
 	isDeletes map[string]bool     // the paths of position deletes, which have no values
 	isOutside map[string]bool     // the paths of the files whose bounds rule the rows out
+
+	isImported map[string]bool // the paths of the files without field ids that only earlier snapshots have
 }
 
 func newTracer(s Selection) *tracer {
@@ -44,6 +46,8 @@ func newTracer(s Selection) *tracer {
 		manifests: map[string][]string{},
 		isDeletes: map[string]bool{},
 		isOutside: map[string]bool{},
+
+		isImported: map[string]bool{},
 	}
 }
 
@@ -134,7 +138,8 @@ func (tr *tracer) namesInUse() (map[string]bool, error) {
 	return names, nil
 }
 
-// search reports whether a file has a selected row.
+// search reports whether a file has a selected row. An imported file can't be read. It counts as having one if the branch no
+// longer needs it, as after the load that has adopted its table.
 func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ error) {
 	if isFound, isRead := tr.hasRows[location]; isRead || tr.isDeletes[location] {
 		return isFound, nil
@@ -153,7 +158,9 @@ func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ 
 		isFound = tr.Selects(row, isDead(position)) || isFound // the selection notes each key that it sees
 		return nil
 	})
-	if err != nil {
+	if errors.Is(err, rows.ErrNoFieldIDs) && tr.head.Data[location] == nil {
+		isFound, tr.isImported[location] = true, true
+	} else if err != nil {
 		return false, fmt.Errorf("reading %s: %w", location, err)
 	}
 	tr.hasRows[location] = isFound

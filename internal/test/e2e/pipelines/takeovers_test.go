@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -147,10 +148,12 @@ for name in sys.argv[2:]:
     rows = pa.table({"id": pa.array(ids, "int32"), "secret": ["zzclear"] * len(ids)})
     if name != "hidden":
         rows = rows.append_column(pa.field("__op", pa.string(), nullable=name != "required"), [["c"] * len(ids)])
-    table = catalog.create_table("public." + name, rows.schema, location=folder, properties={"write.parquet.compression-codec": "uncompressed"})
+    table = catalog.create_table("public." + name, rows.schema, location=folder)
     if name.startswith("imported"):
-        pq.write_table(rows, folder + "/import.parquet", compression="none")
-        table.add_files([folder + "/import.parquet"])
+        paths = [folder + "/import.parquet", sys.argv[1] + "/" + name + ".parquet"]
+        pq.write_table(rows[:100], paths[0])
+        pq.write_table(rows[100:], paths[1])
+        table.add_files(paths)
     else:
         table.append(rows)
     shutil.copy(table.metadata_location, folder + "/metadata/v1.metadata.json")
@@ -196,8 +199,18 @@ func TestIcebergTablesOfOtherToolsAreAdoptedAsThePlanSays(t *testing.T) {
 		}
 	}
 
-	db.exec("DROP TABLE required", "UPDATE imported SET secret = 'later' WHERE id = 8", "ALTER TABLE hidden ADD flag BOOLEAN")
-	p.expectOf("resync shop hidden", 0)
+	if printed := p.output.String(); strings.Contains(printed, "the table is new") || strings.Contains(printed, "hidden is paused") {
+		t.Error("a table is said to be new, or is paused against its plan")
+	}
+	for path, stays := range map[string]bool{"public/imported_hidden/import.parquet": false, "imported_hidden.parquet": true} {
+		if _, err := os.Stat(filepath.Join(warehouse, path)); (err == nil) != stays {
+			t.Errorf("the file %s stays: %t, want %t", path, err == nil, stays)
+		}
+	}
+
+	must(t, os.RemoveAll(filepath.Join(warehouse, "public", "required")))
+	db.exec("UPDATE imported SET secret = 'later' WHERE id = 8",
+		"ALTER TABLE hidden ADD flag BOOLEAN DEFAULT random() < 0.5") // which takes another load
 	p.once()
 	p.expectVerified()
 }
