@@ -210,5 +210,11 @@ func TestAHistoryThatIsRenamedBackGoesOnIfItsOtherNameIsLate(t *testing.T) {
 		h.run("a")
 
 		h.expect("r1 c3", "renamed back")
+
+		h.rename("b")
+		h.insert(4)
+		h.run("b", "a")
+
+		h.expect("r1 c3 c4", "renamed back")
 	})
 }

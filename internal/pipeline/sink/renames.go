@@ -118,7 +118,8 @@ func (t *storedTable) keepName(r *tablestream.Record) {
 		return
 	}
 
-	if s.KeepsPastRows() && t.isRenamedBackBy(r) {
+	if t.isRenamedBackBy(r) {
+		s.NoteLeft(tablestate.LeftTopic{Topic: s.MovedTo, Offset: tablestate.UnknownOffset})
 		t.noteGap("it was renamed and renamed back, and the target has not taken the changes in between")
 	}
 	s.NamedAt = positionOf(r)
@@ -187,7 +188,7 @@ func (sc *schemaChanger) hasEarlierName(ctx context.Context, origin connectapi.O
 				return false, err
 			}
 
-			_, hasLeft := t.state.LeftAt(origin.Topic)
+			_, hasLeft := t.state.LeftAt(origin.Topic, origin.History)
 			mayMove := t.mayHandOverName() && !t.state.IsPast(positionOf(r))
 			if mayMove && (origin.Offset == 0 || hasLeft) {
 				return true, nil
@@ -210,14 +211,14 @@ func (sc *schemaChanger) decideHandOver(former *storedTable, origin connectapi.O
 		return leaveFormer
 	}
 
-	left, isReturning := s.LeftAt(origin.Topic)
-	if isReturning = isReturning && left.History == origin.History; isReturning && origin.Offset < left.Offset {
+	leftAt, isReturning := s.LeftAt(origin.Topic, origin.History)
+	if origin.Offset < leftAt {
 		return leaveFormer // the table has had this record before it left
 	}
 
 	// Without a list of tables, the records that a new table lacks are deleted, or a user has given them up. That may be the
 	// user's way past a rename that the target refuses.
-	isFirst := origin.Offset == 0 || isReturning && origin.Offset == left.Offset
+	isFirst := origin.Offset == 0 || origin.Offset == leftAt
 	if !isFirst && !isReturning && len(sc.cfg.Tables) == 0 && !sc.table.awaitsName {
 		return leaveFormer
 	}

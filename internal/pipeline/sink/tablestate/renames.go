@@ -10,26 +10,31 @@ import (
 type LeftTopic struct {
 	Topic   string `json:"topic"`
 	History string `json:"history,omitempty"`
-	Offset  int64  `json:"offset"` // of the next record
+	Offset  int64  `json:"offset"` // of the next record; UnknownOffset if the table has passed the topic by
 }
 
 // maxLeftTopics bounds the former names that a table can return to.
 const maxLeftTopics = 8
 
-// LeftAt returns where the table has stopped in a topic, and whether it has had the name of that topic.
-func (s *State) LeftAt(topic string) (_ LeftTopic, hasLeft bool) {
-	if i := slices.IndexFunc(s.LeftTopics, func(left LeftTopic) bool { return left.Topic == topic }); i >= 0 {
-		return s.LeftTopics[i], true
+// LeftAt returns the offset at which the table has stopped in a history of a topic, or UnknownOffset. It also reports whether the
+// table has had the name of that topic.
+func (s *State) LeftAt(topic, history string) (offset int64, hasLeft bool) {
+	i := slices.IndexFunc(s.LeftTopics, func(left LeftTopic) bool { return left.Topic == topic })
+	if i < 0 || s.LeftTopics[i].History != history {
+		return UnknownOffset, i >= 0
 	}
-	return LeftTopic{}, false
+	return s.LeftTopics[i].Offset, true
+}
+
+// NoteLeft remembers a name that the table no longer has.
+func (s *State) NoteLeft(left LeftTopic) {
+	others := slices.DeleteFunc(slices.Clone(s.LeftTopics), func(other LeftTopic) bool { return other.Topic == left.Topic })
+	s.LeftTopics = append(others[max(len(others)+1-maxLeftTopics, 0):], left)
 }
 
 // MoveTo lets the table go on with a record in the topic of its new name. position is that of the record.
 func (s *State) MoveTo(topic, history string, offset int64, position tablestream.Position) {
-	left := slices.DeleteFunc(slices.Clone(s.LeftTopics), func(left LeftTopic) bool { return left.Topic == topic })
-	left = append(left, LeftTopic{s.Topic, s.History, s.Offset})
-	s.LeftTopics = left[max(len(left)-maxLeftTopics, 0):]
-
+	s.NoteLeft(LeftTopic{s.Topic, s.History, s.Offset})
 	s.Topic, s.History, s.Offset, s.Barrier, s.NamedAt = topic, history, offset, 0, position
 	s.IsDropped, s.MovedTo, s.Staged, s.Rejoin = false, "", nil, Rejoin{}
 }
