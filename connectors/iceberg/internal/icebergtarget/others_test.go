@@ -304,6 +304,9 @@ func TestATableTakesChangesAfterDuckDBHasWrittenIt(t *testing.T) {
 
 	inDuckDB("DELETE FROM written.shop.t WHERE id = 2")
 	inDuckDB("INSERT INTO written.shop.t VALUES (4), (5)")
+	if formats := inDuckDB("SELECT file_format FROM iceberg_metadata(written.shop.t)"); !slices.Contains(formats, "parquet") {
+		t.Fatalf("the files have the formats %q, of which none is in lower case", formats)
+	}
 	must(t, p.write(p.table, 3, 4))
 	_, err := upkeep.Run(t.Context(), p.load(), upkeep.Options{MaxBytes: 1 << 30})
 	must(t, err)

@@ -198,6 +198,7 @@ func TestAPreparedTableThatDoesNotFitPauses(t *testing.T) {
 	}
 	p = withOptions(db, p, "adopt: true")
 
+	p.expectPrinted([]string{"plan", "-f", p.args[1]}, 1, "would be paused", cases[0].why, cases[1].why, cases[2].why)
 	_, printed := p.tryOnce()
 
 	for _, c := range cases {
