@@ -207,18 +207,9 @@ func validate(ctx context.Context, cfg Config) error {
 	var loss error
 	err = address.Validate(ctx, func(ctx context.Context, client *mongo.Client) error {
 		d := deployment{s, client}
-		now, err := d.clusterTime(ctx)
-		if err != nil {
+		if err := d.checkChangeStreams(ctx); err != nil {
 			return err
 		}
-		if !s.isCopy() {
-			changes, err := d.watch(ctx, position{time: now})
-			if err != nil {
-				return err
-			}
-			server.Close(changes)
-		}
-
 		if err := d.checkExclusions(ctx, formerNamesAllowed); err != nil {
 			return err
 		}
