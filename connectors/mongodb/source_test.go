@@ -70,6 +70,24 @@ func TestAcceptanceOfTheSource(t *testing.T) {
 	})
 }
 
+func TestTheSourceWaitsWhileTheServerShedsLoad(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	server := mongotest.Start(t, mongotest.Options{Args: []string{"--setParameter", "enableTestCommands=1"}})
+	insertID(t, server, "1")
+	c := newSource(t, sourceConfig(server))
+	c.Start()
+	awaitKey(t, c, "1")
+	insertID(t, server, "2")
+	awaitKey(t, c, "2")
+
+	server.ShedLoad(t, bson.M{"times": 8}, "getMore", "aggregate") // more often than the driver retries
+	insertID(t, server, "3")
+	awaitKey(t, c, "3") // a request that was running may have brought it
+	insertID(t, server, "4")
+
+	awaitKey(t, c, "4")
+}
+
 const allTypes = `"int": -1, "long": {"$numberLong": "9007199254740993"}, "doubles": [0.1, 1.0, 1e21, 1e-7, {"$numberDouble": "NaN"},
 	{"$numberDouble": "-Infinity"}], "decimal": {"$numberDecimal": "1.50"}, "text": "\"\\/\b\t\n\u0000\u007f Größe 漢 e\u0301 ʰ \u2028 😀",
 	"null": null, "yes": true, "empty": {}, "none": [], "nested": {"a": [{"b": 1, "c": [2, [3]]}]}, "oid": {"$oid": "5f0000000000000000000001"},

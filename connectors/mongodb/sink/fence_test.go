@@ -196,3 +196,32 @@ func TestAServerWithoutDeadlinesTakesAllWrites(t *testing.T) {
 
 	x.expectRow(2)
 }
+
+func TestATaskWaitsWhileTheServerShedsLoad(t *testing.T) {
+	tier.In(t, tier.Full)
+	x := startTwoTasks(t)
+	write := func() error {
+		return x.earlier.Write(t.Context(), x.step(2), []*replica.Batch{x.row(replica.Upsert, 1)})
+	}
+
+	for _, c := range []struct {
+		command string
+		step    func() error
+	}{
+		{"aggregate", func() error { return x.later.awaitWrites(t.Context(), ofTask, x.table.Name) }},
+		{"delete", func() error {
+			_, err := x.later.term(t.Context())
+			return err
+		}},
+		{"update", write},
+	} {
+		x.server.ShedLoad(t, "alwaysOn", c.command)
+		if err := c.step(); connectapi.KindOf(err) != connectapi.Transient {
+			t.Errorf("with a rejected %s the step ends with %v, want an error that is retried", c.command, err)
+		}
+	}
+
+	x.server.ShedLoad(t, "off")
+	x.must(write())
+	x.expectRow(1)
+}

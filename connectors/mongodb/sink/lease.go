@@ -93,7 +93,8 @@ func (t *target) term(ctx context.Context) (time.Duration, error) {
 	if l.hasDeadlines == nil {
 		tooLate := options.DeleteOne().SetLet(variablesUntil(time.Unix(1, 0)))
 		_, err := t.states().DeleteOne(ctx, bson.M{"_id": nil}, tooLate)
-		if _, isRefused := errors.AsType[mongo.WriteException](err); err != nil && !isRefused && !isRefusedCommand(err) {
+		_, isOfWrite := errors.AsType[mongo.WriteException](err)
+		if isRefused := isOfWrite && !server.IsOverload(err) || isRefusedCommand(err); err != nil && !isRefused {
 			return 0, t.classify(err)
 		}
 		l.hasDeadlines = new(isLate(err))

@@ -41,3 +41,17 @@ func TestOnlyTheContentOfADocumentFailsItsRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorOfAnOverloadedServerIsRetried(t *testing.T) {
+	labels, failure := []string{"SystemOverloadedError"}, mongo.WriteError{Code: 463}
+	for _, err := range []error{
+		mongo.CommandError{Code: 463, Labels: labels},
+		mongo.CommandError{Code: 462, Labels: labels},
+		mongo.WriteException{WriteErrors: mongo.WriteErrors{failure}, Labels: labels},
+		mongo.BulkWriteException{WriteErrors: []mongo.BulkWriteError{{WriteError: failure}}, Labels: labels},
+	} {
+		if connectapi.KindOf(errorOfRows(err)) != connectapi.Transient || isRefusedCommand(err) {
+			t.Errorf("%#v is not retried", err)
+		}
+	}
+}

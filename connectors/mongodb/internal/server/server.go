@@ -163,6 +163,12 @@ func hasClusterFault(err error) bool {
 	return (isOfWrites || isOfWrite) && HasCode(err, clusterCodes...)
 }
 
+// IsOverload reports whether the server has rejected an operation to shed load. Such errors have several codes, but one label.
+func IsOverload(err error) bool {
+	labeled, hasLabels := errors.AsType[mongo.LabeledError](err)
+	return hasLabels && labeled.HasErrorLabel(driver.ErrSystemOverloadedError)
+}
+
 // FindsNoServer reports whether an error says that the client has found no server for a request in time.
 func FindsNoServer(err error) bool {
 	_, isUnselected := errors.AsType[topology.ServerSelectionError](err)
@@ -188,7 +194,7 @@ func Classify(err error) error {
 	case HasCode(err, Unauthorized):
 		return fmt.Errorf("the user lacks a privilege; a source needs the role read, and a sink readWrite: %w", err)
 	case FindsNoServer(err), isOfConnection, isOfPool, mongo.IsNetworkError(err), mongo.IsTimeout(err),
-		errors.Is(err, mongo.ErrClientDisconnected), HasCode(err, passingCodes...), hasClusterFault(err):
+		errors.Is(err, mongo.ErrClientDisconnected), HasCode(err, passingCodes...), hasClusterFault(err), IsOverload(err):
 		return connectapi.Retry(fmt.Errorf("MongoDB is unreachable or busy: %w", err), 0)
 	}
 	return err

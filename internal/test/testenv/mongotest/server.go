@@ -165,3 +165,19 @@ func (s *Server) ExpireOplog(t testing.TB) {
 		return oldestSecond > second
 	})
 }
+
+// ShedLoad has the server reject some commands of Penstock's connectors, as Atlas does under load. mode is that of a fail point,
+// such as "alwaysOn" or "off". The server needs the parameter enableTestCommands.
+func (s *Server) ShedLoad(t testing.TB, mode any, commands ...string) {
+	t.Helper()
+	const overloaded = 463
+	_, err := s.run(bson.D{{Key: "configureFailPoint", Value: "failCommand"}, {Key: "mode", Value: mode}, {Key: "data", Value: bson.M{
+		"failCommands": append([]string{}, commands...),
+		"appName":      "penstock",
+		"errorCode":    overloaded,
+		"errorLabels":  []string{"SystemOverloadedError", "RetryableError"},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
