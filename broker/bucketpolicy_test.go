@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/johannesboyne/gofakes3"
@@ -39,7 +42,7 @@ func TestStoresAskForTheEncryptionThatTheirBucketDemands(t *testing.T) {
 		{kind: "hunter2", wantError: "must be AES256, aws:kms or aws:kms:dsse"},
 		{kind: "AES256", key: "hunter2", wantError: "a key needs the encryption aws:kms"},
 	} {
-		server := httptest.NewServer(s3policy.DemandEncryption(newMockS3(t, "state"), c.demandedKind, c.demandedKey))
+		server := httptest.NewServer(s3policy.DemandEncryption(gofakes3.New(newMockS3(t)).Server(), c.demandedKind, c.demandedKey))
 		t.Cleanup(server.Close)
 		endpoint = server.URL
 
@@ -58,10 +61,46 @@ func TestStoresAskForTheEncryptionThatTheirBucketDemands(t *testing.T) {
 	}
 }
 
-func newMockS3(t *testing.T, bucket string) http.Handler {
+func TestOnlyTheFirstRunThatFindsVersioningIsTold(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	var versionID atomic.Value
+	store := gofakes3.New(newMockS3(t), gofakes3.WithoutVersioning()).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Amz-Version-Id", versionID.Load().(string))
+		store.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+
+	for i, run := range []struct {
+		versionID     string
+		isKept, isNew bool
+	}{{}, {versionID: "null"}, {versionID: "3sL4kq", isKept: true, isNew: true}, {versionID: "rOWhE0", isKept: true}} {
+		versionID.Store(run.versionID)
+		s, err := OpenStateStore("s3://state/shop?region=us-east-1&endpoint=" + server.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		isTold := false
+		lease, err := s.Acquire(t.Context(), LeaseOptions{OnVersioned: func() { isTold = true }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		folder := t.TempDir()
+		err = errors.Join(Download(t.Context(), lease, folder), Upload(t.Context(), lease, folder, slog.New(slog.DiscardHandler)))
+		lease.Release()
+
+		if err != nil || isTold != run.isNew || s.KeepsVersions() != run.isKept {
+			t.Errorf("run %d is told: %t, finds versioning: %t, and has the error %v", i, isTold, s.KeepsVersions(), err)
+		}
+	}
+}
+
+func newMockS3(t *testing.T) gofakes3.Backend {
 	backend := s3mem.New()
-	if err := backend.CreateBucket(bucket); err != nil {
+	if err := backend.CreateBucket("state"); err != nil {
 		t.Fatal(err)
 	}
-	return gofakes3.New(backend).Server()
+	return backend
 }

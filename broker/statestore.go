@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/internal/objstore"
 )
 
 // StateStore is an object store that is the only lasting place of a data directory. A run acquires its lease, downloads the
@@ -47,6 +48,18 @@ func OpenStateStore(url string) (*StateStore, error) {
 
 // URL returns the address of the store, without parameters.
 func (s *StateStore) URL() string { return s.objects.URL() }
+
+// KeepsVersions reports whether the bucket keeps deleted objects as versions. That is known once a lease was acquired.
+func (s *StateStore) KeepsVersions() bool { return s.objects.KeepsVersions() }
+
+// VersionsRemedy returns a clause that says how a bucket with versioning gets rid of deleted objects.
+func (s *StateStore) VersionsRemedy() string {
+	if location, _ := objstore.ParseLocation(s.URL()); location.Cloud != objstore.S3 {
+		return "give the prefix a lifecycle rule that deletes previous versions after a day"
+	}
+	return "give the prefix two lifecycle rules: one that expires noncurrent versions after a day (NoncurrentVersionExpiration), " +
+		"and one that removes expired delete markers (ExpiredObjectDeleteMarker)"
+}
 
 // Acquire returns the lease, once no other run can act on the store any more. The caller releases it.
 func (s *StateStore) Acquire(ctx context.Context, o LeaseOptions) (*Lease, error) {

@@ -52,6 +52,10 @@ type PutOptions struct {
 	// upload in parts.
 	Version *string
 
+	// OnVersioned, unless it is nil, is called if the store says that it keeps the object after it is replaced or deleted. Only
+	// S3 and Azure say so, and not after an upload in parts.
+	OnVersioned func()
+
 	ContentType string
 	Label       string            // ASCII text that is kept in the object's metadata
 	Tags        map[string]string // only S3 keeps them
@@ -72,6 +76,13 @@ func (o PutOptions) IsConditional() bool { return o.IsNew || o.Replaces != "" }
 func (o PutOptions) NoteVersion(version string) {
 	if o.Version != nil {
 		*o.Version = version
+	}
+}
+
+// NoteVersionID is called by a [Bucket] with the ID that versioning has given the object, which is empty without versioning.
+func (o PutOptions) NoteVersionID(id string) {
+	if isKept := id != "" && id != "null"; isKept && o.OnVersioned != nil { // S3 has that ID while versioning is suspended
+		o.OnVersioned()
 	}
 }
 

@@ -45,6 +45,8 @@ type Holder struct {
 	Address string    `json:"address,omitempty"` // of its REST API
 	Since   time.Time `json:"since"`
 	KeyID   string    `json:"key_id,omitempty"` // of the key that seals secrets. Without one, that of the holder before is kept
+
+	IsVersioned bool `json:"versioned,omitempty"` // it has found that the store keeps deleted objects
 }
 
 // LeaseOptions say how a lease is acquired. The functions may be nil.
@@ -63,6 +65,9 @@ type LeaseOptions struct {
 
 	// OnKept is called if [Lease.Release] can't delete the renewals of a lease that was in force.
 	OnKept func(error)
+
+	// OnVersioned is called if the store keeps deleted objects as versions, unless the last holder has found that too.
+	OnVersioned func()
 }
 
 // ErrTakenOver is wrapped by the error of a lease that another run has taken.
@@ -107,7 +112,11 @@ func Acquire(ctx context.Context, store tierstore.Store, o LeaseOptions) (*Lease
 		holder.Since, holder.KeyID = time.Now().UTC().Truncate(time.Second), cmp.Or(holder.KeyID, w.holder.KeyID)
 		l.claim = claim{Format: leasedClaimFormat, Token: rand.Text(), Holder: &holder}
 
+		wasVersioned := w.holder.IsVersioned
 		if err = l.begin(ctx, w); err == nil {
+			if holder.IsVersioned && !wasVersioned && o.OnVersioned != nil {
+				o.OnVersioned()
+			}
 			return l, nil
 		}
 		l.Release()
@@ -131,6 +140,7 @@ func (l *Lease) begin(ctx context.Context, w *leaseWatch) (err error) {
 	}); err != nil {
 		return err
 	}
+	l.claim.Holder.IsVersioned = l.bucket.store.KeepsVersions()
 	if err := l.repeat(ctx, func() error { return l.bucket.createClaim(ctx, l.epoch, l.claim) }); err != nil {
 		return err
 	}

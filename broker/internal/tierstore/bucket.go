@@ -11,6 +11,7 @@ import (
 	"os"
 	"sort"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -26,6 +27,8 @@ type bucketStore struct {
 	bucket    objstore.Bucket
 	location  objstore.Location
 	transport *http.Transport
+
+	keepsVersions atomic.Bool
 }
 
 func openS3(c Config, l objstore.Location) (Store, error) {
@@ -137,8 +140,11 @@ func WithPace(ctx context.Context, spread time.Duration) context.Context {
 
 func (s *bucketStore) Create(ctx context.Context, name string, content [][]byte) error {
 	spread, _ := ctx.Value(paceKey{}).(time.Duration)
-	return s.explain(s.bucket.Put(ctx, s.location.Prefix()+name, join(content), objstore.PutOptions{IsNew: true, Spread: spread}))
+	options := objstore.PutOptions{IsNew: true, Spread: spread, OnVersioned: func() { s.keepsVersions.Store(true) }}
+	return s.explain(s.bucket.Put(ctx, s.location.Prefix()+name, join(content), options))
 }
+
+func (s *bucketStore) KeepsVersions() bool { return s.keepsVersions.Load() }
 
 func (s *bucketStore) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
 	return s.explain(objstore.ReadAt(ctx, s.bucket, s.location.Prefix()+name, b, offset))

@@ -123,3 +123,6 @@ func (f *Folder) explain(err error) error {
 	}
 	return err
 }
+
+// KeepsVersions implements [Store].
+func (*Folder) KeepsVersions() bool { return false }

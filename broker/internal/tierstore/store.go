@@ -27,6 +27,9 @@ type Store interface {
 	// Delete removes an object, if there is one.
 	Delete(ctx context.Context, name string) error
 
+	// KeepsVersions reports whether a Create has shown that deleted objects stay in the store, as versions.
+	KeepsVersions() bool
+
 	// URL returns the address of the store.
 	URL() string
 

@@ -80,6 +80,7 @@ func (b *Bucket) Put(ctx context.Context, name string, content *io.SectionReader
 	stored, err := b.client.NewBlockBlobClient(name).Upload(ctx, streaming.NopCloser(o.Body(content)), options)
 	if err == nil {
 		o.NoteVersion(versionOf(stored.ETag))
+		o.NoteVersionID(valueOf(stored.VersionID))
 	}
 	return o.Explain(explain(ctx, err))
 }

@@ -69,6 +69,7 @@ func (b *Bucket) put(ctx context.Context, name string, content *io.SectionReader
 	}
 	if err == nil {
 		o.NoteVersion(strings.Trim(stored.ETag, `"`))
+		o.NoteVersionID(stored.VersionID)
 	}
 	return err
 }

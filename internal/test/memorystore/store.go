@@ -132,6 +132,9 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	})
 }
 
+// KeepsVersions implements tierstore.Store.
+func (*Store) KeepsVersions() bool { return false }
+
 // URL implements tierstore.Store.
 func (s *Store) URL() string { return "mem://" }
 

@@ -167,6 +167,7 @@ func (r *remoteState) moveOut(ctx context.Context, folder string) (err error) {
 			folder, r.store.URL(), err)
 	}
 	r.notef("The data directory is now %s, and %s is empty.", folder, r.store.URL())
+	r.noteKeptVersions()
 	return nil
 }
 

@@ -150,6 +150,10 @@ func (r *remoteState) acquire(ctx context.Context, check func(*broker.LeaseHolde
 			r.notef("Warning: the lease of %s can't be released, so the next run waits for 40 s: %v. "+
 				"Check that the credentials allow deleting objects, or the prefix grows with each run.", r.store.URL(), err)
 		},
+		OnVersioned: func() {
+			r.notef("Warning: the bucket of %s has versioning, so it keeps every row that passes through the pipeline, and "+
+				"each start gets slower. Use a bucket without versioning, or %s.", r.store.URL(), r.store.VersionsRemedy())
+		},
 		OnLive: func(h broker.LeaseHolder) error {
 			if !r.isStandby {
 				return fmt.Errorf("another run uses %s: %s. Wait for it, or stop it", r.store.URL(), describeHolder(h))
@@ -159,6 +163,14 @@ func (r *remoteState) acquire(ctx context.Context, check func(*broker.LeaseHolde
 			return nil
 		},
 	})
+}
+
+// noteKeptVersions says what a bucket with versioning still has after a deletion.
+func (r *remoteState) noteKeptVersions() {
+	if r.store.KeepsVersions() {
+		r.notef("The bucket has versioning, so it still keeps the deleted objects of %s as noncurrent versions, with rows of your "+
+			"tables. Delete those versions, or %s.", r.store.URL(), r.store.VersionsRemedy())
+	}
 }
 
 // run acquires the lease, downloads the data directory, and runs the server until ctx ends or the lease is lost.
@@ -174,6 +186,7 @@ func (r *remoteState) run(ctx context.Context) (err error) {
 			r.lease.Release()
 		} else if err = r.lease.Erase(context.WithoutCancel(ctx)); err == nil {
 			r.notef("The data directory in %s is deleted.", r.store.URL())
+			r.noteKeptVersions()
 		}
 	}()
 	if err := broker.Download(ctx, r.lease, r.folder); err != nil {

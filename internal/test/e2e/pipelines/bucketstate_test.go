@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -456,6 +458,30 @@ func TestADataDirectoryMovesIntoABucketAndBack(t *testing.T) {
 	if sizes := bucket.sizes(); len(sizes) > 0 {
 		t.Errorf("after the move the bucket has %v", sizes)
 	}
+}
+
+func TestABucketWithVersioningIsNamedOnceAndAtTheDeletion(t *testing.T) {
+	tier.In(t, tier.Full)
+	db, bucket := newDatabase(t, mariaDB), newStateBucket(t)
+	db.exec("CREATE TABLE people (id INT PRIMARY KEY)", "INSERT INTO people VALUES (1)")
+	keys := credentials.NewStaticV4(bucket.server.AccessKey, bucket.server.SecretKey, "")
+	client, err := minio.New(strings.TrimPrefix(bucket.server.URL, "http://"), &minio.Options{Creds: keys})
+	must(t, err)
+	must(t, client.EnableVersioning(t.Context(), "state"))
+	p := newPipeline(db, sqlite)
+	p.useFile(db, p.fileWith(""))
+	p.variables = append(p.variables, stateKey)
+	bucket.keep(p)
+
+	for _, warnings := range []int{1, 0} {
+		code, printed := p.tryOnce()
+		for _, rule := range []string{"NoncurrentVersionExpiration", "ExpiredObjectDeleteMarker"} {
+			if code != 0 || strings.Count(printed, rule) != warnings {
+				t.Fatalf("the run has exited with %d, and should name %s %d times:\n%s", code, rule, warnings, printed)
+			}
+		}
+	}
+	p.expectOf("delete shop --yes", 0, "still keeps the deleted objects")
 }
 
 func TestTheStateCanBeInEachKindOfStore(t *testing.T) {
