@@ -41,7 +41,7 @@ func (c Connector[Config]) Definition() (*connectapi.Definition, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connector %s: %w", c.Name, err)
 	}
-	ofEngine, err := connectapi.ConfigOf[replica.Config]()
+	ofEngine, err := connectapi.ConfigOf[engineConfig]()
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +66,12 @@ func (c Connector[Config]) Definition() (*connectapi.Definition, error) {
 	return d, err
 }
 
+// engineConfig has the settings that each target has besides its own.
+type engineConfig struct {
+	replica.Config
+	Types string `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
+}
+
 // opener opens the target of a connector for each of its uses.
 type opener[Config any] struct {
 	connector     Connector[Config]
@@ -77,7 +83,12 @@ func (o opener[Config]) open(ctx context.Context, raw connectapi.RawConfig) (cfg
 	if err != nil {
 		return cfg, nil, err
 	}
-	if cfg, err = connectapi.DecodeConfig[replica.Config](o.ofEngine, raw.Raw); err != nil {
+	ofEngine, err := connectapi.DecodeConfig[engineConfig](o.ofEngine, raw.Raw)
+	if err != nil {
+		return cfg, nil, err
+	}
+	cfg = ofEngine.Config
+	if err := cfg.UseTypes(ofEngine.Types, 0); err != nil {
 		return cfg, nil, err
 	}
 	if !cfg.IsEnabled {

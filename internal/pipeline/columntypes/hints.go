@@ -1,6 +1,7 @@
 package columntypes
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -29,6 +30,20 @@ func HaveSameValues(a, b *connectapi.Schema) bool {
 func AreEqualOutsideSearch(a, b *connectapi.Schema) bool {
 	isIgnored := func(_ *connectapi.Schema, key string) bool { return isForSearch(key) }
 	return a.Equal(b) || describe(a, isIgnored) == describe(b, isIgnored)
+}
+
+// SearchRevisionParameter is a digest of the settings that a column has for a search index. Only a target's state has it.
+const SearchRevisionParameter = "penstock.search.revision"
+
+// WithSearchSettings returns a schema with the settings that another one has for a search index.
+func WithSearchSettings(s, of *connectapi.Schema) *connectapi.Schema {
+	for _, p := range of.Parameters() {
+		if isForSearch(p.Key) || p.Key == SearchRevisionParameter {
+			extended, _ := s.Builder().Parameter(p.Key, p.Value).Build() // the other schema has room for it
+			s = cmp.Or(extended, s)
+		}
+	}
+	return s
 }
 
 func isForSearch(key string) bool {

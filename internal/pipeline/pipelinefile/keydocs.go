@@ -215,7 +215,7 @@ var sectionDocs = map[reflect.Type]sectionDoc{
 	reflect.TypeFor[api.Extraction](): {"Extract", "tables[].extract.NAME.", map[string]keyDoc{
 		"from": {required, "The JSON column."},
 		"path": {required, "The field, such as `items.0.price`. Write a dot within a name as `\\.`."},
-		"type": {required, "One of [these types](../pipelines/column-types.md#lakes-clickhouse-and-exported-files)."},
+		"type": {required, "One of [these types](../pipelines/column-types.md#lakes-clickhouse-search-indices-and-exported-files)."},
 	}},
 
 	reflect.TypeFor[api.TypeRule](): {"Types", "targets.NAME.types[].", map[string]keyDoc{

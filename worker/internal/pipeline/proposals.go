@@ -17,7 +17,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// addProposals proposes entries of types for the numbers that would become text, and of extract for collections.
+// addProposals proposes entries of types for the numbers that would become text and for keys of 16 bytes, and of extract for
+// collections.
 func (f Forecast) addProposals(plan *api.PipelinePlan) {
 	if f.Resolved == nil {
 		return
@@ -31,6 +32,14 @@ func (f Forecast) addProposals(plan *api.PipelinePlan) {
 				Message: "Target " + target.Name + " would store some numbers as text. These entries make them decimals. " +
 					"A value with more digits would then stop its table, since nothing is rounded",
 				Entries: entries,
+			})
+		}
+		if key := f.findBinaryUUIDKey(target); key != "" {
+			plan.Proposals = append(plan.Proposals, api.PlanProposal{
+				Key:     "types",
+				Subject: target.Name,
+				Message: "The key " + key + " has 16 bytes. If such columns hold UUIDs, this entry makes them UUIDs in target " + target.Name,
+				Entries: []string{fmt.Sprintf("- {from: %q, to: uuid}", binaryUUID)},
 			})
 		}
 	}
@@ -48,9 +57,47 @@ func (f Forecast) addProposals(plan *api.PipelinePlan) {
 	}
 }
 
+// hasChoiceOfTypes reports whether entries of types would give a target's columns better types.
+func hasChoiceOfTypes(target *features.Part) bool {
+	isFile := target.Can().CutsOver && !slices.Contains(target.Parts(), "host") // such a database has neither decimals nor UUIDs
+	return target.HasSetting(tablestream.TypesKey) && !isFile
+}
+
+// hasChosenType reports whether an entry in the types of a target matches a column.
+func hasChosenType(target *features.Part, of tablestream.Name, c tablestream.Column) bool {
+	return slices.ContainsFunc(target.Target.Types, func(r api.TypeRule) bool {
+		return columntypes.Matches(tablestream.TypeRule(r), of, c)
+	})
+}
+
+// binaryUUID is the type in which MySQL's applications store UUIDs.
+const binaryUUID = "binary(16)"
+
+// findBinaryUUIDKey returns the name of a key column that may have UUIDs and would lose its type in a target, or "".
+func (f Forecast) findBinaryUUIDKey(target *features.Part) string {
+	if !hasChoiceOfTypes(target) {
+		return ""
+	}
+
+	for _, t := range f.Source.Tables {
+		if t.Definition == nil {
+			continue
+		}
+		for _, i := range t.Definition.Key {
+			c := t.Definition.Columns[i]
+			losesType := slices.ContainsFunc(f.Targets[target.Name][t.Topic].Columns, func(planned tablescan.ReplicaColumn) bool {
+				return planned.Source == c.Name && !strings.HasSuffix(strings.ToLower(planned.Type), binaryUUID)
+			})
+			if losesType && columntypes.IsDeclaredAs(table.TypeOf(c.Schema.Schema), binaryUUID) && !hasChosenType(target, t.Name, c) {
+				return t.Name.String() + "." + c.Name
+			}
+		}
+	}
+	return ""
+}
+
 func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
-	lacksDecimals := target.Can().CutsOver && !slices.Contains(target.Parts(), "host") // a database in a file stores them as floats
-	if !target.HasSetting(tablestream.TypesKey) || lacksDecimals {
+	if !hasChoiceOfTypes(target) {
 		return nil
 	}
 
@@ -60,10 +107,9 @@ func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
 			continue
 		}
 		for _, c := range t.Definition.Columns {
-			isChosen := func(r api.TypeRule) bool { return columntypes.Matches(tablestream.TypeRule(r), t.Name, c) }
 			name := tablestream.ColumnName{Table: t.Name, Column: c.Name}
-			hasEntry := isProposed[name] || slices.ContainsFunc(target.Target.Types, isChosen)
-			if becomesText(c, f.Targets[target.Name][t.Topic]) && !hasEntry {
+			hasEntry := isProposed[name] || hasChosenType(target, t.Name, c)
+			if becomesText(c, target, f.Targets[target.Name][t.Topic]) && !hasEntry {
 				entries, isProposed[name] = append(entries, f.proposeDecimal(t, c)), true
 			}
 		}
@@ -74,11 +120,11 @@ func (f Forecast) proposeTypes(target *features.Part) (entries []string) {
 var nativeText = regexp.MustCompile(`(?i)text|string|char`)
 
 // becomesText reports whether a column has numbers that a target has no decimal for. Files have no types of their own,
-// so their plan repeats that of the column.
-func becomesText(c tablestream.Column, replica tablescan.PlannedReplica) bool {
-	t := table.TypeOf(c.Schema.Schema)
+// so their plan repeats that of the column. So does that of a store of documents, which holds all decimals alike.
+func becomesText(c tablestream.Column, target *features.Part, replica tablescan.PlannedReplica) bool {
+	t, writesFiles := table.TypeOf(c.Schema.Schema), target.Can().WritesPerCommit > 0
 	return columntypes.IsWideDecimal(t) && slices.ContainsFunc(replica.Columns, func(planned tablescan.ReplicaColumn) bool {
-		return planned.Source == c.Name && (nativeText.MatchString(planned.Type) || planned.Type == t.String())
+		return planned.Source == c.Name && (nativeText.MatchString(planned.Type) || writesFiles && planned.Type == t.String())
 	})
 }
 

@@ -261,6 +261,9 @@ func (s *Settings) checkReplicas(p *problems) {
 	if !s.IsEnabled {
 		return
 	}
+	if err := s.UseTypes(s.ReplicaTypes, 0); err != nil {
+		*p = append(*p, err)
+	}
 
 	for _, key := range []string{
 		"index.name.format", "topic.index.map", "data.stream.dataset", ResourceMappingKey, "key.fields", "routing.field",

@@ -103,6 +103,7 @@ type Config struct {
 
 	replicaConfig
 	ReplicaSchema string `connect:"replica.schema,default=rows,one_of=rows|full,group=Replica,importance=low" doc:"With full, geometries, sets, JSON and vectors get the server's own types. Pipelines set it."`
+	ReplicaTypes  string `connect:"replica.types,default=,group=Replica,importance=low" doc:"JSON array with the types that a user has chosen for columns. Pipelines set it."`
 }
 
 // Replica returns the settings for table streams.

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
 // These parameters of a column's schema are only in the stored state of this target.
@@ -21,7 +22,7 @@ const (
 
 	// revisionParameter is a digest of what a field has besides its type. It is part of the column's native type, so that another
 	// analyzer or another index setting counts as a change of the table.
-	revisionParameter = "penstock.search.revision"
+	revisionParameter = columntypes.SearchRevisionParameter
 )
 
 // Customize implements [replica.Customizer]. It adds the native types of the full schema, and the mapping of the table's rule.
@@ -77,9 +78,7 @@ func withNativeType(c tablestream.Column) *connectapi.Schema {
 	case t.Kind == table.Geometry && c.IsPoint:
 		return withParameters(t.Schema, map[string]string{nativeParameter: document.GeoPointType})
 	case isSourceVector(t) && tablestream.DimensionsOf(t.Schema) == 0:
-		text, _ := t.Schema.Parameter("__debezium.source.column.length")
-		length, _ := strconv.Atoi(text)
-		if dimensions := cmp.Or(c.Dimensions, length); dimensions > 0 && dimensions <= maxDimensions {
+		if dimensions := cmp.Or(c.Dimensions, declaredLength(t)); dimensions > 0 && dimensions <= maxDimensions {
 			return withParameters(t.Schema, map[string]string{tablestream.DimensionsParameter: strconv.Itoa(dimensions)})
 		}
 	}

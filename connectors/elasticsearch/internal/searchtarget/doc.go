@@ -10,7 +10,7 @@
 //	penstock_replica.states       a hidden index with a document for each table, see docs/internals/formats/replica-state.md
 //
 // With the full schema, or with a mapping of the user's, some columns get a type whose values have a form of their own (customize.go,
-// forms.go). edits.go decides which changes need a new index, and check.go has the server check a mapping for a plan.
+// forms.go), and so do short bytes (bytes.go). edits.go decides which changes need a new index, and check.go has the server check a mapping for a plan.
 //
 // # Invariants
 //

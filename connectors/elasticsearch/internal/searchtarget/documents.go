@@ -25,10 +25,17 @@ const nativeDecimal = "decimal"
 // ColumnType returns the type of a column's field, which for an array is that of its elements.
 func (*Target) ColumnType(c replica.Column) (string, table.Limits) {
 	native, limits := defaultTypeOf(c)
+	isHex := getsHex(c)
+	if isHex && native == binaryType {
+		native = "keyword"
+	}
 	native = cmp.Or(chosenTypeOf(c.Type), native)
 	limits.OnlyPlainShapes = c.Type.Contains(func(t *table.Type) bool { return formOf(t) == placeForm })
 	limits.OnlyWGS84 = limits.OnlyPlainShapes
 
+	if isHex {
+		native += hexSuffix
+	}
 	if formOf(c.Type) == vectorForm {
 		native += fmt.Sprintf("(%d)", tablestream.DimensionsOf(c.Type.Schema))
 	}
@@ -68,7 +75,7 @@ var nativeTypes = map[table.Kind]string{
 	table.Bool:    "boolean",
 	table.Float32: "float",
 	table.Float64: "double",
-	table.Bytes:   "binary",
+	table.Bytes:   binaryType,
 	table.String:  "text",
 	table.JSON:    "text",
 	table.XML:     "text",
@@ -104,8 +111,8 @@ func fieldsOf(columns []replica.Column) object {
 		if formOf(c.Type) == vectorForm {
 			field["dims"] = tablestream.DimensionsOf(c.Type.Schema)
 		}
-		if row := embeddedIn(c.Type); row != nil && mapping.HasFields(name) {
-			field["properties"] = fieldsOf(columnsOf(row))
+		if embeddedIn(c.Type) != nil && mapping.HasFields(name) {
+			field["properties"] = fieldsOf(columnsIn(c))
 		}
 		addUserMapping(field, c.Type)
 		properties[c.Name] = field
@@ -113,10 +120,18 @@ func fieldsOf(columns []replica.Column) object {
 	return properties
 }
 
-// columnsOf returns the fields of an embedded row as columns.
-func columnsOf(row *table.Type) (columns []replica.Column) {
+// columnsIn returns the fields of the rows that a column embeds, as columns.
+func columnsIn(outer replica.Column) (columns []replica.Column) {
+	row := embeddedIn(outer.Type)
+	if row == nil {
+		return nil
+	}
+
 	for _, f := range row.Fields {
 		c := replica.Column{Name: f.Name, Type: f.Type}
+		if !hasHex(outer) {
+			c.Former = &replica.Column{Type: f.Type} // it stays in base64
+		}
 		c.Native, _ = new(Target).ColumnType(c)
 		columns = append(columns, c)
 	}
@@ -194,7 +209,7 @@ func newEncoder(t *replica.Table, columns []replica.Column) *encoder {
 	}
 	for _, c := range columns {
 		e.names = append(e.names, append(jsonvalue.AppendString(nil, c.Name), ':'))
-		e.json = append(e.json, table.NewJSONEncoder(c.Type, table.JSONOptions{DecimalsAsText: true, Override: writerOf}))
+		e.json = append(e.json, table.NewJSONEncoder(c.Type, table.JSONOptions{DecimalsAsText: true, Override: hexTypesOf(c).writerOf}))
 	}
 
 	e.dimensions = make([]int, len(columns))

@@ -66,7 +66,7 @@ func whyRebuilt(s *replica.Step) string {
 			return "a new index is needed to drop the field " + from.Name
 		case to.Name != from.Name:
 			return fmt.Sprintf("a new index is needed to rename the field %s to %s", from.Name, to.Name)
-		case withoutRevision(to.Native) != withoutRevision(from.Native) || !haveSameForms(from.Type, to.Type):
+		case withoutRevision(to.Native) != withoutRevision(from.Native) || !haveSameForms(from.Type, to.Type) || !haveSameBytes(from, *to):
 			return "a new index is needed for another type of the field " + to.Name
 		case !reflect.DeepEqual(indexingOf(fieldOf(from)), indexingOf(fieldOf(*to))):
 			return "a new index is needed for another mapping of the field " + to.Name

@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
@@ -75,7 +77,7 @@ func hasMembers(t *table.Type) bool {
 
 func hasOwnForm(t *table.Type) bool { return formOf(t) != usualForm }
 
-// fieldTypeOf returns the type of the field for a native type, which may also have dimensions and a revision.
+// fieldTypeOf returns the type of the field for a native type, which may also have dimensions, the hexSuffix and a revision.
 func fieldTypeOf(native string) string {
 	name, _, _ := strings.Cut(withoutRevision(native), "(")
 	return name
@@ -145,9 +147,11 @@ func isIndexable(t *table.Type, dimensions int, v connectapi.Value) bool {
 
 // usualJSON returns a value of the _source in the usual form, which package tablescan reads. What it can't read stays as it is, and
 // so differs from the source's value.
-func usualJSON(t *table.Type, value json.RawMessage) json.RawMessage {
+func usualJSON(t *table.Type, inHex hexTypes, value json.RawMessage) json.RawMessage {
 	var usual any
 	switch f := formOf(t); {
+	case slices.Contains(inHex, t):
+		return hexAsBase64(value)
 	case len(value) == 0 || value[0] != '{' && value[0] != '[':
 		return value
 	case f == placeForm:
@@ -161,7 +165,7 @@ func usualJSON(t *table.Type, value json.RawMessage) json.RawMessage {
 		}
 		usual = strings.Join(members, ",")
 	case embeddedIn(t) != nil:
-		usual = usualRows(t, value)
+		usual = usualRows(t, inHex, value)
 	default:
 		return value
 	}
@@ -171,11 +175,11 @@ func usualJSON(t *table.Type, value json.RawMessage) json.RawMessage {
 }
 
 // usualRows is usualJSON for an embedded row, or for an array of them.
-func usualRows(t *table.Type, value json.RawMessage) any {
+func usualRows(t *table.Type, inHex hexTypes, value json.RawMessage) any {
 	var rows []json.RawMessage
 	if t.Kind == table.Array && json.Unmarshal(value, &rows) == nil {
 		for i, row := range rows {
-			rows[i] = usualJSON(t.Elem, row)
+			rows[i] = usualJSON(t.Elem, inHex, row)
 		}
 		return rows
 	}
@@ -186,8 +190,15 @@ func usualRows(t *table.Type, value json.RawMessage) any {
 	}
 	for _, f := range t.Fields {
 		if member, exists := row[f.Name]; exists {
-			row[f.Name] = usualJSON(f.Type, member)
+			row[f.Name] = usualJSON(f.Type, inHex, member)
 		}
 	}
 	return row
+}
+
+// needsOtherForm returns the error for a field to which somebody has given a type that does not take the column's form. The form
+// is part of the table's state, so only the table's rule can choose it.
+func needsOtherForm(who, field, fieldType string) error {
+	return &replica.BlockedError{Err: fmt.Errorf("%s maps the field %s as %s, which needs the values in another form. "+
+		"Give that column the same type under mapping in the pipeline's file, as in {type: %[3]s}", who, field, fieldType)}
 }

@@ -130,7 +130,7 @@ func TestShapesAreSentAsGeoJSON(t *testing.T) {
 		if err != nil || string(got) != want {
 			t.Errorf("%s is sent as %s (%v), want %s", shape, got, err, want)
 		}
-		if read := tablescan.AppendJSON(nil, c.Type, usualJSON(c.Type, got)); !slices.Equal(read, tablescan.AppendValue(nil, c.Type, v)) {
+		if read := tablescan.AppendJSON(nil, c.Type, usualJSON(c.Type, nil, got)); !slices.Equal(read, tablescan.AppendValue(nil, c.Type, v)) {
 			t.Errorf("%s is read back as %s", shape, read)
 		}
 	}

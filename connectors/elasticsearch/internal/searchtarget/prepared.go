@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
+	"github.com/tidwall/gjson"
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
@@ -73,5 +74,12 @@ func (t *Target) keepPreparedFields(ctx context.Context, table *replica.Table, p
 	}
 	fields, err := t.readFields(ctx, table.Name.Table)
 	maps.Copy(properties, fields)
+
+	for _, c := range table.Columns {
+		field, _ := fields[c.Name].(json.RawMessage)
+		if hasHex(c) && gjson.GetBytes(field, "type").Str == binaryType {
+			return needsOtherForm("the adopted index", c.Name, binaryType)
+		}
+	}
 	return err
 }

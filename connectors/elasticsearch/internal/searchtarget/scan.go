@@ -112,6 +112,7 @@ func (t *Target) scan(
 type documentReader struct {
 	columns     []replica.Column
 	hasOwnForms []bool
+	inHex       []hexTypes
 	places      map[string]int // in values, by the names of members
 
 	values [][]byte // the JSON of each column, and then that of each column's unindexed member; empty if it is missing
@@ -121,7 +122,8 @@ type documentReader struct {
 func newDocumentReader(columns []replica.Column) *documentReader {
 	r := &documentReader{columns: columns, places: map[string]int{}, values: make([][]byte, 2*len(columns))}
 	for i, c := range columns {
-		r.places[c.Name], r.hasOwnForms = i, append(r.hasOwnForms, c.Type.Contains(hasOwnForm))
+		r.places[c.Name], r.hasOwnForms = i, append(r.hasOwnForms, c.Type.Contains(hasOwnForm) || hasHex(c))
+		r.inHex = append(r.inHex, hexTypesOf(c))
 		if r.hasOwnForms[i] {
 			r.places[c.Name+unindexedSuffix] = len(columns) + i
 		}
@@ -147,7 +149,7 @@ func (r *documentReader) textsOf(source gjson.Result) *tablescan.Row {
 			value = unindexed
 		}
 		if r.hasOwnForms[i] {
-			value = usualJSON(c.Type, value)
+			value = usualJSON(c.Type, r.inHex[i], value)
 		}
 
 		if len(value) == 0 || string(value) == "null" {

@@ -19,8 +19,11 @@ import (
 // StateIndex has the state of each table, in a document whose id is its name.
 const StateIndex = "penstock" + infix + "states"
 
-// recordVersion is that of the format in docs/internals/formats/replica-state.md.
-const recordVersion = 1
+// These are the versions of the format in docs/internals/formats/replica-state.md.
+const (
+	firstVersion = 1
+	hexVersion   = 2 // the table has had a column in hexadecimal, which an earlier plugin would write in base64
+)
 
 // record is a document of the StateIndex.
 type record struct {
@@ -48,9 +51,9 @@ func (t *Target) readSlot(ctx context.Context, table string) (*slot, error) {
 	case errors.Is(err, errNotFound):
 	case err != nil:
 		return nil, err
-	case s.Record.Version != recordVersion:
-		return nil, fmt.Errorf("the state of %s in index %s has version %d, and this plugin reads %d. Upgrade the plugin",
-			table, StateIndex, s.Record.Version, recordVersion)
+	case s.Record.Version < firstVersion || s.Record.Version > hexVersion:
+		return nil, fmt.Errorf("the state of %s in index %s has version %d, and this plugin reads up to %d. Upgrade the plugin",
+			table, StateIndex, s.Record.Version, hexVersion)
 	}
 	return s, nil
 }
@@ -110,7 +113,7 @@ func (t *Target) store(ctx context.Context, s *slot, state replica.State) error 
 		}
 	}
 
-	next := record{Version: recordVersion, Revision: state.Revision, IsAdopting: s.Record.IsAdopting, State: state.Data}
+	next := record{Version: max(s.Record.Version, firstVersion), Revision: state.Revision, IsAdopting: s.Record.IsAdopting, State: state.Data}
 	request := esapi.IndexRequest{
 		Index:         StateIndex,
 		DocumentID:    url.PathEscape(s.table),

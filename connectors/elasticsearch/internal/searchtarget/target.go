@@ -94,6 +94,9 @@ func (t *Target) step(ctx context.Context, s *replica.Step, change func(*slot) e
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(s.Table.Columns, hasHex) {
+		claimed.Record.Version = hexVersion
+	}
 	if err := change(claimed); err != nil {
 		return err
 	}
@@ -234,7 +237,7 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 func needsOtherValues(s *replica.Step) bool {
 	return slices.ContainsFunc(s.From.Columns, func(from replica.Column) bool {
 		to := columnWithID(s.Table, from.ID)
-		return to != nil && (!takesSameValues(from.Native, to.Native) || !haveSameForms(from.Type, to.Type))
+		return to != nil && (!takesSameValues(from.Native, to.Native) || !haveSameForms(from.Type, to.Type) || !haveSameBytes(from, *to))
 	})
 }
 
@@ -300,7 +303,7 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	next.Record.IsAdopting = false
+	next.Record.IsAdopting, next.Record.Version = false, former.Record.Version
 	if err := t.store(ctx, next, s.State); err != nil {
 		return err
 	}

@@ -8,7 +8,8 @@ import (
 )
 
 // UseTypes has the engine convert values for a target that is no [Converter], which then sees only the chosen types.
-// setting is the value of [tablestream.TypesKey], and maxDigits the precision of the target's widest decimal.
+// setting is the value of [tablestream.TypesKey], and maxDigits the precision of the target's widest decimal, or 0 if it
+// holds all decimals in the same way.
 func (c *Config) UseTypes(setting string, maxDigits int) error {
 	rules, err := tablestream.ParseTypeRules(setting)
 	if err != nil {
@@ -19,7 +20,7 @@ func (c *Config) UseTypes(setting string, maxDigits int) error {
 		switch t, err := columntypes.Parse(rule.To); {
 		case err != nil:
 			return connectapi.ConfigErrorf(tablestream.TypesKey, "entry %d of types: %w", i+1, err)
-		case t.Kind == table.Decimal && (!t.HasScale || t.Precision > maxDigits):
+		case t.Kind == table.Decimal && maxDigits > 0 && (!t.HasScale || t.Precision > maxDigits):
 			return connectapi.ConfigErrorf(tablestream.TypesKey, "entry %d of types: this target would store %s as text. "+
 				`Give it a precision of at most %d, as in "decimal(%[3]d,9)"`, i+1, rule.To, maxDigits)
 		}

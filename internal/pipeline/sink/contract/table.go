@@ -40,6 +40,10 @@ type Column struct {
 
 	IsCompact bool // it needs the smallest type that holds its values, see [ErrTooWide]
 
+	// Former is set in a call of ColumnType for a stored column whose type in the source has changed. A target can then keep the
+	// form that an earlier release has given to its values.
+	Former *Column
+
 	// Conversion is set if a [Converter] has chosen the column's type. NormalForm is set in a scan.
 	Conversion Conversion
 	NormalForm tablescan.NormalForm

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
@@ -17,11 +18,25 @@ func (ds *Designer) withCast(source contract.Name, c Column) Column {
 	for _, rule := range contract.CastsOf(&ds.cfg) {
 		if columntypes.Matches(rule, source, tablestream.Column{Name: c.Source, RenamedFrom: c.RenamedFrom, Schema: c.Schema}) {
 			to, _ := columntypes.Parse(rule.To) // the types were checked when the configuration was read
-			c.Conversion, c.CastTo.Schema = contract.Conversion{To: rule.To, Zone: rule.Zone}, to.Schema
+			c.Conversion, c.CastTo.Schema = contract.Conversion{To: rule.To, Zone: rule.Zone}, ds.castSchema(c, to.Schema)
 			break
 		}
 	}
 	return c
+}
+
+// castSchema returns the schema that a [contract.Customizer] would have seen, and made of it, if the source had the chosen type.
+func (ds *Designer) castSchema(c Column, chosen *connectapi.Schema) *connectapi.Schema {
+	if ds.target.Customizer == nil {
+		return chosen
+	}
+
+	chosen = columntypes.WithSearchSettings(chosen, c.Schema.Schema)
+	alone := &tablestream.Definition{Columns: []tablestream.Column{{Name: c.Source, Schema: tablestream.Schema{Schema: chosen}}}}
+	if customized := ds.target.Customizer.Customize(alone); customized != nil {
+		return customized[0].Schema.Schema
+	}
+	return chosen
 }
 
 // IsCast reports whether the engine converts the values of the column.

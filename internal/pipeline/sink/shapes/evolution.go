@@ -228,8 +228,9 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 
 	// The column keeps its identity if its values fit the new type, or if a load replaces them all. Otherwise it becomes a new
 	// column, so that the past rows keep their values in the old one.
+	var former *contract.Column
 	if isWider || ds.cfg.Mode == contract.Mirror {
-		c.ID = was.ID
+		c.ID, former = was.ID, new(old.Columns[at].Column())
 		if was.Source == of.Name {
 			c.Name = was.Name
 		}
@@ -237,7 +238,7 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 			c.Native = was.Native
 		}
 	}
-	ds.addColumn(e.Next, c)
+	ds.addSuccessor(e.Next, c, former)
 }
 
 // predecessorOf returns the index of the column that becomes one of a definition, or -1. In another epoch the IDs mean
@@ -287,7 +288,10 @@ func (c Column) nextNameIn(d *tablestream.Definition) string {
 }
 
 // addColumn adds a column to a shape, and gives it an id and a type unless it has them.
-func (ds *Designer) addColumn(s *Shape, c Column) {
+func (ds *Designer) addColumn(s *Shape, c Column) { ds.addSuccessor(s, c, nil) }
+
+// addSuccessor is like addColumn for a column that takes the place of a former one, which may be nil.
+func (ds *Designer) addSuccessor(s *Shape, c Column, former *contract.Column) {
 	if c.ID == 0 {
 		s.LastID++
 		c.ID = s.LastID
@@ -297,7 +301,7 @@ func (ds *Designer) addColumn(s *Shape, c Column) {
 	}
 	if c.Native == "" {
 		column := c.Column()
-		column.IsCompact = s.IsCompact
+		column.IsCompact, column.Former = s.IsCompact, former
 		c.Native, _ = ds.target.ColumnType(column)
 	}
 	s.Columns = append(s.Columns, c)

@@ -94,3 +94,23 @@ func TestMeilisearchFollowsATableAndKeepsItsSettings(t *testing.T) {
 		t.Errorf("the server has the indexes %v, want only memos and that of the states", indexes.Results)
 	}
 }
+
+func TestMeilisearchTakesChosenTypes(t *testing.T) {
+	tier.In(t, tier.Oracle)
+	db, m := newDatabase(t, mariaDB), meilisearchServer{t, testenv.StartMeilisearch(t, meilisearchKey)}
+	db.exec("CREATE TABLE notes (id BINARY(16) PRIMARY KEY, wide DECIMAL(65,2))",
+		"INSERT INTO notes VALUES (0x006d94143105ed2c3a8149d41fb5ce75, 1)")
+	p := newPipelineOf(t, db.url, mySQL, &target{url: "meilisearch+http://:" + meilisearchKey + "@" + m.address, plugin: "meilisearch"})
+	const file = "name: shop\nsource: {url: 'SOURCE'}\ntargets:\n  search:\n    url: 'TARGET0'\n"
+	p.useFile(db, file)
+
+	p.useFile(db, file+p.proposedKey())
+	p.once()
+
+	const uuid = "006d9414-3105-ed2c-3a81-49d41fb5ce75"
+	var found struct{ ID string }
+	if m.send(http.MethodGet, "/indexes/notes/documents/"+uuid, "", &found); found.ID != uuid {
+		t.Errorf("the document has the id %q", found.ID)
+	}
+	p.expectVerified()
+}

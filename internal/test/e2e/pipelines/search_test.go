@@ -203,3 +203,40 @@ func TestVectorsOfMariaDBCanBeSearched(t *testing.T) {
 	p.targets[0].expectHits(t, "places", strings.Replace(nearestToY, "[0,1]", "[1,0]", 1), "1")
 	p.expectVerified()
 }
+
+func TestBinaryKeysAreSearchedAsDigitsOrAsUUIDs(t *testing.T) {
+	tier.In(t, tier.Full)
+	const review, product = "006d94143105ed2c3a8149d41fb5ce75", "76c0f8d0ae0f7d626db7442bb7dbd59f"
+	db := newDatabase(t, mariaDB)
+	db.exec(`CREATE TABLE product (id BINARY(16) PRIMARY KEY, photo BLOB);
+		CREATE TABLE review (id BINARY(16) PRIMARY KEY, product_id BINARY(16), FOREIGN KEY (product_id) REFERENCES product (id));
+		INSERT INTO product VALUES (0x` + product + `, 0x00ff); INSERT INTO review VALUES (0x` + review + `, 0x` + product + `), (0x01, NULL)`)
+	p := newPipeline(db, elasticsearch)
+	search := p.targets[0]
+	const file = "name: shop\nsource: {url: 'SOURCE'}\n" +
+		"tables: [{match: review, index_settings: {refresh_interval: 7s}, mapping: {id: {fields.words.type: text}}}]\n" +
+		"documents: {rated: {root: review, embed: {product: {table: product}}}}\ntargets:\n  search:\n    url: 'TARGET0'\n"
+	p.useFile(db, file)
+	p.once()
+
+	search.expectHits(t, "review", `{"term":{"product_id":"`+product+`"}}`, review)
+	search.expectHits(t, "rated", `{"term":{"product.id":"`+product+`"}}`, review)
+	p.expectVerified()
+
+	p.useFile(db, file+p.proposedKey())
+	p.once()
+	db.exec("DELETE FROM review WHERE product_id IS NULL")
+	p.once()
+
+	const reviewUUID = "006d9414-3105-ed2c-3a81-49d41fb5ce75"
+	search.expectHits(t, "review", `{"match_all":{}}`, reviewUUID)
+	search.expectHits(t, "review", `{"term":{"product_id":"76c0f8d0-ae0f-7d62-6db7-442bb7dbd59f"}}`, reviewUUID)
+	search.expectHits(t, "review", `{"match":{"id.words":"ed2c"}}`, reviewUUID)
+	if _, settings, _ := search.server.Do("GET", "/review/_settings", ""); !strings.Contains(string(settings), `"7s"`) {
+		t.Errorf("the index with a converted key has lost its index_settings: %s", settings)
+	}
+	if proposals := p.plan().Proposals; len(proposals) > 0 {
+		t.Errorf("the plan still proposes %v", proposals)
+	}
+	p.expectVerified()
+}

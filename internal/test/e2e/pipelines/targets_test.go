@@ -195,6 +195,23 @@ func newSearchTarget(t *testing.T, scheme string, es *testenv.Elasticsearch) *ta
 			}
 		}
 		index := "/" + strings.ToLower(table.name)
+		var mappings map[string]struct {
+			Mappings struct {
+				Properties map[string]struct{ Type string }
+			}
+		}
+		call("GET", index+"/_mapping", "", &mappings)
+		var inBase64, inHex sourceTable
+		for _, found := range mappings {
+			for _, c := range table.columns {
+				if found.Mappings.Properties[c.name].Type == "binary" {
+					inBase64.columns = append(inBase64.columns, c)
+				} else {
+					inHex.columns = append(inHex.columns, c)
+				}
+			}
+		}
+
 		call("POST", index+"/_refresh", "", new(any))
 		for call("POST", index+"/_search?scroll=1m", `{"size": 5000}`, &page); len(page.Hits.Hits) > 0; {
 			for _, hit := range page.Hits.Hits {
@@ -204,7 +221,7 @@ func newSearchTarget(t *testing.T, scheme string, es *testenv.Elasticsearch) *ta
 						r[name] = fmt.Sprint(value)
 					}
 				}
-				rows = append(rows, decodeBytes(table, r, base64.StdEncoding.DecodeString))
+				rows = append(rows, decodeBytes(inHex, decodeBytes(inBase64, r, base64.StdEncoding.DecodeString), hex.DecodeString))
 			}
 			page.Hits.Hits = nil
 			call("POST", "/_search/scroll", `{"scroll": "1m", "scroll_id": "`+page.Scroll+`"}`, &page)
