@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
@@ -22,6 +23,29 @@ type Index struct {
 	Aliases  map[string]map[string]any `json:"aliases,omitempty"`
 	Mappings mapping.Mapping           `json:"mappings,omitempty"`
 	Settings map[string]any            `json:"settings,omitempty"` // by their full names
+}
+
+// ownSettings begin the names of the settings that belong to one index and not to its successor.
+var ownSettings = []string{
+	"index.uuid", "index.creation_date", "index.provided_name", "index.version.", "index.history.", "index.blocks.",
+	"index.resize.", "index.shrink.", "index.routing.allocation.initial_recovery.", "index.verified_",
+	"index.lifecycle.indexing_complete", "index.hidden",
+}
+
+// SettingsForSuccessor returns the settings that an index passes on to one that replaces it.
+func (i Index) SettingsForSuccessor() map[string]any {
+	settings := map[string]any{}
+	for name, value := range i.Settings {
+		if !HasAnyPrefix(name, ownSettings) {
+			settings[name] = value
+		}
+	}
+	return settings
+}
+
+// HasAnyPrefix reports whether the name of a setting begins with one of some prefixes.
+func HasAnyPrefix(name string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // Mappings is the mapping of a name. An alias or a data stream may stand for several indices.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
@@ -38,13 +37,6 @@ func (r Reloader) readOrCreateServed(ctx context.Context, served string) (cluste
 	return definition, err
 }
 
-// uncopiedSettings begin the names of the settings that belong to one index and not to its successor.
-var uncopiedSettings = []string{
-	"index.uuid", "index.creation_date", "index.provided_name", "index.version.", "index.history.", "index.blocks.",
-	"index.resize.", "index.shrink.", "index.routing.allocation.initial_recovery.", "index.verified_",
-	"index.lifecycle.indexing_complete",
-}
-
 // SuccessorOf returns the definition of the index that will replace a served one. It keeps what users may have set up,
 // such as shards, analyzers and the mapping. Only the fields in field.types change.
 func (r Reloader) SuccessorOf(ctx context.Context, served, topic string) (cluster.Index, error) {
@@ -57,13 +49,8 @@ func (r Reloader) SuccessorOf(ctx context.Context, served, topic string) (cluste
 	}
 
 	// Searches with a wildcard must not find each document twice.
-	settings := map[string]any{"index.hidden": true}
-	for name, value := range old.Settings {
-		isCopied := !slices.ContainsFunc(uncopiedSettings, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-		if isCopied && name != "index.hidden" {
-			settings[name] = value
-		}
-	}
+	settings := old.SettingsForSuccessor()
+	settings["index.hidden"] = true
 
 	// The new index has no documents with earlier keys or columns, and lacks none.
 	for _, kind := range []string{notes.KindKeys, notes.KindColumns, notes.KindLoss} {

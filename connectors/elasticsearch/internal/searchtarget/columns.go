@@ -1,22 +1,20 @@
 package searchtarget
 
 import (
-	"context"
 	"maps"
 	"slices"
-
-	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
 // meta is the _meta of an index's mapping (I6), see docs/internals/formats/replica-state.md.
 type meta struct {
 	Columns  []metaColumn `json:"penstock_columns"`
 	Settings []string     `json:"penstock_settings,omitempty"` // the names of those that index_settings has set
+
+	Templated []string `json:"penstock_templated,omitempty"` // the names of the columns whose fields an index template has mapped
 }
 
 type metaColumn struct {
@@ -35,26 +33,17 @@ func metaOf(columns []replica.Column) meta {
 
 // remainderOf returns the part of an Alter that an index still lacks. That is less than the step if an earlier attempt was
 // interrupted before it stored the state. It is the whole step if somebody has replaced the _meta.
-func (t *Target) remainderOf(ctx context.Context, s *replica.Step, index string) (*replica.Step, error) {
-	var found map[string]struct {
-		Mappings struct {
-			Meta meta `json:"_meta"`
-		}
-	}
-	request := esapi.IndicesGetMappingRequest{Index: cluster.InPath(index), FilterPath: []string{"*.mappings._meta"}}
-	if err := t.call(ctx, "reading the columns of index "+index, request, &found); err != nil {
-		return nil, err
-	}
-	columns := found[index].Mappings.Meta.Columns
+func remainderOf(s *replica.Step, ofIndex meta) *replica.Step {
+	columns := ofIndex.Columns
 	if len(columns) == 0 {
-		return s, nil
+		return s
 	}
 
 	from := &replica.Table{Name: s.From.Name}
 	for _, c := range columns {
 		from.Columns = append(from.Columns, replica.Column{ID: c.ID, Name: c.Name, Native: c.Native, Type: c.typeIn(s)})
 	}
-	return &replica.Step{Table: s.Table, From: from, State: s.State}, nil
+	return &replica.Step{Table: s.Table, From: from, State: s.State}
 }
 
 // typeIn returns the type that a column has in the index: that before a step, unless an earlier attempt has changed the column.

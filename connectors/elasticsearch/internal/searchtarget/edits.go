@@ -147,12 +147,12 @@ func changedSettings(from, to *replica.Table) object {
 }
 
 // alterInPlace updates the settings and the mapping of an index. If the server refuses the step, the index stays as it was.
-func (t *Target) alterInPlace(ctx context.Context, s *replica.Step, index string) error {
+func (t *Target) alterInPlace(ctx context.Context, s *replica.Step, index string, present presentMapping) error {
 	if err := t.changeSettings(ctx, s.From, s.Table, index); err != nil {
 		return blameUser(s.Table, err)
 	}
 
-	err := blameUser(s.Table, t.putFields(ctx, s, index))
+	err := blameUser(s.Table, t.putFields(ctx, s, index, present))
 	if table.IsRejection(err) {
 		if undoErr := t.changeSettings(ctx, s.Table, s.From, index); undoErr != nil {
 			return undoErr
@@ -181,17 +181,23 @@ func (t *Target) changeSettings(ctx context.Context, from, to *replica.Table, in
 }
 
 // putFields adds and changes the fields of a step, and notes its columns in the _meta (I6).
-func (t *Target) putFields(ctx context.Context, s *replica.Step, index string) error {
+func (t *Target) putFields(ctx context.Context, s *replica.Step, index string, present presentMapping) error {
 	changed := changedFields(s)
 	fields := fieldsOf(changed)
 	if err := t.adaptToServer(ctx, changed, fields, object{}); err != nil {
 		return err
 	}
+	described := metaOf(s.Table.Columns)
+	templated, err := t.applyTemplatesInPlace(ctx, s, present, fields)
+	if err != nil {
+		return err
+	}
+	described.Templated = append(present.Meta.Templated, templated...)
 	if err := t.keepPreparedFields(ctx, s.Table, fields); err != nil {
 		return err
 	}
 
-	body := object{"_meta": metaOf(s.Table.Columns), "properties": fields}
+	body := object{"_meta": described, "properties": fields}
 	request := esapi.IndicesPutMappingRequest{Index: cluster.InPath(index), Body: cluster.JSONBody(body)}
 	return t.call(ctx, "changing the fields of index "+index, request, nil)
 }

@@ -59,8 +59,8 @@ func addUserSettings(settings map[string]any, columns []replica.Column) {
 	const maxNestedFields, maxNestedObjects = 1000, 15_000_000 // the source limits the size of a document
 	for _, c := range columns {
 		if embeddedIn(c.Type) != nil {
-			settings["index.mapping.nested_fields.limit"] = maxNestedFields
-			settings["index.mapping.nested_objects.limit"] = maxNestedObjects
+			raiseLimit(settings, "index.mapping.nested_fields.limit", maxNestedFields)
+			raiseLimit(settings, "index.mapping.nested_objects.limit", maxNestedObjects)
 		}
 	}
 

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// Hosted services refuse some of the settings that a new index gets by default, and say which. The request is then repeated with
-// other ones. That needs no privilege, and no list of services. What a user has set is never changed.
+// Hosted services refuse some of the settings that a new index gets by default, and any server may refuse an inherited one. They
+// say which, and the request is then repeated with other settings. That needs no privilege, and no list of services. What
+// index_settings has set is never changed.
 
 const replicasSetting, autoReplicasSetting = "index.number_of_replicas", "index.auto_expand_replicas"
 
@@ -18,9 +19,25 @@ var (
 	// Elastic Serverless decides on shards and replicas itself, and has fixed limits.
 	unavailableSettings = regexp.MustCompile(`Settings \[([^\]]+)\] are not available`)
 
+	// A server shows some settings of an index that only it may set, or that came from a plugin which it no longer has.
+	unsettable = regexp.MustCompile(`(?:private index|unknown) setting \[([^\]]+)\]`)
+
 	// OpenSearch can demand the same number of copies in each zone, as Amazon's domains with standby do.
 	zoneCount = regexp.MustCompile(`multiple of total awareness attributes \[([1-9]\d?)\]`)
 )
+
+// refusedSettings returns the settings without which the server may take an index.
+func refusedSettings(refusal string) []string {
+	if strings.Contains(refusal, "index sort") { // the table no longer has an inherited field, or that has another type
+		return []string{"index.sort.field", "index.sort.order", "index.sort.mode", "index.sort.missing"}
+	}
+	for _, pattern := range []*regexp.Regexp{unavailableSettings, unsettable} {
+		if match := pattern.FindStringSubmatch(refusal); match != nil {
+			return strings.Split(match[1], ",")
+		}
+	}
+	return nil
+}
 
 // adaptSettings changes the settings of an index that the server has refused. It reports whether another attempt may succeed.
 // chosen names those that a user has set.
@@ -29,9 +46,9 @@ func adaptSettings(settings map[string]any, chosen []string, refusal error) bool
 		return false
 	}
 
-	if match := unavailableSettings.FindStringSubmatch(refusal.Error()); match != nil {
+	if refused := refusedSettings(refusal.Error()); refused != nil {
 		before := len(settings)
-		for name := range strings.SplitSeq(match[1], ",") {
+		for _, name := range refused {
 			if name = strings.TrimSpace(name); !slices.Contains(chosen, name) {
 				delete(settings, name)
 			}

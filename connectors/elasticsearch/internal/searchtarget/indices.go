@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
@@ -90,11 +90,34 @@ func newSettings() map[string]any {
 	return map[string]any{"index.number_of_shards": 1, "index.auto_expand_replicas": "0-1"}
 }
 
-// inheritedSettings begin the names of the settings that an index passes on to its successor.
-var inheritedSettings = []string{
-	"index.number_of_shards", "index.number_of_replicas", "index.auto_expand_replicas", "index.refresh_interval",
-	"index.codec", "index.analysis.", "index.max_", "index.search.", "index.indexing.slowlog.",
-	"index.routing.allocation.include.", "index.routing.allocation.exclude.", "index.routing.allocation.require.",
+// unfitSettings begin the names of the settings that an adopted index may have, and a replica can't: it needs its own _source
+// (I3), ids and number of shards, and must take writes.
+var unfitSettings = []string{
+	"index.mode", "index.mapping.source.", "index.derived_source.", "index.time_series.", "index.routing_path", "index.downsample.",
+	"index.routing_partition_size", "index.number_of_routing_shards", "index.append_only.",
+	"index.frozen", "index.store.", "index.xpack.ccr.", "index.plugins.replication.", "archived.",
+}
+
+// rolloverSettings begin the names of those that belong to a series of indices, whose policy would move the table's alias or
+// delete its index.
+var rolloverSettings = []string{"index.lifecycle.", "index.plugins.index_state_management.", "index.opendistro.index_state_management."}
+
+// inheritSettings returns the settings that an index passes on to the next one of its table.
+func inheritSettings(from cluster.Index) map[string]any {
+	settings := from.SettingsForSuccessor()
+	isRolledOver := slices.ContainsFunc(rolloverSettings, func(prefix string) bool { return settings[prefix+"rollover_alias"] != nil })
+	maps.DeleteFunc(settings, func(name string, value any) bool {
+		return value == loadRefresh || cluster.HasAnyPrefix(name, unfitSettings) || isRolledOver && cluster.HasAnyPrefix(name, rolloverSettings)
+	})
+	forgetUserSettings(settings, from)
+	return settings
+}
+
+// raiseLimit sets a limit of an index, unless it has inherited a higher one.
+func raiseLimit(settings map[string]any, name string, limit int) {
+	if inherited, _ := strconv.Atoi(fmt.Sprint(settings[name])); inherited < limit {
+		settings[name] = limit
+	}
 }
 
 // definitionOf returns an index for a table, with the settings of the one that it has now. bytes is the source's estimate
@@ -104,18 +127,10 @@ func (t *Target) definitionOf(ctx context.Context, table *replica.Table, present
 
 	settings := newSettings()
 	if len(present) > 0 {
-		clear(settings)
-		last := present[slices.Max(slices.Collect(maps.Keys(present)))]
-		for name, value := range last.Settings {
-			isInherited := slices.ContainsFunc(inheritedSettings, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-			if isInherited && value != loadRefresh {
-				settings[name] = value
-			}
-		}
-		forgetUserSettings(settings, last)
+		settings = inheritSettings(present[slices.Max(slices.Collect(maps.Keys(present)))])
 	}
 	sizeShards(settings, bytes)
-	settings["index.mapping.total_fields.limit"] = maxFields
+	raiseLimit(settings, "index.mapping.total_fields.limit", maxFields)
 
 	mappings := mappingOf(table.Columns)
 	err := t.adaptToServer(ctx, table.Columns, mapping.Properties(mappings), settings)
@@ -162,6 +177,9 @@ func (t *Target) stage(ctx context.Context, table *replica.Table, bytes int64) (
 
 	definition, err := t.definitionOf(ctx, table, present, bytes)
 	if err != nil {
+		return nil, err
+	}
+	if err := t.applyTemplates(ctx, table, definition); err != nil {
 		return nil, err
 	}
 	if err := t.keepAdditions(ctx, table, present.own(), definition.Mappings); err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 )
 
@@ -22,6 +21,7 @@ import (
 func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []replica.Column) error {
 	var found map[string]struct {
 		Mappings struct {
+			Meta       meta `json:"_meta"`
 			Properties map[string]struct{ Type string }
 		}
 	}
@@ -40,7 +40,8 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 			}
 			field, exists := index.Mappings.Properties[c.Name]
 			name := cmp.Or(field.Type, "object")
-			if hasType := name == wanted || name == openSearchTypes[wanted]; !exists || !of.IsPrepared && !hasType {
+			isUsers := of.IsPrepared || slices.Contains(index.Mappings.Meta.Templated, c.Name)
+			if hasType := name == wanted || name == openSearchTypes[wanted]; !exists || !isUsers && !hasType {
 				return fmt.Errorf("%w: it has no field %s of the type %s", tablescan.ErrAltered, c.Name, wanted)
 			}
 		}
@@ -79,7 +80,14 @@ func keptDetails(column *table.Type) table.Details {
 func (t *Target) Scan(
 	ctx context.Context, of *replica.Table, columns []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
-	return t.scan(ctx, of, columns, queryFor(columns, f), emit)
+	var templated []string
+	if len(f.Columns()) > 0 {
+		var err error
+		if templated, err = t.templatedFields(ctx, of); err != nil {
+			return err
+		}
+	}
+	return t.scan(ctx, of, columns, queryFor(columns, templated, f), emit)
 }
 
 func (t *Target) scan(
@@ -162,11 +170,11 @@ func (r *documentReader) textsOf(source gjson.Result) *tablescan.Row {
 }
 
 // queryFor returns a query that leaves out most documents which a filter refuses.
-func queryFor(columns []replica.Column, f *tablescan.Filter) object {
+func queryFor(columns []replica.Column, templated []string, f *tablescan.Filter) object {
 	const maxIndexedBytes = 256 // of a text's keyword
 	lookup := f.Lookup(func(column int, t *table.Type) bool {
 		c := columns[column]
-		isAsUsual := settingsIn(c.Type, tablestream.MappingParameter) == nil && !hasOwnForm(c.Type)
+		isAsUsual := !isMappedByUser(c, templated) && !hasOwnForm(c.Type)
 		return isAsUsual && slices.Contains([]string{"long", "keyword", "text"}, fieldTypeOf(c.Native))
 	})
 

@@ -16,7 +16,7 @@ import (
 )
 
 // scopeQuery returns a query that leaves out most documents outside a scope, but none without a value in the index.
-func scopeQuery(t *replica.Table, scope *replica.Scope) object {
+func scopeQuery(t *replica.Table, templated []string, scope *replica.Scope) object {
 	conditions := []object{}
 	for _, i := range scope.Columns() {
 		c, fieldType := t.Columns[i], fieldTypeOf(t.Columns[i].Native)
@@ -26,7 +26,7 @@ func scopeQuery(t *replica.Table, scope *replica.Scope) object {
 
 		choices := []object{{"bool": object{"must_not": object{"exists": object{"field": c.Name}}}}}
 		switch {
-		case settingsIn(c.Type, tablestream.MappingParameter) != nil:
+		case isMappedByUser(t.Columns[i], templated):
 			continue
 		case i != scope.Column && fieldType == "keyword":
 			choices = append(choices, object{"terms": object{c.Name: scope.Shards}})
@@ -73,9 +73,15 @@ func (t *Target) searchScope(ctx context.Context, s *replica.Step, query object)
 		c := s.Table.Columns[i]
 		fields, columns = append(fields, c.Name, c.Name+unindexedSuffix), append(columns, c)
 	}
-	query = object{"bool": object{"filter": []object{query, scopeQuery(s.Table, s.Scope)}}}
 
 	return func(yield func(hit, error) bool) {
+		templated, err := t.templatedFields(ctx, s.Table)
+		if err != nil {
+			yield(hit{}, err)
+			return
+		}
+
+		query := object{"bool": object{"filter": []object{query, scopeQuery(s.Table, templated, s.Scope)}}}
 		documents := newDocumentReader(columns)
 		for h, err := range t.searchRaw(ctx, aliasOf(s.Table), object{"size": idsInPage, "_source": fields, "query": query}) {
 			texts, isInside := documents.textsOf(h.Get("_source")), true
@@ -159,15 +165,24 @@ func (t *Target) copyStaged(ctx context.Context, name string, b *bulk) error {
 func (t *Target) ScanScope(
 	ctx context.Context, of *replica.Table, columns []replica.Column, scope *replica.Scope, emit func(*tablescan.Row) error,
 ) error {
-	return t.scan(ctx, of, columns, scopeQuery(of, scope), emit)
+	templated, err := t.templatedFields(ctx, of)
+	if err != nil {
+		return err
+	}
+	return t.scan(ctx, of, columns, scopeQuery(of, templated, scope), emit)
 }
 
 // RangeRows implements [replica.RangeScanner]. A field that a user has mapped may have another order, or no index.
-func (*Target) RangeRows(_ context.Context, of *replica.Table, column int) (int64, error) {
+func (t *Target) RangeRows(ctx context.Context, of *replica.Table, column int) (int64, error) {
 	c := of.Columns[column]
 	isNumber := fieldTypeOf(c.Native) == "long" || fieldTypeOf(c.Native) == nativeDecimal
-	if !isNumber || of.IsPrepared || settingsIn(c.Type, tablestream.MappingParameter) != nil {
+	if !isNumber || of.IsPrepared {
 		return 0, nil
+	}
+
+	templated, err := t.templatedFields(ctx, of)
+	if err != nil || isMappedByUser(c, templated) {
+		return 0, err
 	}
 	return 1, nil
 }

@@ -121,6 +121,9 @@ func (t *Target) Create(ctx context.Context, s *replica.Step) error {
 	if err != nil {
 		return err
 	}
+	if err := t.applyTemplates(ctx, s.Table, definition); err != nil {
+		return err
+	}
 	definition.Aliases = map[string]map[string]any{name: asWriteIndex(nil)}
 	t.isSlowed.Delete(name)
 	return t.createTableIndex(ctx, s.Table, definition)
@@ -211,15 +214,16 @@ func (t *Target) Alter(ctx context.Context, s *replica.Step) error {
 		if err != nil {
 			return err
 		}
-		rest, err := t.remainderOf(ctx, s, index)
+		present, err := t.readMapping(ctx, index)
 		if err != nil {
 			return err
 		}
+		rest := remainderOf(s, present.Meta)
 
-		why := whyRebuilt(rest)
+		why := cmp.Or(whyRebuilt(rest), whyTemplatesRebuild(rest, present.Meta))
 		switch {
 		case why == "":
-			if err := t.alterInPlace(ctx, rest, index); err != nil {
+			if err := t.alterInPlace(ctx, rest, index, present); err != nil {
 				return err
 			}
 			if err := t.show(ctx, index); err != nil { // an interrupted swap may have left it hidden

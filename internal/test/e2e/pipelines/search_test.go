@@ -240,3 +240,35 @@ func TestBinaryKeysAreSearchedAsDigitsOrAsUUIDs(t *testing.T) {
 	}
 	p.expectVerified()
 }
+
+func TestAnIndexFollowsItsTemplateAndKeepsItsIngestPipeline(t *testing.T) {
+	tier.In(t, tier.Full)
+	db := newDatabase(t, postgres)
+	db.exec("CREATE TABLE sights (id TEXT PRIMARY KEY, at TEXT, old INT); INSERT INTO sights VALUES ('Oslo', '59.9,10.7', 0)")
+	p := newPipeline(db, elasticsearch)
+	search := p.targets[0]
+	ask := func(method, path, body string) string {
+		status, response, err := search.server.Do(method, path, body)
+		if err != nil || status >= http.StatusMultipleChoices {
+			t.Fatalf("%s %s: %d %s %v", method, path, status, response, err)
+		}
+		return string(response)
+	}
+	const near = `{"geo_distance":{"distance":"1km","at":"59.9,10.7"}}`
+	ask("PUT", "/_index_template/sights", `{"index_patterns":["sights*"],
+		"template":{"mappings":{"properties":{"at":{"type":"geo_point"},"id":{"type":"keyword"}}}}}`)
+	defer ask("DELETE", "/_index_template/sights", "")
+	p.once()
+	search.expectHits(t, "sights", near, "Oslo")
+
+	ask("PUT", "/_ingest/pipeline/enrich", `{"processors":[]}`)
+	ask("PUT", "/sights/_settings", `{"default_pipeline":"enrich"}`)
+	db.exec("ALTER TABLE sights DROP old")
+	p.once()
+
+	search.expectHits(t, "sights", near, "Oslo")
+	if index := ask("GET", "/sights", ""); !strings.Contains(index, `"default_pipeline":"enrich"`) || strings.Contains(index, `"old"`) {
+		t.Errorf("after the rebuild the index is %s", index)
+	}
+	p.expectVerified()
+}
