@@ -10,52 +10,64 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Fold returns the same tuple for texts that the usual collations take to be equal. Those are the collations of Unicode that
-// ignore case and accents, and MySQL's general_ci.
-func (t Tuple) Fold() Tuple { return t.fold("") }
+// Fold returns the same tuple for texts that differ only in case, accents and spaces at their ends.
+func (t Tuple) Fold() Tuple {
+	return t.mapTexts(func(text string) []byte { return []byte(withoutDigraphs(baseLettersOf(text), "")) })
+}
 
-// FoldWidely is like Fold, but also allows for the collations of European languages, in which ä may be a, ae or æ, and ü may be y.
-// It gives many different words the same tuple, so it is for finding candidates.
-func (t Tuple) FoldWidely() Tuple { return t.fold("aou") }
-
-// lookalikes has the letters that some collation of a language takes for another one. MySQL's default for latin1 is Swedish,
-// and has three brackets among them.
-var lookalikes = strings.NewReplacer("y", "u", "w", "v", "æ", "a", "[", "a", `\`, "a", "œ", "o", "ø", "o", "]", "o")
-
-var collators = sync.Pool{New: func() any { return collate.New(language.Und, collate.Loose) }}
-
-// fold takes the vowels after which an e may stand for an umlaut. With any, it also replaces the lookalikes.
-func (t Tuple) fold(umlauts string) Tuple {
+// FoldWidely returns the same tuple for texts that a usual collation takes to be equal. In those of European languages, ä may be
+// a, ae or æ, and ü may be y. It gives many different words the same tuple, so it is only for finding candidates.
+func (t Tuple) FoldWidely() Tuple {
 	collator, _ := collators.Get().(*collate.Collator)
 	defer collators.Put(collator)
 
 	var buffer collate.Buffer
+	return t.mapTexts(func(text string) []byte {
+		return collator.KeyFromString(&buffer, withoutDigraphs(strings.Map(lookalikeOf, baseLettersOf(text)), "aou"))
+	})
+}
+
+var collators = sync.Pool{New: func() any { return collate.New(language.Und, collate.Loose) }}
+
+func (t Tuple) mapTexts(convert func(string) []byte) Tuple {
 	texts := t.Texts()
 	for i, text := range texts {
-		if text == nil {
-			continue
+		if text != nil {
+			texts[i] = convert(string(text))
 		}
-
-		plain := strings.Map(baseLetter, norm.NFKD.String(string(text)))
-		if umlauts != "" {
-			plain = lookalikes.Replace(plain)
-		}
-		texts[i] = collator.KeyFromString(&buffer, withoutDigraphs(strings.TrimRight(plain, " "), umlauts))
 	}
 	return TupleOf(texts...)
 }
 
-// baseLetter maps the characters of a decomposed text for [strings.Map].
-func baseLetter(r rune) rune {
+func baseLettersOf(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch r = unicode.ToLower(r); {
+		case unicode.Is(unicode.Mn, r):
+			return -1
+		case r == 'ß':
+			return 's'
+		}
+		return r
+	}, strings.TrimRight(norm.NFKD.String(text), " "))
+}
+
+// lookalikeOf returns the letter that some collation takes another one for. MySQL's default for latin1 is Swedish, and has three
+// brackets among those.
+func lookalikeOf(r rune) rune {
 	const lastOfBasicPlane = 0xffff
-	switch r = unicode.ToLower(r); {
-	case unicode.Is(unicode.Mn, r):
-		return -1
-	case r == 'ı':
+	switch r {
+	case 'æ', '[', '\\':
+		return 'a'
+	case 'œ', 'ø', ']':
+		return 'o'
+	case 'ı':
 		return 'i'
-	case r == 'ß':
-		return 's'
-	case r > lastOfBasicPlane: // general_ci tells none of these apart
+	case 'y':
+		return 'u'
+	case 'w':
+		return 'v'
+	}
+	if r > lastOfBasicPlane { // general_ci tells none of these apart
 		return unicode.ReplacementChar
 	}
 	return r

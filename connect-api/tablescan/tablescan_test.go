@@ -176,13 +176,16 @@ func TestClientReadsWhatServeSends(t *testing.T) {
 func TestFoldedTextsIgnoreCaseAccentsAndLastSpaces(t *testing.T) {
 	folded := func(text string) Tuple { return TupleOf([]byte(text), nil).Fold() }
 
-	for _, pair := range [][2]string{{"Müller ", "muller"}, {"STRASSE", "Straße"}, {"", "  "}, {"Søren", "soren"}, {"œuf", "OEUF"}, {"ßs", "sss"}} {
+	for _, pair := range [][2]string{{"Müller ", "muller"}, {"STRASSE", "Straße"}, {"", "  "}, {"ßs", "sss"}} {
 		if folded(pair[0]) != folded(pair[1]) {
 			t.Errorf("%q differs from %q", pair[0], pair[1])
 		}
 	}
 	if folded(" a") == folded("a") || folded("") == TupleOf(nil, nil).Fold() {
 		t.Error("a first space is ignored, or an empty text is null")
+	}
+	if folded("🍎") == folded("🍏") || folded("Jo") == folded("Joe") {
+		t.Error("different words are folded alike")
 	}
 }
 

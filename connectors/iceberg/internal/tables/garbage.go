@@ -55,7 +55,7 @@ func (t *Table) ExpireSnapshots(ctx context.Context) (int, error) {
 	for file := range statisticsOf(after) {
 		delete(garbage, file)
 	}
-	before.Remove(slices.Collect(maps.Keys(garbage))...)
+	before.Remove(slices.DeleteFunc(slices.Collect(maps.Keys(garbage)), before.isOriginal)...)
 	return len(expired), nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/apache/iceberg-go"
@@ -33,11 +34,18 @@ func (t *Table) CheckImportedFiles(ctx context.Context, c *Contents) error {
 	})
 }
 
-// hasInFolder reports whether a file is below the table's location. The two may spell their scheme in different ways.
-func (t *Table) hasInFolder(location string) bool {
-	withoutScheme := func(location string) string {
+// isOriginal reports whether a file was imported from a folder that is not the table's. Other programs may still read it, so it is
+// never removed.
+func (t *Table) isOriginal(location string) bool {
+	withoutScheme := func(location string) string { // it may be spelled in different ways
 		_, rest, _ := strings.Cut(location, "://")
 		return cmp.Or(LocalFolder(location), rest)
 	}
-	return strings.HasPrefix(withoutScheme(location), strings.TrimSuffix(withoutScheme(t.Location()), "/")+"/")
+	hasFile := func(folder string) bool {
+		return folder != "" && strings.HasPrefix(withoutScheme(location), strings.TrimSuffix(withoutScheme(folder), "/")+"/")
+	}
+
+	p := t.Properties()
+	return !strings.HasPrefix(path.Base(location), filePrefix) &&
+		!slices.ContainsFunc([]string{t.Location(), p[table.WriteDataPathKey], p[table.WriteMetadataPathKey]}, hasFile)
 }

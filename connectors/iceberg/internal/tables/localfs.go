@@ -57,8 +57,9 @@ func (fs syncedFS) WalkDir(ctx context.Context, root string, visit iofs.WalkDirF
 	})
 }
 
+// WriteFile also works after ctx has ended, since the hint has to follow a commit that has succeeded.
 func (fs syncedFS) WriteFile(ctx context.Context, name string, content []byte) error {
-	file, err := fs.Create(ctx, name)
+	file, err := fs.Create(context.WithoutCancel(ctx), name)
 	if err != nil {
 		return err
 	}

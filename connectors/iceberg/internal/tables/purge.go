@@ -69,9 +69,7 @@ func (t *Table) Purge(ctx context.Context, s Selection) error {
 		}
 	}
 	for location := range unused {
-		// An imported file in another folder is the user's original, which other programs may still read.
-		isOriginal := tr.isImported[location] && !t.hasInFolder(location)
-		if isInUse[path.Base(location)] || isOriginal {
+		if isInUse[path.Base(location)] || t.isOriginal(location) {
 			continue
 		}
 		if err := t.fs.Remove(t.ctx, location); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -35,8 +35,7 @@ type tracer struct {
 	manifests map[string][]string // the paths of their files, including the removed ones
 	isDeletes map[string]bool     // the paths of position deletes, which have no values
 	isOutside map[string]bool     // the paths of the files whose bounds rule the rows out
-
-	isImported map[string]bool // the paths of the files without field ids that only earlier snapshots have
+	isForeign map[string]bool     // the paths of the files that have another format than Parquet
 }
 
 func newTracer(s Selection) *tracer {
@@ -46,8 +45,7 @@ func newTracer(s Selection) *tracer {
 		manifests: map[string][]string{},
 		isDeletes: map[string]bool{},
 		isOutside: map[string]bool{},
-
-		isImported: map[string]bool{},
+		isForeign: map[string]bool{},
 	}
 }
 
@@ -74,7 +72,7 @@ func (tr *tracer) filesOf(s table.Snapshot) (metadata, files []string, _ error) 
 				}
 				f := entry.DataFile()
 				named, tr.isDeletes[f.FilePath()] = append(named, f.FilePath()), f.ContentType() == iceberg.EntryContentPosDeletes
-				tr.isOutside[f.FilePath()] = tr.hasOtherBounds(f)
+				tr.isOutside[f.FilePath()], tr.isForeign[f.FilePath()] = tr.hasOtherBounds(f), f.FileFormat() != iceberg.ParquetFile
 			}
 			tr.manifests[m.FilePath()] = named
 		}
@@ -144,6 +142,9 @@ func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ 
 	if isFound, isRead := tr.hasRows[location]; isRead || tr.isDeletes[location] {
 		return isFound, nil
 	}
+	if tr.isForeign[location] && tr.head.Data[location] == nil {
+		return true, nil
+	}
 	file, err := tr.table.fs.Open(tr.table.ctx, location)
 	if err != nil {
 		return false, fmt.Errorf("opening %s: %w", location, err)
@@ -159,7 +160,7 @@ func (tr *tracer) search(ctx context.Context, location string) (isFound bool, _ 
 		return nil
 	})
 	if errors.Is(err, rows.ErrNoFieldIDs) && tr.head.Data[location] == nil {
-		isFound, tr.isImported[location] = true, true
+		isFound = true
 	} else if err != nil {
 		return false, fmt.Errorf("reading %s: %w", location, err)
 	}

@@ -38,7 +38,7 @@ const (
 	stampFile = "STAMP"
 
 	// cacheVersion changes with the form of the keys, which includes how texts are folded.
-	cacheVersion = 1
+	cacheVersion = 2
 )
 
 // cache has the rows of a store, and finds them by their foreign keys.
