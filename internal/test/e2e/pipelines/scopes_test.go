@@ -373,6 +373,7 @@ func runScopeModel(t *testing.T, seed uint64, kind string) {
 		partitioned = postgresScopeCases(db)
 	}
 	cases := []scopeCase{partitioned[0], partitioned[5], mergedScopeCases(db)[0]}
+	p.mayHaveGaps = kind == postgres // a partition without a key may get rows before it is published again
 	setUpScopeCases(db, p, cases)
 	p.once()
 

@@ -152,7 +152,7 @@ for name in sys.argv[2:]:
     if name.startswith("imported"):
         paths = [folder + "/import.parquet", sys.argv[1] + "/" + name + ".parquet"]
         pq.write_table(rows[:100], paths[0])
-        pq.write_table(rows[100:], paths[1])
+        pq.write_table(pa.table(rows[100:].columns, schema=table.schema().as_arrow()), paths[1])  # with field ids
         table.add_files(paths)
     else:
         table.append(rows)
