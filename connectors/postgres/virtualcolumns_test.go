@@ -9,12 +9,12 @@ import (
 )
 
 func replicateVirtualColumn(t *testing.T, config settings) replicas {
-	tier.In(t, tier.Oracle)
 	return replicateIn(t, pgtest.NewDatabase(t, testenv.SharedPostgresVersion(t, 18)), config,
 		"CREATE TABLE t (id int PRIMARY KEY, n int, v numeric(6,1) GENERATED ALWAYS AS (n / 3.0))", "INSERT INTO t VALUES (1, 1), (2, 2)")
 }
 
 func TestANewExpressionOfAVirtualColumnCausesAResync(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	r := replicateVirtualColumn(t, settings{"publication.autocreate.mode": "all_tables"})
 
 	r.apply("ALTER TABLE t RENAME n TO m", "ALTER TABLE t RENAME v TO w", "ALTER TABLE t ALTER w SET NOT NULL")
@@ -35,6 +35,7 @@ func TestANewExpressionOfAVirtualColumnCausesAResync(t *testing.T) {
 }
 
 func TestAVirtualColumnThatKeepsItsExpressionCausesNoResync(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	r := replicateVirtualColumn(t, nil)
 
 	r.apply("ALTER TABLE t RENAME n TO m", "ALTER TABLE t RENAME v TO w", "ALTER TABLE t ALTER w SET NOT NULL")
