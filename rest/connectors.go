@@ -9,8 +9,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/pipeline/pipelineconnector"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/rest/internal/pipelineconnector"
 	"github.com/penstockio/penstock/worker/peer"
 )
 

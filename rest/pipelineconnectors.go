@@ -11,9 +11,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipeline/pipelineconnector"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/rest/internal/pipelineconnector"
 )
 
 // A connector of the class pipeline is served by the same handlers as any other. The guard decides once whether a call is about such a

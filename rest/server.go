@@ -23,7 +23,7 @@ import (
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 	"github.com/penstockio/penstock/internal/brokerinfo/producers"
-	"github.com/penstockio/penstock/rest/internal/pipelineconnector"
+	"github.com/penstockio/penstock/internal/pipeline/pipelineconnector"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"

@@ -15,11 +15,11 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
-	"github.com/penstockio/penstock/internal/pipeline/source/topictables"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/topicreader"
+	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
-	"github.com/penstockio/penstock/runtime/internal/pipeline/topicreader"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/group"
-	"github.com/penstockio/penstock/worker/internal/pipeline"
 )
 
 // Plugins are the plugins of one worker. They need no broker, so they can start before the worker exists.
@@ -42,7 +42,7 @@ func newPlugins(cfg Config, opts Options) (*Plugins, error) {
 	p := &Plugins{registry: registry}
 	if file := opts.ExpectedPipeline; file != nil {
 		registry.SetLease(cfg.SessionTimeout, p.checkLease) // their processes may run tasks later
-		registry.ExpectURLs(pipeline.URLKinds(*file))
+		registry.ExpectURLs(control.URLKinds(*file))
 	}
 	return p, nil
 }

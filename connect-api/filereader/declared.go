@@ -9,7 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // A cell that goes into an existing column is read as that column's type. If the whole column of the file looks like that type,

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 func TestExtentsTellWhichNumbersADoubleHolds(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablesource/polling"
+	"github.com/penstockio/penstock/internal/pipeline/polling"
 )
 
 // Each [Source] can be polled, and copied with penstock copy. These optional interfaces make that cheaper or more complete.

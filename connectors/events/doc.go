@@ -2,5 +2,5 @@
 // the source that reads topics.
 //
 // Neither has a task. That needs the worker's Kafka clients, converters and ACLs, so the worker runs it
-// (runtime/internal/pipeline/eventwriter and runtime/internal/pipeline/topicreader).
+// (internal/pipeline/eventwriter and internal/pipeline/topicreader).
 package events

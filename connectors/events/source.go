@@ -6,8 +6,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/source/topictables"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 )
 
 var signalTopic = connectapi.Derived{"{topic.prefix}" + topicspec.SignalSuffix}

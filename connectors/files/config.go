@@ -23,7 +23,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/sftpclient"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/objstore/s3"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/export"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // replicaTarget returns the target of a pipeline or a copy, and the function that validates it. It adjusts the engine's settings

@@ -7,10 +7,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablesource/polling"
 	released "github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/validation"
+	"github.com/penstockio/penstock/internal/pipeline/polling"
 )
 
 // Version is the version of the connector.

@@ -5,8 +5,8 @@ import (
 	"iter"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablesource/polling"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/pipeline/polling"
 )
 
 // DescribeAhead describes many tables in one transaction. After an error, Describe reads each of the others alone.

@@ -5,7 +5,7 @@
 // A user runs penstock sync with a file that masks the column email, and then updates a customer in MySQL.
 //
 //  1. Package pipelinefile reads the file, and package features checks that its keys work with its source and its targets.
-//     The worker compiles it to one source connector, and to one sink connector for each target (worker/internal/pipeline).
+//     The worker compiles it to one source connector, and to one sink connector for each target (internal/pipeline/control).
 //     The packages in spec describe the settings that those get.
 //  2. The MySQL plugin reads the update from the binlog, and connect-api/cdc passes it to the engine in package source.
 //  3. Package source/rules selects the table, filters the row and masks the email. The engine adds the change to the table's

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/internal/truncation"
+	"github.com/penstockio/penstock/internal/format/truncation"
 )
 
 // ForHeader returns the converter of the header with a name. That is the configured one, except for the headers of W3C

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/format/truncation"
 	"github.com/penstockio/penstock/internal/legacy"
-	"github.com/penstockio/penstock/runtime/internal/truncation"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/internal/truncation"
+	"github.com/penstockio/penstock/internal/format/truncation"
 )
 
 // The event of a truncation has no row, so a transform that takes the rows out of events would lose it. The chain makes a marker

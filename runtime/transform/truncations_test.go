@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/internal/truncation"
+	"github.com/penstockio/penstock/internal/format/truncation"
 )
 
 func TestTruncationBecomesAMarkerInTheTopicOfItsRows(t *testing.T) {

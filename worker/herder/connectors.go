@@ -9,12 +9,12 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipeline/control/service"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/penstockio/penstock/internal/pipeline/control/service"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -22,7 +22,7 @@
 //   - configurator stores configurations, controller target states and restarts, and deleter deletes connectors.
 //   - offsetEditor changes offsets, signaler sends signals, and deadLetterQueues replays dead letters.
 //   - rebuilder builds the targets of sinks anew, with the help of the others.
-//   - pipelineHost lets package worker/internal/pipeline/service run pipelines, whose methods the herder has too.
+//   - pipelineHost lets package internal/pipeline/control/service run pipelines, whose methods the herder has too.
 //   - busHost stores what package internal/eventbus gives it. The scheduler tells that package which buses run here.
 //
 // The parts share these:

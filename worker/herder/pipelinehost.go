@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/control/service"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/worker/internal/pipeline"
-	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -30,10 +30,10 @@ func (h *Herder) openPipelines(cfg Config) {
 
 		Lease:    cfg.Lease,
 		Released: cfg.PipelinesReleased,
-		Backlog: pipeline.Limits{
+		Backlog: control.Limits{
 			Bytes:        cfg.MaxBacklogBytes,
 			Wait:         cfg.MaxBacklogWait,
-			PausesSource: cfg.IsMaxBacklogSet || cfg.MaxBacklogBytes != 0 && cfg.MaxBacklogBytes != pipeline.MaxBacklogBytes,
+			PausesSource: cfg.IsMaxBacklogSet || cfg.MaxBacklogBytes != 0 && cfg.MaxBacklogBytes != control.MaxBacklogBytes,
 			Budget:       cfg.BacklogBudget,
 		},
 

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"time"
 
+	"github.com/penstockio/penstock/internal/pipeline/control/service"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/internal/pipeline/service"
 )
 
 // sealEarlierSecrets seals the secrets that were stored in clear, each time that this worker begins to lead a group which must

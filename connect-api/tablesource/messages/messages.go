@@ -1,12 +1,12 @@
 // Package messages makes tables of the messages in topics.
 //
-// Deprecated: Only Penstock's own source for topics can use it, which has moved into internal/pipeline/source/topictables.
+// Deprecated: Only Penstock's own source for topics can use it, which has moved into internal/pipeline/topicreader/topictables.
 package messages
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/source/topictables"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 )
 
 // These are the constants of package topictables.

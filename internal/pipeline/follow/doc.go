@@ -2,7 +2,7 @@
 //
 // [State.Next] takes a record, and returns the next state and the actions that lead there. It decides which records are
 // repeats, which loads concern the consumer, when a round ends, and when changes are missing. It does no input or output.
-// Copies of tables (internal/pipeline/sink) and change events (runtime/internal/pipeline/eventwriter) both carry out its
+// Copies of tables (internal/pipeline/sink) and change events (internal/pipeline/eventwriter) both carry out its
 // actions. Each has a stored state of its own, which it converts to and from a [State].
 //
 //	transition       from                  to

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // With --append and --upsert, a copy loads its rows into tables that an [abilities.Appender] keeps beside those of the user. To

@@ -23,9 +23,9 @@ var allowed = map[string][]string{
 	"rest/api":              {"access"},
 	"connectors": {
 		"connect-api", "connectors/internal/relational", "connectors/internal/sshlogin", "connectors/internal/dial",
-		"connectors/internal/awsiam", "internal/pipeline/source/topictables",
+		"connectors/internal/awsiam", "internal/pipeline/topicreader/topictables",
 	},
-	"runtime":      {"access", "connect-api", "internal/pipeline/source/topictables"},
+	"runtime":      {"access", "connect-api", "internal/pipeline/topicreader/topictables"},
 	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
 	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
 	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features"},
@@ -126,7 +126,7 @@ var importers = map[string][]string{
 	"internal/pipeline/columntypes": {
 		"cmd/penstock", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "worker",
 	},
-	"internal/pipeline/copies": {
+	"internal/pipeline/spec/copies": {
 		"cmd/penstock", "connect-api", "connectors", "internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "worker",
 	},
 	"internal/pipeline/dbobjects": {"connectors", "internal/pipeline/sink", "worker"},

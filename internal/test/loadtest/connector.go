@@ -10,7 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablesource/polling"
+	"github.com/penstockio/penstock/internal/pipeline/polling"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

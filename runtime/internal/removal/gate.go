@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/topicrules"
-	"github.com/penstockio/penstock/runtime/internal/truncation"
+	"github.com/penstockio/penstock/internal/format/truncation"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/internal/installation"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 const (

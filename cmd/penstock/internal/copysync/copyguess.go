@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
 	"github.com/penstockio/penstock/internal/installation"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqltarget/store"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // matching says how the rows of a copy go into a table of the user.

@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // FormsOf implements [replica.OriginalKeeper]. A text file takes the source's text for a value such as 0000-00-00. A string only

@@ -7,9 +7,9 @@ package abilities
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/copies"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // Target is a target with its optional interfaces. Each field has the same target, or nil if the target lacks the interface.

@@ -3,7 +3,7 @@ package merged
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // keepConstraints gives the staging table of a copy the constraints of the table that it replaces. It is called just before

@@ -1,0 +1,69 @@
+package control
+
+import (
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestTheWorkerNamesEachReasonForLoads(t *testing.T) {
+	for name, c := range map[string]struct {
+		file   api.Pipeline
+		target api.PipelineTarget
+		old    string // the plugin of an earlier release
+		want   string
+	}{
+		"a mirror":           {},
+		"soft deletes":       {target: api.PipelineTarget{Mode: "soft_delete"}},
+		"the old way":        {target: api.PipelineTarget{Resyncs: "load"}, want: "the target has resyncs: load"},
+		"change events":      {target: api.PipelineTarget{URL: "kafka://broker"}, want: "the target gets change events"},
+		"a history":          {target: api.PipelineTarget{Mode: "history"}, want: comparisons.WhyHistory},
+		"whole transactions": {target: api.PipelineTarget{Consistency: tablestream.Transactional}, want: comparisons.WhyTransactions},
+		"a way back":         {file: api.Pipeline{IsWayBack: true}, want: comparisons.WhyTransactions},
+		"the full schema":    {target: api.PipelineTarget{Schema: tablestream.FullSchema}, want: comparisons.WhyFullSchema},
+		"polling":            {file: api.Pipeline{Source: api.PipelineSource{Changes: "poll"}}, want: "the pipeline reads no binlog or WAL"},
+		"an earlier source":  {old: "mysql", want: "the plugin mysql is of an earlier release"},
+		"an earlier sink":    {old: "jdbc", want: "the plugin jdbc is of an earlier release"},
+		"loads through topics": {
+			file: api.Pipeline{Topics: "debezium"},
+			want: "with topics: debezium, all rows have to pass through topics",
+		},
+	} {
+		c.file.Targets = map[string]api.PipelineTarget{"copy": c.target}
+		configs := map[string]map[string]string{"p.source": {"connector.class": "mysql"}, "p.other": {"connector.class": "jdbc"}}
+
+		got := WhyOnlyLoads(c.file, "copy", configs, func(config map[string]string) *connectapi.Capabilities {
+			return &connectapi.Capabilities{LoadsRanges: true, KnowsComparisons: config["connector.class"] != c.old}
+		})
+
+		if got != c.want {
+			t.Errorf("%s: the reason is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAPlanSaysWhyATargetOnlyLoadsATableThatItsSinkWouldCompare(t *testing.T) {
+	const why = "the target has resyncs: load"
+	f := Forecast{OnlyLoads: map[string]string{"copy": why}}
+	for _, action := range []tablescan.Action{tablescan.ActionAdopt, tablescan.ActionResync} {
+		planned := f.describeReplica("copy", tablescan.PlannedReplica{Action: action, Cause: "a cause", IsCompared: true}, false)
+
+		if planned.IsCompared || !strings.HasPrefix(planned.Cause, "a cause") || !strings.HasSuffix(planned.Cause, ", since "+why) {
+			t.Errorf("the plan is %+v", planned)
+		}
+	}
+}
+
+func TestATableIsLoadedIfComparisonsKeepLeavingItInNeedOfAResync(t *testing.T) {
+	sink := connectapi.TableStatus{Loads: load.EncodeProgress(load.Progress{MayCompare: true})}
+
+	if !(tableState{loads: maxComparisons}).mayCompare(sink) || (tableState{loads: maxComparisons + 1}).mayCompare(sink) {
+		t.Errorf("a table should get %d comparisons in a row", maxComparisons)
+	}
+}
