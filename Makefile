@@ -178,7 +178,7 @@ run: build-core java-libraries ## start the server and stay
 	bin/penstock server
 
 proto: ## generate the plugin protocol's code
-	connect-api/connectpb/generate.sh
+	internal/plugin/connectpb/generate.sh
 
 clean: ## remove what was built
 	rm -rf bin tools/bin

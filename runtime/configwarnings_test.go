@@ -13,7 +13,7 @@ func TestFindingsOfAValidationServeOnceForTheSameConfiguration(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
-	r.plugins = registryWith(t, "connect-api/internal/testplugin")
+	r.plugins = registryWith(t, "internal/plugin/testplugin")
 	runner := r.NewRunner("numbers", r.callbacks())
 	defer runner.Close()
 

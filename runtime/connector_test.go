@@ -39,7 +39,7 @@ func TestRestartWaitsForNewTaskConfigs(t *testing.T) {
 func TestChangeOutsideMakesNewTaskConfigs(t *testing.T) {
 	tier.In(t, tier.Full)
 	r := newTestRuntime(t)
-	r.plugins = registryWith(t, "connect-api/internal/testplugin")
+	r.plugins = registryWith(t, "internal/plugin/testplugin")
 	runner := r.NewRunner("numbers", r.callbacks())
 	defer runner.Close()
 	cfg := map[string]string{"name": "numbers", connectorClassKey: "numbers", "every.ms": "3600000"}
@@ -63,7 +63,7 @@ func TestStatusShowsTheWarningsOfThePluginUntilTheyAreMended(t *testing.T) {
 	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
-	r.plugins = registryWith(t, "connect-api/internal/testplugin")
+	r.plugins = registryWith(t, "internal/plugin/testplugin")
 	runner := r.NewRunner("numbers", r.callbacks())
 	defer runner.Close()
 	cause := newSourceFile(t, "a line")

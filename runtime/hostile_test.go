@@ -13,7 +13,7 @@ import (
 func TestTaskWithHostilePluginFails(t *testing.T) {
 	tier.In(t, tier.Full)
 	r := newTestRuntime(t)
-	r.plugins = registryWith(t, "connect-api/internal/hostileplugin")
+	r.plugins = registryWith(t, "internal/plugin/hostileplugin")
 
 	for _, c := range []struct {
 		mode      string

@@ -11,7 +11,7 @@ func TestAReleasedReaderLeavesItsProcessToTheNextCallerUnlessItIsATenants(t *tes
 	tier.In(t, tier.Full)
 	t.Parallel()
 	r := newTestRuntime(t)
-	r.plugins = registryWith(t, "connect-api/internal/testplugin")
+	r.plugins = registryWith(t, "internal/plugin/testplugin")
 	r.plugins.KeepSpares()
 
 	for owner, wantsSpare := range map[string]bool{"": true, "ada": false} {

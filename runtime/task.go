@@ -10,8 +10,8 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/outage"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/plugins"

@@ -3,7 +3,7 @@ package runtime
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // TestTaskThatIsWantedAgainWhileItStopsIsReplaced stops a task and wants it again, and then lets it end before the loop

@@ -21,7 +21,7 @@ func startRetryingSink(r *testRuntime, retryTimeout string) (*Runner, map[string
 	source.Close()
 	r.forgetReports()
 
-	r.plugins = registryWith(r.t, "connect-api/internal/testplugin")
+	r.plugins = registryWith(r.t, "internal/plugin/testplugin")
 	r.cfg.DrainTimeout = 200 * time.Millisecond
 	cfg := map[string]string{
 		"name":                 "snk",

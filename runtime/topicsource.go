@@ -10,7 +10,6 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
@@ -18,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"

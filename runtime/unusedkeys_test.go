@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 

@@ -22,7 +22,7 @@ import (
 	"github.com/penstockio/penstock/bench/process"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 

@@ -17,9 +17,9 @@ import (
 
 	"github.com/penstockio/penstock/bench/stats"
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 const (

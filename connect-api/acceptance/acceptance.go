@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // Suite is a [Source], a [QueueSource], a [Sink] or a [Table].

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 func describeSink(t *testing.T, capabilities *connectapi.Capabilities) host.Description {

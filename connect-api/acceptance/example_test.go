@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 func TestMain(m *testing.M) { plugintest.Main(m, nil) }

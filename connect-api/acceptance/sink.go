@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // Sink describes how to test a sink connector. All test cases write into the same target.

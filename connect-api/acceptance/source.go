@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // Source describes how to test a source connector. All test cases use the same data, which grows.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // Table describes how to test a sink that keeps a table equal to the changes in a topic. Each test case has a topic of its own, whose

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -16,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/source/topicloads"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
 // This file adapts the driver and its database to the pipeline engine, package internal/pipeline/source. The released types of this

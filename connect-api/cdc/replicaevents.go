@@ -5,8 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"

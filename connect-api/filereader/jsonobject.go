@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // jsonObject checks a usual JSON object and finds its members, in one pass and without allocating. Whatever it does not

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // Module is the import path of this module, with a slash at its end.

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // AppendText appends a value as it goes into a message: bytes and strings as they are, null as nothing, and all else as JSON.

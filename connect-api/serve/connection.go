@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/stats"
 
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -2,7 +2,7 @@ package serve
 
 import (
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 // dividedBatch is a batch that has too many bytes or marks for one message. The worker gets it as several batches, and

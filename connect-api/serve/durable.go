@@ -5,8 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
 // durableInterval is the shortest time between two messages about the offsets of a task that is no Committer.

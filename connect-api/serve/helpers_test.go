@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 // readFunc is the Read of a source task that does nothing else.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 // maxNamedTargets is how many targets of a task are reported by name.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 func TestEveryReportHasAllMetrics(t *testing.T) {

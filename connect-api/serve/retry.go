@@ -7,9 +7,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/internal/outage"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

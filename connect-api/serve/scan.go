@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
 // Scan serves a session in which the worker reads a replicated table.

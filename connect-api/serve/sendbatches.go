@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
 // sendLoop sends the batches that the read loop leaves to it, until reading has ended and everything was sent.

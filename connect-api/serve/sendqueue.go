@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

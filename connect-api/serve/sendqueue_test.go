@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 // addRows adds rows to a queue, as one read does.

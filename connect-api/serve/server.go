@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 	"github.com/penstockio/penstock/internal/sharedmemory"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 func TestSourceFailsWhenReadIgnoresStop(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
 // workerStdout is the pipe to the worker that the process got as its stdout. It is nil if no worker has

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
 // Fitter copies the values of one column into rows, and replaces those that are beyond its limits. It is for writers that encode

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // This file reads JSON without a schema for FlatJSON. Only the members of a row need a type, since only they have columns.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // MaxJSONBytes bounds the JSON of a value. The names of fields can make it far longer than the record.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/internal/format/changeevent"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // DefaultPlaceholder is what Debezium sends for a value that the database has not logged.

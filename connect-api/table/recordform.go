@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/internal/format/changeevent"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // ExtractNewRecordState can add these fields. The second can also be a header.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // maxIdleTables is how many tables without waiting changes a task remembers.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // Kind is what the values of a [Type] mean. Later releases may add kinds, so a sink stores one that it does not know as

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // AppendList appends the canonical text of an array from those of its elements, as in ["1","2",null]. Nil is null.

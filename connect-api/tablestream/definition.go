@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/plugin/connectpb"
+	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
 // Name names a table. Its namespace is a database in MySQL, and a schema in PostgreSQL.

@@ -10,8 +10,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 const (

@@ -10,11 +10,11 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 const placeholder = "__debezium_unavailable_value"

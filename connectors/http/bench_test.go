@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/process"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/connectors/internal/sinktest"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 func benchRecord(i int) string {

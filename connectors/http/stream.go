@@ -15,7 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/httpclient"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // stream is a stream of the manifest with its state.

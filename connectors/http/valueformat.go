@@ -2,8 +2,8 @@ package http
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // valueFormat writes values as decimal.format and time.format say. It is not safe for concurrent use.

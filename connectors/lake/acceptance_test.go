@@ -17,7 +17,7 @@ import (
 func TestMain(m *testing.M) {
 	plugintest.Main(m, func() int {
 		testenv.StopAll() // DuckDB
-		if err := goleak.Find(goleak.IgnoreTopFunction("github.com/penstockio/penstock/connect-api/host.runLauncher")); err != nil {
+		if err := goleak.Find(goleak.IgnoreTopFunction("github.com/penstockio/penstock/internal/plugin/host.runLauncher")); err != nil {
 			println(err.Error())
 			return 1
 		}

@@ -11,9 +11,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/connectors/rocketmq"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/test/keypage"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )

@@ -11,8 +11,8 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // pageKeys is about how many keys one request visits.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // The schemas in the envelopes of JsonConverter are JSON objects of Kafka Connect's own kind. They are not JSON Schema.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // Source is a source connector whose offsets are to be changed.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

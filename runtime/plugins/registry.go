@@ -13,8 +13,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // ConnectorClass is one of the connector classes that a plugin implements.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // eventLoop handles what the plugin reports until its stream ends, and returns why. It never returns nil.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // promise is called by a producer with the outcome for a record.

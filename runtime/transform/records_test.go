@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

@@ -2,7 +2,7 @@ package shards
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // maxNames bounds the names that a ColumnWatcher keeps.

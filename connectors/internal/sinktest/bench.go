@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // BatchRecords is how many records a worker that is behind sends at once.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/dbtest"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )

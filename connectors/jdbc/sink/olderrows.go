@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/shards"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/batches"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/catalog"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/cells"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/statements"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // ALTER TABLE changes the rows of a source without events, and the events after it do not say how. The checks in this

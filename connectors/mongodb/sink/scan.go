@@ -12,11 +12,11 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 func (t *target) Find(ctx context.Context, described *replica.Table, wanted map[string]int) (map[string][]int64, error) {

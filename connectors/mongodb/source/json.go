@@ -20,8 +20,8 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // style is a dialect of Extended JSON.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/eventbus/rawjson"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // ParseJSON parses an event in the JSON format. Its data may refer to the text.

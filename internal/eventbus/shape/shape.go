@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/eventbus/rawjson"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 const (

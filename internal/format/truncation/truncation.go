@@ -12,7 +12,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // Header makes a record without key and value a marker. Its value is the name of the table, as [Finder.Table] returns it.

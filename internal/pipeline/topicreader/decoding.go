@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 	markers "github.com/penstockio/penstock/internal/format/truncation"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 	"github.com/penstockio/penstock/runtime/convert"

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
 // A resync by comparison needs no report, so it does not read the suspects in the target, which in a lake would cost a commit and

@@ -3,8 +3,8 @@ package verify
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/rest/api"
 )
 

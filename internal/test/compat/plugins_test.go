@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"

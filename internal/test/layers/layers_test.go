@@ -16,11 +16,11 @@ const module = "github.com/penstockio/penstock/"
 // allowed lists, for each folder, the folders of ours that its packages may import besides packages of the same
 // folder. The longest matching prefix decides.
 var allowed = map[string][]string{
-	"connect-api":           {"internal/pipeline/source", "internal/pipeline/sink"}, // its packages for pipelines drive the engines
-	"connect-api/connectpb": {},
-	"access":                {},
-	"broker":                {"access"},
-	"rest/api":              {"access"},
+	"connect-api":               {"internal/pipeline/source", "internal/pipeline/sink"}, // its packages for pipelines drive the engines
+	"internal/plugin/connectpb": {},
+	"access":                    {},
+	"broker":                    {"access"},
+	"rest/api":                  {"access"},
 	"connectors": {
 		"connect-api", "connectors/internal/relational", "connectors/internal/sshlogin", "connectors/internal/dial",
 		"connectors/internal/awsiam", "internal/pipeline/topicreader/topictables",
@@ -306,7 +306,7 @@ func layerOf(p string) (string, bool) {
 			best = f
 		}
 	}
-	if best == "connect-api/connectpb" {
+	if best == "internal/plugin/connectpb" {
 		best = "connect-api"
 	}
 	return best, best != ""

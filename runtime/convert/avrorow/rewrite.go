@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/repeated"
+	"github.com/penstockio/penstock/internal/format/repeated"
 )
 
 // step says how values of one Avro schema are rewritten into our encoding.

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/format/avroname"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // The names and properties that Confluent's AvroConverter uses.

@@ -8,7 +8,7 @@ import (
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // object returns a struct. An object without properties of its own is a map.

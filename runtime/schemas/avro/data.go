@@ -8,7 +8,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // maxDataDepth limits the nesting of data, since a record can contain itself.

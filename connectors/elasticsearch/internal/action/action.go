@@ -3,9 +3,9 @@ package action
 import (
 	"strconv"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // HistoryShift is how many bits of a version are the offset's.

@@ -1,9 +1,9 @@
 package action
 
 import (
-	"github.com/penstockio/penstock/connect-api/table/lanes"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/connectors/internal/lanes"
 )
 
 // Item is the lines of one record in a bulk request. Its Table is the index, and its Key the id of the document.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
 	"github.com/penstockio/penstock/connectors/internal/awsiam"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 

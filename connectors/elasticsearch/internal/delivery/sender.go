@@ -9,10 +9,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/table/lanes"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/taskenv"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/versions"
+	"github.com/penstockio/penstock/connectors/internal/lanes"
 )
 
 // Sender sends the actions of a task in bulk requests. Add, Invalid and KeepLeftOutValues are for one goroutine.

@@ -14,7 +14,6 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/penstockio/penstock/connect-api/backoff"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/action"
@@ -22,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/conditions"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // KeepLeftOutValues makes an action keep the stored values of the fields that the source has left out of a

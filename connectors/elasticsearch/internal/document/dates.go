@@ -14,8 +14,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // lastNano is the latest time that a field of the type date_nanos holds.

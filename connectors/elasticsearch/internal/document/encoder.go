@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // Options are the settings that say how values are written.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // reservedNames are the metadata fields of Elasticsearch, which it refuses at the top of a document.

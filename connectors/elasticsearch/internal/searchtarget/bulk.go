@@ -13,10 +13,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/internal/inflight"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // bulk sends the operations that it gets in bounded requests. They are applied in any order.

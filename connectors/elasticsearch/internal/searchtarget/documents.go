@@ -10,13 +10,13 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/cluster"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // nativeDecimal is no type of Elasticsearch. It stands for a double, with a keyword that finds the exact digits.

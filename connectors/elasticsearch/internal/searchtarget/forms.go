@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/document"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/mapping"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // These types have Elasticsearch's names. See product.go for those of OpenSearch.

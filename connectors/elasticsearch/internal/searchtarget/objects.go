@@ -9,8 +9,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // A flattened field indexes all members of an object as keywords of one field. So they don't count toward the limit on fields, and a

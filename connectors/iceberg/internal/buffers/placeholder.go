@@ -3,8 +3,8 @@ package buffers
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // Placeholders are the values that stand for one which the source has left out.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // IsPresentStruct reports whether a value is a struct, and not null.

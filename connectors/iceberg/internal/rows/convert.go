@@ -9,7 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // Converter makes rows from the structs of one schema. It is not safe for concurrent use.

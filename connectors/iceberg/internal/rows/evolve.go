@@ -9,7 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table/infer"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // Rules say how a table's schema follows the fields of records.

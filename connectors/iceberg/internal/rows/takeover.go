@@ -6,7 +6,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // takeover is a column that has got the name of another one.

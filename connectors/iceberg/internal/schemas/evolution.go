@@ -8,11 +8,11 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // Alteration is what a record needs changed in a table.

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/buffers"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/progress"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rowops"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/schemas"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/settings"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // checkNameClash returns an error if the names of two topics lead to this table by chance. Their rows would replace each other.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // newAivenFormat returns the format of format.output.type. It has no extension, because the template makes the whole name.

@@ -7,9 +7,9 @@ import (
 	"io"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // newLineFormat returns a format without columns.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table/infer"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/format/infer"
 )
 
 // maxSampledRecords is how many records of a topic partition are looked at before they are written.

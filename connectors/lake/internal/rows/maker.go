@@ -10,11 +10,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/table/infer"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
 	"github.com/penstockio/penstock/connectors/lake/internal/formats"
 	"github.com/penstockio/penstock/connectors/lake/internal/paths"
+	"github.com/penstockio/penstock/internal/format/infer"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 func TestProjection(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/internal/format/changeevent"
 )
 
 // A source may leave out a large value that an update has not changed. Such a field is written as null, so that no query takes

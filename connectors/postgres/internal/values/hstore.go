@@ -4,8 +4,8 @@ import (
 	"bytes"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 func (o *Options) hstoreMapping() mapping {

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // IsArray reports whether a type is an array, or a domain of one.

@@ -2,8 +2,8 @@ package values
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/changeevent"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/changeevent"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // encodePlaceholder returns the value that stands for an unchanged large one, or nil if the schema can't hold any.

@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/pattern"
 	"github.com/penstockio/penstock/internal/eventbus/rawjson"
 	"github.com/penstockio/penstock/internal/eventbus/shape"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

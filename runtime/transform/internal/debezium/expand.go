@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/format/avroname"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )

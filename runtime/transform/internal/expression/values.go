@@ -12,7 +12,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/internal/limits/cellimits"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/format/jsonvalue"
 )
 
 // Object is a JSON object whose members are still text. If a name occurs twice, the last member counts.
