@@ -84,7 +84,7 @@ deb: build ## bin/penstock.deb, a Debian package
 manifests: ## write deploy/kubernetes/penstock.yaml after a change of the chart; that needs helm in the path
 	helm template penstock deploy/helm/penstock --namespace penstock > deploy/kubernetes/penstock.yaml
 
-WEB := rest/console/web
+WEB := rest/internal/console/web
 
 $(WEB)/node_modules: $(WEB)/package-lock.json
 	cd $(WEB) && npm ci --silent --no-audit --no-fund --ignore-scripts
@@ -94,7 +94,7 @@ console: $(WEB)/node_modules ## build the console after a change of it; that nee
 	cd $(WEB) && npm run --silent format && npm run --silent build
 
 console-check: console ## fail if the committed console is not what its sources give
-	@test -z "$$(git status --porcelain rest/console)" || { git status --short rest/console; echo "run make console, and commit"; exit 1; }
+	@test -z "$$(git status --porcelain rest/internal/console)" || { git status --short rest/internal/console; echo "run make console, and commit"; exit 1; }
 
 console-test: console deps compile ## try the console in Chromium, against real databases
 	@$(SUITE) $(SUITE_FLAGS) $@

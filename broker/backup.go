@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/store/backup"
 )
 
 // Errors of StartBackup.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/broker/store/backup"
+	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 

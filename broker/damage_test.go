@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/broker/store/datadir"
-	"github.com/penstockio/penstock/broker/store/repair"
+	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/store"
+	"github.com/penstockio/penstock/broker/repair"
 )
 
 // The damaged topic has two partitions with so many records. One record of partition 0 is damaged.

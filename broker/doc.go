@@ -5,13 +5,13 @@
 //
 // # Parts
 //
-//   - broker/store keeps all records and metadata in one commit log, with an index.
-//   - broker/topic, broker/group, broker/sharegroup and broker/txn keep topics, consumer groups, share groups, and transactions
+//   - broker/internal/store keeps all records and metadata in one commit log, with an index.
+//   - broker/topic, broker/internal/group, broker/sharegroup and broker/internal/txn keep topics, consumer groups, share groups, and transactions
 //     with their producers. Their state is in the store.
 //   - broker/internal/parked keeps delayed and transactional messages. broker/internal/search finds messages, with the
 //     help of keyindex and trace beside it.
-//   - broker/drain deletes the records of transit topics, and says whether groups have drained partitions.
-//   - broker/kafka serves Kafka's protocol to clients.
+//   - broker/internal/drain deletes the records of transit topics, and says whether groups have drained partitions.
+//   - broker/internal/kafka serves Kafka's protocol to clients.
 //   - broker/internal/rocketmq serves the protocol of RocketMQ 5, if it has a listener (rocketmq.go).
 //     broker/internal/remoting serves RocketMQ's classic clients (namesrv.go), and broker/internal/mqtt serves MQTT (mqtt.go).
 //     broker/internal/amqp serves the clients of RabbitMQ (amqp.go).

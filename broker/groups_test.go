@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/broker/txn"
+	"github.com/penstockio/penstock/broker/internal/txn"
 )
 
 // groupConsumer is a member of a consumer group that consumes all the time.

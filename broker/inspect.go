@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

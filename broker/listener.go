@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/broker/internal/kafka"
 )
 
 // Listener is an address that the broker listens on, or one that it advertises to clients. An advertised address

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 	"github.com/penstockio/penstock/internal/localuser"
 )
 

@@ -3,8 +3,8 @@ package broker
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 )
 
 func TestAWriterCannotMakeAnotherUsersBatchADuplicate(t *testing.T) {

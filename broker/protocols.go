@@ -9,10 +9,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access/login"
-	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/broker/internal/kafka"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/internal/access/login"
+	"github.com/penstockio/penstock/internal/access/servertls"
 	"github.com/penstockio/penstock/internal/format/keystore"
 )
 

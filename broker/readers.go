@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/broker/drain"
-	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/drain"
+	"github.com/penstockio/penstock/broker/internal/group"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
 )

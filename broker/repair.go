@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store/datadir"
-	"github.com/penstockio/penstock/broker/store/repair"
+	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/repair"
 )
 
 // Reindex rebuilds the index of a stopped broker from its log. If the log is damaged, so that the new index would lack

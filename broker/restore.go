@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/internal/tiered"
-	"github.com/penstockio/penstock/broker/store/backup"
 )
 
 // restoringFile is in a data directory until its restore is complete. No broker serves clients from it meanwhile.

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/login"
-	"github.com/penstockio/penstock/access/servertls"
-	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/broker/internal/kafka"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/login"
+	"github.com/penstockio/penstock/internal/access/servertls"
 )
 
 // The settings about logins that are not in Keys, and so are never shown to clients.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/broker/internal/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/drain"
+	"github.com/penstockio/penstock/broker/internal/drain"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
 )

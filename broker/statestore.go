@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/internal/objstore"
 )
 

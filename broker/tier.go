@@ -8,10 +8,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/objstore/s3"
 )

@@ -10,11 +10,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/alerts"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 var alertsKey = peer.Default.NewKey(time.Now())

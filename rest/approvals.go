@@ -12,7 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/browse"

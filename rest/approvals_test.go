@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/internal/test/testenv"

@@ -9,9 +9,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/pipeline/pipelineconnector"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // listConnectors answers with the names of the connectors that the caller may see. With ?expand=status or ?expand=info it answers

@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/rest/console"
+	"github.com/penstockio/penstock/rest/internal/console"
 )
 
 // consolePath is where the console is. All its links are relative, so that it also works below a path of a proxy.

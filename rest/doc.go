@@ -1,6 +1,6 @@
 // Package rest serves the REST interface of Kafka Connect, that of Confluent's schema registry (schemas.go), and also
 // /health, /metrics and alerts. It turns requests into calls of the [Worker] interface, and their results into JSON.
-// Errors of a worker have a kind (package worker/errs), which decides the HTTP status of the answer.
+// Errors of a worker have a kind (package internal/errs), which decides the HTTP status of the answer.
 //
 // Some calls must be answered by a certain worker: only the leader writes configurations, and only the worker
 // that runs a connector or task restarts it. If another worker gets such a call, it forwards the call, and tries again while

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // rebalanceMessage begins the answer to a call that can't be completed because of a rebalance. Clients of Kafka Connect

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 func TestErrorsBecomeStatuses(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/rest/logging"
-	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 const (

@@ -18,9 +18,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 const (

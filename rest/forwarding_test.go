@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/worker/peer"
+	"github.com/penstockio/penstock/internal/peer"
 )
 
 // startWorker starts another worker and returns its URL.

@@ -7,8 +7,8 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/sharegroup"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/rest/api"
 )
 

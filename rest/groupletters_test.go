@@ -3,9 +3,9 @@ package rest
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/sharegroup"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 )
 
 func TestDeadLettersOfAGroupNeedTheRightsOfAMember(t *testing.T) {

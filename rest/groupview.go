@@ -14,10 +14,10 @@ import (
 	"github.com/gin-gonic/gin"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/traffic"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // guardedCall is a call on its way to its handler.

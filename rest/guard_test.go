@@ -19,17 +19,17 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/access/login"
-	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/audit"
+	"github.com/penstockio/penstock/internal/access/login"
+	"github.com/penstockio/penstock/internal/access/servertls"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/deadletter"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // newSecuredConfig returns the configuration of a server with the super user admin, and the user shop, who has no rights.

@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/localsocket"
-	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/localsocket"
+	"github.com/penstockio/penstock/internal/access/servertls"
 )
 
 // Listen opens listeners. addresses is a comma separated list of host:port, http://host:port or https://host:port. Without a

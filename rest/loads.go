@@ -6,8 +6,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // loadingWorker is a [Worker] that loads the tables of pipelines together with the other workers of its group.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/login"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/login"
+	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // LoginMethod is a way to log in, as rest.authentication names it.

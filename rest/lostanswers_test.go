@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // fakeGroup has the connectors of a worker group whose leader changes once.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/rest/jmxnames"
+	"github.com/penstockio/penstock/rest/internal/jmxnames"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/worker/browse"

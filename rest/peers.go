@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/localuser"
-	"github.com/penstockio/penstock/worker/peer"
+	"github.com/penstockio/penstock/internal/peer"
 )
 
 // newPeerClient returns the client for calls to other workers.

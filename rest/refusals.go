@@ -3,7 +3,7 @@ package rest
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/internal/access/admission"
 )
 
 // The reasons for which requests are refused or delayed, besides those of package admission.

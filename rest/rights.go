@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/deadletter"
-	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // right is what a call needs.

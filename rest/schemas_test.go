@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/runtime/kafka"

@@ -14,19 +14,19 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/login"
-	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/sharegroup"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/login"
+	"github.com/penstockio/penstock/internal/access/servertls"
 	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/internal/brokerinfo/mqttsessions"
 	"github.com/penstockio/penstock/internal/brokerinfo/producers"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/pipeline/pipelineconnector"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Limits of a request.

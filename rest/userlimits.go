@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -3,16 +3,16 @@ package rest
 import (
 	"context"
 
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/runtime/traffic"
 	"github.com/penstockio/penstock/worker/browse"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Worker does what the calls of the REST interface ask for. worker.Worker implements it, mostly with the methods of its
-// herder.Herder. Errors may have a kind; see package worker/errs. Methods without a context answer at once, from memory.
+// herder.Herder. Errors may have a kind; see package internal/errs. Methods without a context answer at once, from memory.
 // Each context has the session of the caller; see access.FromContext.
 type Worker interface {
 	ServerInfo() api.ServerInfo

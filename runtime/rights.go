@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/outage"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"

@@ -11,11 +11,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/grants"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Config is the configuration of a worker. configValues declares the keys from which it is read.

@@ -4,12 +4,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Keys returns the configuration keys of a worker. They are those of Kafka Connect, and the defaults for automatic

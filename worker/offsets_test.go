@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/internal/errs"
 )
 
 func TestOnlyASuperUserAddsSourceOffsetsToAFullView(t *testing.T) {

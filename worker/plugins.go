@@ -6,7 +6,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/runtime/plugins"
-	"github.com/penstockio/penstock/worker/group"
+	"github.com/penstockio/penstock/worker/internal/group"
 )
 
 // Plugins are the plugins of one worker. They need no broker, so they can start before the worker exists.

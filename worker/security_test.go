@@ -19,9 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
@@ -30,7 +31,6 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 func TestMain(m *testing.M) { plugintest.Main(m, nil) }

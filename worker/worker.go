@@ -16,11 +16,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/approvals"
 	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/eventbus"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/sandbox"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -31,10 +33,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/runtime/tracing"
 	"github.com/penstockio/penstock/worker/browse"
-	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/group"
-	"github.com/penstockio/penstock/worker/herder"
-	"github.com/penstockio/penstock/worker/peer"
+	"github.com/penstockio/penstock/worker/internal/group"
+	"github.com/penstockio/penstock/worker/internal/herder"
 )
 
 // connectVersion is the version of Kafka Connect whose REST interface we serve. Clients use features depending on it.

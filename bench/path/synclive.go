@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access/localsocket"
 	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/internal/access/localsocket"
 )
 
 var cpuWindow = flag.Duration("window", time.Minute, "for how long the sections sync-tenants and sync-steady measure CPU. "+

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/penstockio/penstock/broker/lograte"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/lograte"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // maxAtOnce limits how many messages one step reads from a batch or from the index, and so the size of its record.

@@ -3,7 +3,7 @@ package sharegroup
 import (
 	"time"
 
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // readyAfter makes a partition ready when a download from tiered storage has ended. The caller holds the group's lock.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // minHold is for how long a message is at least kept after it was due.

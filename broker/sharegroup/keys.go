@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // The kinds of keys in the index: this byte follows the prefix. Then comes the number of the group. All kinds but the

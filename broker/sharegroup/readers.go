@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

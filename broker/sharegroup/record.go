@@ -10,8 +10,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/statemachine"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

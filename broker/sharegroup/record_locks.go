@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/penstockio/penstock/broker/statemachine"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
 )
 
 // appendLocks appends the fields of a progress that have the runs with stored locks. Many runs share a lock, and many locks

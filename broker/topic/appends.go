@@ -2,7 +2,7 @@ package topic
 
 import (
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // maxEntriesPerAppend is how many entries of several topics are appended together. The entries that create or alter one

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // Spec describes a topic that is to be created.

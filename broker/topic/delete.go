@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // Delete deletes topics with their queues. If a topic can't be deleted, the others still are. The errors are in the

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/statemachine"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
 )
 
 // ID is the UUID of a topic. A topic that is deleted and created again has another one.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // Restore undoes what topics have lost by a repair of the log. payloads are the metadata records that were known before the

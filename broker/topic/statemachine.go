@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/statemachine"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // stateMachine writes the metadata records of topics to the index. While the store starts, it also fills the registry

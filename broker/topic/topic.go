@@ -5,7 +5,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // Topic is the state of a topic at one moment. It is never modified: after a change, the Registry has a new Topic with

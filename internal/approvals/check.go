@@ -7,10 +7,10 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/rest/api"

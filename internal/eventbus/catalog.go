@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/eventbus/pattern"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // bus is what the config topic says about a bus. After compaction, its rules may come before its own record.

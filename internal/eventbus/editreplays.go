@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka/table"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 const (

@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/policy"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // Limits of a bus.

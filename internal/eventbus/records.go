@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka/table"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 const recordVersion = 1

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/time/rate"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/eventbus/cloudevent"
 	"github.com/penstockio/penstock/internal/eventbus/pattern"
 	"github.com/penstockio/penstock/internal/eventbus/rawjson"

@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/eventbus/webhook"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // The parts of a webhook that may be secret are sealed, masked and resolved as the settings of a connector, under names

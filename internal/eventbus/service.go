@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/httpclient"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/rest/api"
 )
 

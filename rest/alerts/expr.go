@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/penstockio/penstock/rest/series"
+	"github.com/penstockio/penstock/internal/series"
 )
 
 // Speed divides all times of the rules. It is 1, except to try alerts out.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/rest/series"
+	"github.com/penstockio/penstock/internal/series"
 )
 
 // pointsInWindow is about how many values of a series are remembered.

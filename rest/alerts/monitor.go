@@ -15,8 +15,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/internal/series"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/rest/series"
 )
 
 const (

@@ -15,11 +15,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"gopkg.in/yaml.v3"
 
+	"github.com/penstockio/penstock/internal/series"
 	"github.com/penstockio/penstock/internal/test/golden"
 	"github.com/penstockio/penstock/internal/test/keypage"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
-	"github.com/penstockio/penstock/rest/series"
 )
 
 // history has the values of some series in each minute from the Unix time 0 on. A negative value is none.

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"net/url"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/audit"
 )
 
 const accessPath = "/api/v1/access"

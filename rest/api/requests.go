@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // RequestKind is the kind of change that a user asks for.

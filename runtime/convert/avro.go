@@ -2,9 +2,9 @@ package convert
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/avrorow"
+	"github.com/penstockio/penstock/runtime/internal/avro"
+	"github.com/penstockio/penstock/runtime/internal/avrorow"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
 var avroDefinition = mustDefine(append(registryKeys(),

@@ -1,9 +1,9 @@
 package convert
 
 import (
-	"github.com/penstockio/penstock/runtime/convert/avrorow"
+	"github.com/penstockio/penstock/runtime/internal/avro"
+	"github.com/penstockio/penstock/runtime/internal/avrorow"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
 func (avroFormat) newTranslator(from string, to schemas.Schema, dependencies []schemas.Dependency) (translator, error) {

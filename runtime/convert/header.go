@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 )
 
 // HeaderConverter converts the values of headers.

@@ -17,11 +17,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
-	"github.com/penstockio/penstock/runtime/convert/avrorow"
-	"github.com/penstockio/penstock/runtime/convert/jsonrow"
-	"github.com/penstockio/penstock/runtime/convert/protorow"
-	"github.com/penstockio/penstock/runtime/convert/schemasize"
-	"github.com/penstockio/penstock/runtime/schemas/protobuf"
+	"github.com/penstockio/penstock/runtime/internal/avrorow"
+	"github.com/penstockio/penstock/runtime/internal/jsonrow"
+	"github.com/penstockio/penstock/runtime/internal/protobuf"
+	"github.com/penstockio/penstock/runtime/internal/protorow"
+	"github.com/penstockio/penstock/runtime/internal/schemasize"
 )
 
 // envelopeWithDefaults returns a short envelope in which each default is a hundred of those below it.

@@ -7,7 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
-	"github.com/penstockio/penstock/runtime/convert/jsonrow"
+	"github.com/penstockio/penstock/runtime/internal/jsonrow"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/fit"
+	"github.com/penstockio/penstock/runtime/internal/fit"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 

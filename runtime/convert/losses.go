@@ -7,7 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
-	"github.com/penstockio/penstock/runtime/convert/protorow"
+	"github.com/penstockio/penstock/runtime/internal/protorow"
 )
 
 // A record can have more than its schema in Kafka Connect holds. The converters of Kafka Connect and Confluent leave that out.

@@ -2,9 +2,9 @@ package convert
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/protorow"
+	"github.com/penstockio/penstock/runtime/internal/protobuf"
+	"github.com/penstockio/penstock/runtime/internal/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
 var protobufDefinition = mustDefine(append(registryKeys(),

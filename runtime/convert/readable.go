@@ -14,8 +14,8 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
+	"github.com/penstockio/penstock/runtime/internal/avro"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
 // Reader shows keys and values of any topic as JSON, whichever converter has written them. It is used by one goroutine.

@@ -3,7 +3,7 @@ package convert
 import (
 	"context"
 
-	"github.com/penstockio/penstock/runtime/schemas/avro"
+	"github.com/penstockio/penstock/runtime/internal/avro"
 )
 
 // anyAvro returns Avro's own JSON encoding of data. It also reads what can't be a row, such as records that contain

@@ -14,8 +14,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
-	"github.com/penstockio/penstock/runtime/convert/avrorow"
-	"github.com/penstockio/penstock/runtime/convert/protorow"
+	"github.com/penstockio/penstock/runtime/internal/avrorow"
+	"github.com/penstockio/penstock/runtime/internal/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/trial"
 	"github.com/penstockio/penstock/runtime/waiting"

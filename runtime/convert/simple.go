@@ -10,7 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 )
 
 // Java's converter passes its keys on to a serializer and a deserializer, which have their own names for the encoding.

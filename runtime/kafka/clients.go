@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
 	"github.com/penstockio/penstock/internal/kafkaclient"
 	"github.com/penstockio/penstock/internal/sandbox"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // A file has many paths: relative ones, those through /proc, and those through links, as in a volume of Kubernetes. A rule

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/audit"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/audit"
 )
 
 // Resolver resolves the configurations of connectors. It is safe for concurrent use.

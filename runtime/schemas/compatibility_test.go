@@ -10,10 +10,10 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/penstockio/penstock/runtime/internal/avro"
+	"github.com/penstockio/penstock/runtime/internal/protobuf"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/avro"
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
-	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
 // change is a change of a schema, with what the registry must say about it.

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 const (

@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/kafka/table"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Connector is what the config topic says about a connector.

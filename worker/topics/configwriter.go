@@ -3,9 +3,9 @@ package topics
 import (
 	"context"
 
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka/table"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // ConfigWriter writes the records of the config topic that only the leader of the group may write. There is

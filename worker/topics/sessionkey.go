@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/penstockio/penstock/worker/peer"
+	"github.com/penstockio/penstock/internal/peer"
 )
 
 // sessionKeyValue is the value of a session key (KIP-507).

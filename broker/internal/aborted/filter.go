@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // Filter goes through the batches of one store.Part.

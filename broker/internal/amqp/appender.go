@@ -8,7 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 

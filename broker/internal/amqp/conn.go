@@ -16,11 +16,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/admission"
 )
 
 // errClosed means that the client has sent connection.close.

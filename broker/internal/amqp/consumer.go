@@ -7,9 +7,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // consumer is a subscription of a channel to a queue.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // reservedPrefix is the prefix of the names that only the server may assign.

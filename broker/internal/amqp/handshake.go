@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access/login"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 var errNoMemory = wire.ResourceError.Errorf("other large messages take all memory: try again, or raise amqp.memory.bytes")

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // delivery is a message that a client has yet to acknowledge or reject.

@@ -4,10 +4,10 @@ import (
 	"crypto/sha256"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/internal/amqp/wire"
-	"github.com/penstockio/penstock/broker/statemachine"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

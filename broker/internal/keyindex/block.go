@@ -8,8 +8,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // docs/internals/formats/index.md describes the keys and values.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/records"
-	"github.com/penstockio/penstock/broker/queue"
 )
 
 // Query selects records of a queue.

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/statemachine"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/login"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

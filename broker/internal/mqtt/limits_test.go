@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // maxUnstoredBytes is how much of what the dispatcher has done is collected before it goes into the journal. Otherwise that

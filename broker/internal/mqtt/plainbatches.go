@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // maxPlainBytes is how large a batch may be to be kept. Producers' batches have 1 MiB at most by default.

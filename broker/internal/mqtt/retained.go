@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/internal/brokerinfo/mqttfilter"
 )
 

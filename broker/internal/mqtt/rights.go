@@ -3,10 +3,10 @@ package mqtt
 import (
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

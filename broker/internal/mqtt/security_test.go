@@ -8,11 +8,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
+	"github.com/penstockio/penstock/internal/access/servertls"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 

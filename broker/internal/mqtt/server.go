@@ -14,11 +14,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/broker/internal/lograte"
 	"github.com/penstockio/penstock/broker/internal/mqtt/packet"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/broker/lograte"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access/admission"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

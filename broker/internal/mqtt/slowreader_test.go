@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/internal/access/admission"
 )
 
 // stalledSocket is the server's end of a client that stops reading at the first large message. The test decides when the

@@ -6,10 +6,10 @@ import (
 	"errors"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/statemachine"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // stateVersion is the version of the records, and of the keys and values.

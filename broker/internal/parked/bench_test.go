@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/penstockio/penstock/broker/index"
+	"github.com/penstockio/penstock/broker/internal/index"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

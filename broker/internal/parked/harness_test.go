@@ -15,10 +15,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/broker/store/datadir"
-	"github.com/penstockio/penstock/broker/store/maintenance"
+	"github.com/penstockio/penstock/broker/internal/store"
+	"github.com/penstockio/penstock/broker/internal/store/maintenance"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

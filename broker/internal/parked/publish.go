@@ -2,7 +2,7 @@ package parked
 
 import (
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"cmp"
 
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 // removeStaleKeys removes what a repair of the log has left incomplete. Later records replace an entry of which the index has

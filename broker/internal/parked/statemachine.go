@@ -6,9 +6,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/statemachine"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // docs/internals/formats/metadata.md describes the records, and docs/internals/formats/index.md the keys.

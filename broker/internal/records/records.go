@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // MaxDecompressed is the size above which the records of a compressed batch are neither indexed nor shown.

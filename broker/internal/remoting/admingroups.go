@@ -3,9 +3,9 @@ package remoting
 import (
 	"strings"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // updateGroup creates the retry topic of a group, or gives it more queues. A group needs no creation, and stores no

@@ -4,10 +4,10 @@ import (
 	"context"
 	"maps"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/group"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // A group can be reset while its consumers run. They keep their offsets in memory, so the next pull of each queue is

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // getTopicList returns the topics that the sender may see.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/selector"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/group"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/selector"
-	"github.com/penstockio/penstock/broker/queue"
 )
 
 // member is a consumer as its last heartbeat has described it. It is never modified.

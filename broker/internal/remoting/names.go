@@ -5,11 +5,11 @@ import (
 	"context"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/message"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
-	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // A client with a namespace writes it before each name, with a % between them. The broker has a dot there, as it has

@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/group"
 	"github.com/penstockio/penstock/broker/internal/records"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // youngQueueBytes is the size up to which a queue that still has its first message is read from the start by a new

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/penstockio/penstock/broker/buffer"
+	"github.com/penstockio/penstock/broker/internal/buffer"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
 )

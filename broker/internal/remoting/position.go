@@ -1,12 +1,12 @@
 package remoting
 
 import (
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/records"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
-	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // RocketMQ names a message by its offset in the commit log, in ids and when a consumer sends it back. Our log moves

@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/selector"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 const (

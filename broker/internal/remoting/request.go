@@ -7,9 +7,9 @@ import (
 	"runtime/debug"
 	"strconv"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 

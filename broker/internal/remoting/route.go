@@ -1,9 +1,9 @@
 package remoting
 
 import (
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/remoting/wire"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 const (

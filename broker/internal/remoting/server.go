@@ -11,11 +11,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/broker/internal/lograte"
 	"github.com/penstockio/penstock/broker/internal/rocketmq"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 	"github.com/penstockio/penstock/internal/wait"
 )

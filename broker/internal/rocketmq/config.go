@@ -6,16 +6,16 @@ import (
 	"errors"
 	"time"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/broker/drain"
-	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/drain"
+	"github.com/penstockio/penstock/broker/internal/group"
 	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/sharegroup"
-	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/brokerinfo/producers"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/audit"
 )
 
 // connection is a client's socket, with what the server knows about it. gRPC gives it to handlers as their AuthInfo.

@@ -25,8 +25,8 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
-	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access/admission"
 )
 
 const refusals = "penstock_rocketmq_refusals_total"

@@ -6,8 +6,8 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // sendDelayed stores a message with a delivery time. It has passed all checks but those of encodeBatch and of that time.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/buffer"
+	"github.com/penstockio/penstock/broker/internal/buffer"
 	"github.com/penstockio/penstock/broker/internal/message"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/broker/internal/message"
 	"github.com/penstockio/penstock/broker/internal/partitioner"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/wait"
 )

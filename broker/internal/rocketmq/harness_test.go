@@ -18,19 +18,19 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/drain"
-	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/internal/drain"
+	"github.com/penstockio/penstock/broker/internal/group"
+	"github.com/penstockio/penstock/broker/internal/kafka"
 	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/internal/trace"
-	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
-	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -12,8 +12,8 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/audit"
 )
 
 // withUsers gives a harness the super user admin and the user shop. The secret of a user's access key is its name and

@@ -6,8 +6,8 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 const (

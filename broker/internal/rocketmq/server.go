@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/broker/internal/lograte"
 	"github.com/penstockio/penstock/broker/internal/serving"
-	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/internal/access/admission"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/internal/serving"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 )

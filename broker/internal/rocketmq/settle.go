@@ -13,8 +13,8 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/message"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/sharegroup"
-	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

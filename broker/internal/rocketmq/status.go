@@ -11,7 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/message"
-	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/internal/store"
 )
 
 // statusError is an error with one of RocketMQ's status codes. Its text is meant for the client.

@@ -5,8 +5,8 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // sendTransactional stores a message until its transaction ends. It has passed all checks but those of encodeBatch.

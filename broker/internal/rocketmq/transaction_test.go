@@ -8,9 +8,9 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 

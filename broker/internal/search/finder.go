@@ -12,8 +12,8 @@ import (
 
 	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/internal/trace"
-	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )

@@ -16,13 +16,13 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/store"
 	"github.com/penstockio/penstock/broker/internal/trace"
 	"github.com/penstockio/penstock/broker/sharegroup"
-	"github.com/penstockio/penstock/broker/store"
-	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/keyindex"
 	"github.com/penstockio/penstock/broker/internal/parked"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/records"
-	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/brokerinfo/messages"
 )

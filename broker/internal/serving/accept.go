@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/broker/internal/lograte"
+	"github.com/penstockio/penstock/internal/access/admission"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

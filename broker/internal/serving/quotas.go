@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // Meter keeps the accounts of quotas and the traffic of topics, for all protocols together.

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/broker/internal/lograte"
+	"github.com/penstockio/penstock/internal/access/admission"
 )
 
 // scriptedListener returns the sockets and the errors that a test sends it.

@@ -9,7 +9,7 @@ import (
 	"net"
 	"slices"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 )
 
 // FirstOfTLS is the first byte that a TLS client sends. A listener tells by it whether a client uses TLS.

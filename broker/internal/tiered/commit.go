@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/penstockio/penstock/broker/statemachine"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
 )
 
 // ends are positions of the main log and the cold log, by commitlog.StoreMain and commitlog.StoreCold.

@@ -45,5 +45,5 @@
 //  6. Appends and the start never wait for the object store.
 //  7. Nothing is uploaded but the logs and the file "meta". The key for sealed secrets is in neither.
 //
-// Tests that need a running store are in broker/store.
+// Tests that need a running store are in broker/internal/store.
 package tiered

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
 // Download makes an empty folder the data directory that the store holds. Unlike after a [Restore], all records are on

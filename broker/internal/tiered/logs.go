@@ -3,9 +3,9 @@ package tiered
 import (
 	"time"
 
+	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/store/backup"
-	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/broker/datadir"
 )
 
 // stores are the two logs.

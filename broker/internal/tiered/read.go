@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/index"
-	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/index"
+	"github.com/penstockio/penstock/broker/internal/queue"
 )
 
 var (

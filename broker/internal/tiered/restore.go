@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
 // Restore says how a data directory is made from an object store.

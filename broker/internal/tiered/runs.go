@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
 const (

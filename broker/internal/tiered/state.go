@@ -10,7 +10,7 @@ import (
 	"sort"
 
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/broker/datadir"
 )
 
 // packSet holds packs that don't overlap, in the order of log and position. It is never changed, only replaced.

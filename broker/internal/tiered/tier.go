@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"github.com/penstockio/penstock/broker/datadir"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
-	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

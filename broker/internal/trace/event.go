@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/penstockio/penstock/broker/batch"
-	"github.com/penstockio/penstock/broker/statemachine"
+	"github.com/penstockio/penstock/broker/internal/statemachine"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/internal/keyindex"
-	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/topic"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // Worker is a worker whose pipelines can be connectors. The methods that change a pipeline work only on the leader.

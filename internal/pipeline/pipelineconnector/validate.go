@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // Validate checks the settings of a pipeline as storing them would. What is wrong is a part of the result, where each message

@@ -19,11 +19,11 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// inBrowser runs a file of tests in rest/console/web/test, which drives Chromium. env has more variables for it.
+// inBrowser runs a file of tests in rest/internal/console/web/test, which drives Chromium. env has more variables for it.
 func inBrowser(t *testing.T, s *testenv.Penstock, file string, env ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", filepath.Join("test", file))
-	cmd.Dir = filepath.Join(testenv.Root(), "rest/console/web")
+	cmd.Dir = filepath.Join(testenv.Root(), "rest/internal/console/web")
 	cmd.Env = append(append(os.Environ(), "PENSTOCK_URL="+s.REST), env...)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Run(); err != nil {

@@ -21,7 +21,6 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/clickhouse"
@@ -37,16 +36,17 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/redis"
 	"github.com/penstockio/penstock/connectors/replicator"
+	"github.com/penstockio/penstock/internal/access/servertls"
 	"github.com/penstockio/penstock/internal/eventbus"
+	"github.com/penstockio/penstock/internal/series"
 	"github.com/penstockio/penstock/internal/test/keypage"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
-	"github.com/penstockio/penstock/rest/series"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/worker/group"
-	"github.com/penstockio/penstock/worker/herder"
+	"github.com/penstockio/penstock/worker/internal/group"
+	"github.com/penstockio/penstock/worker/internal/herder"
 )
 
 // catalog is a prometheus.Registerer that keeps a row of the document for each metric, by its name.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // TestReferences runs connectors whose configurations hold references (KIP-297), in a worker whose own does, and looks that what

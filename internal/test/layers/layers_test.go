@@ -30,10 +30,10 @@ var allowed = map[string][]string{
 	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
 	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features"},
 
-	"internal/eventbus":              {"access", "runtime", "rest/api", "connect-api", "worker/errs"},
+	"internal/eventbus":              {"access", "runtime", "rest/api", "connect-api", "internal/errs"},
 	"internal/pipeline/pipelinefile": {"runtime", "rest/api", "connect-api"},
 	"internal/pipeline/features":     {"runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile"},
-	"internal/approvals":             {"access", "runtime", "rest/api", "worker/errs"},
+	"internal/approvals":             {"access", "runtime", "rest/api", "internal/errs"},
 
 	// The engines run in plugins. They know neither the worker nor the pipeline's file, nor each other.
 	"internal/pipeline":        {"connect-api"},
@@ -64,12 +64,12 @@ var allowed = map[string][]string{
 // may be imported by nobody but their own tests.
 var within = map[string][]string{
 	"broker": {
-		"broker/buffer", "broker/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/index", "broker/queue", "broker/statemachine",
-		"broker/compact", "broker/internal/partitioner", "broker/internal/message", "broker/internal/selector",
-		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
-		"broker/store/backup", "broker/internal/tierstore", "broker/internal/tiered", "broker/store/maintenance", "broker/store",
+		"broker/internal/buffer", "broker/internal/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/internal/index", "broker/internal/queue", "broker/internal/statemachine",
+		"broker/internal/compact", "broker/internal/partitioner", "broker/internal/message", "broker/internal/selector",
+		"broker/datadir", "broker/internal/store/relocation", "broker/internal/store/snapshot", "broker/internal/store/batches", "broker/repair",
+		"broker/backup", "broker/internal/tierstore", "broker/internal/tiered", "broker/internal/store/maintenance", "broker/internal/store",
 		"broker/internal/aborted", "broker/internal/serving",
-		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka",
+		"broker/topic", "broker/internal/drain", "broker/internal/group", "broker/internal/txn", "broker/sharegroup", "broker/internal/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",
 		"broker/internal/search", "broker/internal/rocketmq", "broker/internal/remoting/wire", "broker/internal/remoting",
 		"broker/internal/mqtt/packet", "broker/internal/mqtt", "broker/internal/amqp/wire", "broker/internal/amqp", "broker",

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/access/localsocket"
+	"github.com/penstockio/penstock/internal/access/localsocket"
 )
 
 // Broker is a `penstock broker` in a process of its own.

@@ -11,10 +11,10 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/penstockio/penstock/runtime/internal/avro"
+	"github.com/penstockio/penstock/runtime/internal/protobuf"
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/avro"
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
-	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
 // limits are what a child may use.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/rest/api"
 )
 

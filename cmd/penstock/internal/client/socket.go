@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/penstockio/penstock/access/localsocket"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
+	"github.com/penstockio/penstock/internal/access/localsocket"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/commitlog"
-	"github.com/penstockio/penstock/broker/store/datadir"
-	"github.com/penstockio/penstock/broker/store/repair"
+	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/repair"
 	"github.com/penstockio/penstock/cmd/penstock/internal/server"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/broker"
-	"github.com/penstockio/penstock/broker/store/backup"
+	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/server"

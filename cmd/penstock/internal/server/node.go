@@ -14,10 +14,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/rest"

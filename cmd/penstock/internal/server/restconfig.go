@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/runtime/kafka"
 )

@@ -11,16 +11,16 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/admission"
-	"github.com/penstockio/penstock/access/audit"
-	"github.com/penstockio/penstock/access/localsocket"
-	"github.com/penstockio/penstock/access/login"
-	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/admission"
+	"github.com/penstockio/penstock/internal/access/audit"
+	"github.com/penstockio/penstock/internal/access/localsocket"
+	"github.com/penstockio/penstock/internal/access/login"
+	"github.com/penstockio/penstock/internal/access/servertls"
 	"github.com/penstockio/penstock/internal/format/keystore"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 // The beginnings of the keys for TLS, as in Kafka Connect.

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/internal/access/servertls"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/test/testenv"
-	"github.com/penstockio/penstock/worker/peer"
 )
 
 func TestCallsToOtherWorkersFollowTheTruststoreAndRevocations(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/audit"
 	"github.com/penstockio/penstock/internal/format/keystore"
 	"github.com/penstockio/penstock/internal/format/textfile"
 	"github.com/penstockio/penstock/internal/localuser"

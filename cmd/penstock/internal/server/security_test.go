@@ -12,9 +12,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/access/accesstest"
 	"github.com/penstockio/penstock/internal/localuser"
 	"github.com/penstockio/penstock/runtime/kafka"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

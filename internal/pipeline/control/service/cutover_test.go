@@ -9,10 +9,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // startCutover accepts that the targets do not have the full schema.

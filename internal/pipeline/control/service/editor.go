@@ -13,9 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/features"
@@ -24,7 +25,6 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
-	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/control"
@@ -21,7 +22,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 )
 
 // forgetPlan is the plan of a job that forgets keys. It has them as the targets do, so a key that a rule hides is not

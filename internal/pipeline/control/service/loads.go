@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
@@ -24,8 +26,6 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/worker/errs"
-	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

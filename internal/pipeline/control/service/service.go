@@ -10,9 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/brokerinfo/topicwatch"
+	"github.com/penstockio/penstock/internal/peer"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/embedding"
 	"github.com/penstockio/penstock/internal/wait"
@@ -20,7 +21,6 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

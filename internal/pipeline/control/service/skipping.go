@@ -11,10 +11,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

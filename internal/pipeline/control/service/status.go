@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/embedding"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/rest/api"
 )
 

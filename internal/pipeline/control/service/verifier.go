@@ -9,15 +9,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/topics"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/access/localsocket"
+	"github.com/penstockio/penstock/internal/access/localsocket"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/internal/wait"

@@ -6,7 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

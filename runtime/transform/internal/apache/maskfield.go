@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 	"github.com/penstockio/penstock/runtime/transform/internal/dateformat"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )

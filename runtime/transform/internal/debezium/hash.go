@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 )
 
 // javaHash returns the hashCode of the Java object for a value that is not null. Bytes count as a ByteBuffer, which is

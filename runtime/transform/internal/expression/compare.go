@@ -12,7 +12,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/internal/javatext"
 )
 
 // compareName is the function that translated scripts call with two values, and with whether their order is asked for.
