@@ -12,7 +12,7 @@ JAVA_LIBRARIES := $(BIN)/plugins/penstock-connector-java-libraries
 # With the flags of the binaries, the tests, the linter and the demo compile nothing a second time.
 SAME_FLAGS := CGO_ENABLED=0 GOFLAGS="-trimpath -tags=nomsgpack"
 # The Iceberg plugin is a module of its own, which takes minutes to compile.
-IN_ICEBERG := cd connectors/iceberg && $(SAME_FLAGS)
+IN_ICEBERG := cd connectors/tableformats && $(SAME_FLAGS)
 # The tag leaves out the MessagePack codec of gin, which nothing uses.
 GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -tags nomsgpack -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
 # Tests declare their own tiers; see internal/test/tier. LIST=1 prints the tests of a suite, PART=REGEXP runs only those
@@ -41,7 +41,7 @@ java-host: java-libraries ## compile the Java half of the Java host after a chan
 
 build-iceberg: ## only the Iceberg plugin, which takes some minutes the first time
 	@echo "building plugin iceberg"
-	@cd connectors/iceberg && $(GOBUILD) -o "$(abspath $(BIN))/plugins/" ./cmd/penstock-connector-iceberg
+	@cd connectors/tableformats && $(GOBUILD) -o "$(abspath $(BIN))/plugins/" ./cmd/penstock-connector-iceberg
 
 build-core: build-server $(PLUGINS:%=build-plugin-%) ## everything but the Iceberg plugin
 	$(GOBUILD) -o $(BIN)/ ./connect-api/acceptance/penstock-acceptance

@@ -68,7 +68,7 @@ benchmark() { # benchmark PACKAGE NAME COUNT fails, with all output, if go test 
   return 1
 }
 
-in_iceberg() { (cd connectors/iceberg && "$@"); }
+in_iceberg() { (cd connectors/tableformats && "$@"); }
 
 workers() {
   go build -trimpath -o bin/checker/penstock-connector-checker ./internal/test/e2e/checker && program connect -only "$1"
@@ -138,9 +138,9 @@ part http "the sink and the source, each beside a bare loop (x-loop: our rate di
 part parquet "the lake's writer beside pyarrow (x-arrow: our time divided by its)" benchmark ./connectors/lake AgainstArrow 3
 part delta-hudi "each sink beside a bare loop with the same Parquet writer (x-loop: our rate divided by its)" \
   in_iceberg benchmark ./internal/logsink BesideLoop 3
-part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark ./connectors/jdbc/sink AgainstDebezium 1
+part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark ./connectors/sql/sink AgainstDebezium 1
 part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)" \
-  benchmark ./connectors/jdbc/source BulkBesideCopy 3
+  benchmark ./connectors/sql/source BulkBesideCopy 3
 part share-groups "beside Kafka's" benchmark ./broker ShareGroupAgainstKafka 1
 part rocketmq "RocketMQ's protocol, beside RocketMQ (ratio: ours divided by its)" benchmark ./internal/test/e2e/rocketmq BesideRocketMQ 3
 part rocketmq-classic "RocketMQ's classic client, beside RocketMQ (ratio: ours divided by SYNC_FLUSH)" benchmark ./internal/test/e2e/rocketmq ClassicClient 3

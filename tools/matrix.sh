@@ -20,19 +20,19 @@ postgres=(postgres postgres/internal/{pgoutput,values})
 choose() { # choose SERVER sets need, packages and variables
   case $1 in
     mysql-*)
-      need=$1 packages=("${mysql[@]}" jdbc/source)
+      need=$1 packages=("${mysql[@]}" sql/source)
       variables=(PENSTOCK_MATRIX=mysql PENSTOCK_MYSQLD="$cache/$1/bin/mysqld") ;;
     mariadb-*)
-      need=$1 packages=("${mysql[@]}" jdbc/source)
+      need=$1 packages=("${mysql[@]}" sql/source)
       variables=(PENSTOCK_MATRIX=mariadb PENSTOCK_MARIADB="$cache/$1/usr") ;;
     postgres-*)
-      need=$1 packages=("${postgres[@]}" jdbc/source)
+      need=$1 packages=("${postgres[@]}" sql/source)
       variables=(PENSTOCK_MATRIX=postgresql PENSTOCK_POSTGRES="${1#*-}") ;;
     pgbouncer-session)
       need=pgbouncer packages=(postgres)
       variables=(PENSTOCK_MATRIX=postgresql PENSTOCK_PGBOUNCER=session) ;;
     pgbouncer-transaction) # the PostgreSQL source needs sessions of its own
-      need=pgbouncer packages=(jdbc/source)
+      need=pgbouncer packages=(sql/source)
       variables=(PENSTOCK_MATRIX=postgresql PENSTOCK_PGBOUNCER=transaction) ;;
   esac
 }

@@ -239,6 +239,12 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	return w, nil
 }
 
+// RegisterMetrics registers the metrics of a worker's group member and herder, and starts neither. It lets a program list them.
+func RegisterMetrics(registry prometheus.Registerer) {
+	group.NewMetrics(registry)
+	registry.MustRegister(herder.New(slog.New(slog.DiscardHandler)).Collectors()...)
+}
+
 // Check returns what a worker, or its tasks, would refuse in a configuration. It starts nothing.
 func Check(cfg Config, log *slog.Logger) error {
 	_, secretsErr := newResolver(cfg, Options{})

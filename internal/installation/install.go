@@ -15,7 +15,7 @@ import (
 
 const (
 	icebergName   = "iceberg"
-	icebergFolder = "connectors/iceberg" // of its module
+	icebergFolder = "connectors/tableformats" // of its module
 )
 
 // Source says which source code plugins are built from. One of its fields is set.

@@ -1,10 +1,8 @@
 package installation
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -20,24 +18,6 @@ func TestPluginsListsEachCommand(t *testing.T) {
 
 	if slices.Sort(listed); !slices.Equal(listed, commands) {
 		t.Errorf("Plugins lists %v, but the commands are %v", listed, commands)
-	}
-}
-
-// Releases have told users to build these two packages: the manual of the JDBC sink, and the documentation of plugintest.Build.
-func TestTheDocumentedMainPackagesEqualTheirCommands(t *testing.T) {
-	codeOf := func(folder string) string {
-		text, err := os.ReadFile(filepath.Join("../..", folder, "main.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, code, _ := strings.Cut(string(text), "package main")
-		return code
-	}
-
-	for _, name := range []string{"file", "jdbc"} {
-		if codeOf(MainFolder(name)) != codeOf("connectors/"+name+"/plugin") {
-			t.Errorf("%s differs from connectors/%s/plugin", MainFolder(name), name)
-		}
 	}
 }
 

@@ -3,9 +3,9 @@ package main
 
 import (
 	"github.com/penstockio/penstock/connect-api/serve"
-	"github.com/penstockio/penstock/connectors/jdbc/sink"
-	"github.com/penstockio/penstock/connectors/jdbc/source"
-	"github.com/penstockio/penstock/connectors/jdbc/sqlite"
+	"github.com/penstockio/penstock/connectors/sql/sink"
+	"github.com/penstockio/penstock/connectors/sql/source"
+	"github.com/penstockio/penstock/connectors/sql/sqlite"
 )
 
 func main() { serve.Main(sink.Sink, source.Source, sqlite.Source) }

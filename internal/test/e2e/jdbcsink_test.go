@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connectors/jdbc/sink"
+	"github.com/penstockio/penstock/connectors/sql/sink"
 	"github.com/penstockio/penstock/internal/test/keypage"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connectors/jdbc/source"
+	"github.com/penstockio/penstock/connectors/sql/source"
 	"github.com/penstockio/penstock/internal/test/keypage"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"

@@ -28,14 +28,14 @@ import (
 	"github.com/penstockio/penstock/connectors/doris"
 	elasticsink "github.com/penstockio/penstock/connectors/elasticsearch"
 	"github.com/penstockio/penstock/connectors/file"
-	jdbcsink "github.com/penstockio/penstock/connectors/jdbc/sink"
-	jdbcsource "github.com/penstockio/penstock/connectors/jdbc/source"
 	"github.com/penstockio/penstock/connectors/lake"
 	mongosink "github.com/penstockio/penstock/connectors/mongodb/sink"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/redis"
 	"github.com/penstockio/penstock/connectors/replicator"
+	jdbcsink "github.com/penstockio/penstock/connectors/sql/sink"
+	jdbcsource "github.com/penstockio/penstock/connectors/sql/source"
 	"github.com/penstockio/penstock/internal/access/servertls"
 	"github.com/penstockio/penstock/internal/eventbus"
 	"github.com/penstockio/penstock/internal/series"
@@ -45,8 +45,7 @@ import (
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/worker/internal/group"
-	"github.com/penstockio/penstock/worker/internal/herder"
+	"github.com/penstockio/penstock/worker"
 )
 
 // catalog is a prometheus.Registerer that keeps a row of the document for each metric, by its name.
@@ -105,11 +104,10 @@ func allMetrics(t *testing.T) catalog {
 	_ = b.Close(context.Background())
 
 	runtime.New(runtime.Config{}, nil, nil, nil, log, all)
-	group.NewMetrics(all)
+	worker.RegisterMetrics(all)
 	eventbus.New(eventbus.Config{Registry: all})
 	rest.NewMonitor(rest.Config{Log: log, Registerer: all}, nil)
 	alerts.New(alerts.Config{}, all, log)
-	all.MustRegister(herder.New(log).Collectors()...)
 	all.MustRegister(new(servertls.Server).Metrics("")...)
 	all.MustRegister(rest.BuildInfo("", ""))
 	return all

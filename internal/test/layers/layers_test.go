@@ -55,7 +55,7 @@ var allowed = map[string][]string{
 	"connectors/internal/cdctest":         {"connect-api", "internal/test/shapetest"},
 	"connectors/internal/sinktest":        {"connect-api", "internal/test/testenv"},
 	"connectors/internal/debeziumtest":    {"connect-api", "connectors/internal/cdctest", "internal/test/testenv"},
-	"connectors/jdbc/internal/dbtest":     {"connect-api", "connectors/jdbc/internal/sqldb", "internal/test/testenv"},
+	"connectors/sql/internal/dbtest":      {"connect-api", "connectors/sql/internal/sqldb", "internal/test/testenv"},
 	"connectors/mysql/internal/mysqltest": {"connect-api", "connectors/internal/cdctest", "internal/test/testenv"},
 	"connectors/postgres/internal/pgtest": {"connect-api", "connectors/internal/cdctest", "internal/test/testenv"},
 }

@@ -10,7 +10,7 @@ func TestBothModulesRequireTheSameVersions(t *testing.T) {
 	requirement := regexp.MustCompile(`(?m)^\t(\S+) (v\S+)`)
 	versions := map[string]string{}
 
-	for _, file := range []string{"go.mod", "connectors/iceberg/go.mod"} {
+	for _, file := range []string{"go.mod", "connectors/tableformats/go.mod"} {
 		for _, match := range requirement.FindAllStringSubmatch(readDocument(t, file), -1) {
 			name, version := match[1], match[2]
 			if other := versions[name]; other != "" && other != version {

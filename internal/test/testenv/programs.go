@@ -10,7 +10,6 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -42,7 +41,7 @@ func Build(plugins ...string) (string, error) {
 		if built.has[p] {
 			continue
 		}
-		pkg := installation.MainFolder(p)
+		pkg := MainFolderIn(Root(), p)
 		if p == Checker {
 			pkg = "internal/test/e2e/checker"
 		}

@@ -34,11 +34,7 @@ func BuildRelease(t testing.TB, commit string, plugins ...string) string {
 	tree, bin := CheckOut(t, commit), t.TempDir()
 	folders := map[string]string{"penstock": "cmd/penstock"}
 	for _, plugin := range plugins {
-		folder := installation.MainFolder(plugin)
-		if _, err := os.Stat(filepath.Join(tree, folder)); err != nil { // the first releases lack connectors/cmd
-			folder = "connectors/" + plugin + "/plugin"
-		}
-		folders["plugins/"+installation.FilePrefix+plugin] = folder
+		folders["plugins/"+installation.FilePrefix+plugin] = MainFolderIn(tree, plugin)
 	}
 
 	for program, folder := range folders {
@@ -47,4 +43,17 @@ func BuildRelease(t testing.TB, commit string, plugins ...string) string {
 		}
 	}
 	return bin
+}
+
+// MainFolderIn returns the folder of a plugin's main package within the tree of any release.
+func MainFolderIn(tree, plugin string) string {
+	for _, folder := range []string{
+		installation.MainFolder(plugin),
+		"connectors/" + plugin + "/cmd/" + installation.FilePrefix + plugin, // the Iceberg plugin, up to 5984a026
+	} {
+		if _, err := os.Stat(filepath.Join(tree, folder)); err == nil {
+			return folder
+		}
+	}
+	return "connectors/" + plugin + "/plugin" // the first releases
 }
