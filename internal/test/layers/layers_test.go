@@ -16,34 +16,60 @@ const module = "github.com/penstockio/penstock/"
 // allowed lists, for each folder, the folders of ours that its packages may import besides packages of the same
 // folder. The longest matching prefix decides.
 var allowed = map[string][]string{
-	"connect-api":               {"internal/pipeline/source", "internal/pipeline/sink"}, // its packages for pipelines drive the engines
-	"internal/plugin/connectpb": {},
-	"access":                    {},
-	"broker":                    {"access"},
-	"rest/api":                  {"access"},
+	"connect-api":     {"internal/plugin"},
+	"internal/plugin": {"connect-api"},
+	"internal/access": {},
+	"broker":          {"internal/access"},
+	"rest/api":        {"internal/access"},
 	"connectors": {
 		"connect-api", "connectors/internal/relational", "connectors/internal/sshlogin", "connectors/internal/dial",
-		"connectors/internal/awsiam", "internal/pipeline/topicreader/topictables",
+		"connectors/internal/awsiam", "internal/plugin/host", "internal/pipeline/polling",
+		"internal/pipeline/topicreader/topictables",
 	},
-	"runtime":      {"access", "connect-api", "internal/pipeline/topicreader/topictables"},
-	"worker":       {"access", "runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
-	"rest":         {"access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals"},
-	"cmd/penstock": {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api", "internal/pipeline/pipelinefile", "internal/pipeline/features"},
+	"runtime": {
+		"internal/access", "connect-api", "internal/plugin", "internal/pipeline/eventwriter",
+		"internal/pipeline/topicreader",
+	},
+	"worker": {
+		"internal/access", "runtime", "rest/api", "connect-api", "internal/plugin", "internal/pipeline/control",
+		"internal/pipeline/pipelinefile", "internal/pipeline/features", "internal/eventbus", "internal/approvals",
+	},
+	"rest": {
+		"internal/access", "worker", "runtime", "rest/api", "connect-api", "broker", "internal/pipeline/pipelinefile",
+		"internal/pipeline/features", "internal/pipeline/pipelineconnector", "internal/eventbus", "internal/approvals",
+	},
+	"cmd/penstock": {
+		"internal/access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api",
+		"internal/pipeline/pipelinefile", "internal/pipeline/features",
+	},
+	"internal/eventbus":  {"internal/access", "runtime", "rest/api", "connect-api"},
+	"internal/approvals": {"internal/access", "runtime", "rest/api"},
 
-	"internal/eventbus":              {"access", "runtime", "rest/api", "connect-api", "internal/errs"},
-	"internal/pipeline/pipelinefile": {"runtime", "rest/api", "connect-api"},
-	"internal/pipeline/features":     {"runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile"},
-	"internal/approvals":             {"access", "runtime", "rest/api", "internal/errs"},
+	// These parts of a pipeline run in the worker. They reach the plugins only through requests.
+	"internal/pipeline/pipelinefile":      {"runtime", "rest/api", "connect-api"},
+	"internal/pipeline/features":          {"runtime", "rest/api", "connect-api", "internal/pipeline/pipelinefile"},
+	"internal/pipeline/pipelineconnector": {"internal/access", "runtime", "rest/api", "internal/pipeline/pipelinefile"},
+	"internal/pipeline/control": {
+		"internal/access", "runtime", "rest/api", "connect-api", "worker/topics", "internal/pipeline/pipelinefile",
+		"internal/pipeline/features", "internal/pipeline/verify", "internal/pipeline/embedding",
+	},
+	"internal/pipeline/verify":      {"rest/api", "connect-api", "internal/plugin", "internal/pipeline/control"},
+	"internal/pipeline/embedding":   {"runtime", "connect-api"},
+	"internal/pipeline/eventwriter": {"runtime", "connect-api", "internal/plugin"},
+	"internal/pipeline/topicreader": {"runtime", "connect-api", "internal/plugin", "internal/pipeline/source"},
 
 	// The engines run in plugins. They know neither the worker nor the pipeline's file, nor each other.
-	"internal/pipeline":        {"connect-api"},
-	"internal/pipeline/source": {"connect-api"},
-	"internal/pipeline/sink":   {"connect-api"},
+	"internal/pipeline":         {"connect-api"},
+	"internal/pipeline/source":  {"connect-api"},
+	"internal/pipeline/sink":    {"connect-api"},
+	"internal/pipeline/polling": {"connect-api", "internal/pipeline/source"},
 
-	// The driver and what is built on it know no connector.
-	"connect-api/cdc":                {"connect-api", "internal/pipeline/source"},
-	"connect-api/tablesource":        {"connect-api", "internal/pipeline/source"},
-	"connectors/internal/relational": {"connect-api", "connectors/internal/idlekeys"},
+	// The toolkits of the SDK drive the engines, and know no connector.
+	"connect-api/cdc":                {"internal/plugin/wire", "connect-api", "internal/pipeline/source"},
+	"connect-api/tablesource":        {"connect-api", "internal/pipeline/source", "internal/pipeline/polling"},
+	"connect-api/replica":            {"connect-api", "internal/pipeline/sink"},
+	"connect-api/tabletarget":        {"connect-api", "internal/pipeline/sink"},
+	"connectors/internal/relational": {"connect-api", "connectors/internal/idlekeys", "internal/pipeline/polling"},
 
 	// The ways to a database know no connector. Only the plugins that make tokens link the AWS SDK.
 	"connectors/internal/sshlogin": {"connect-api"},
@@ -53,7 +79,7 @@ var allowed = map[string][]string{
 	// Layers of their own, so that only tests can import them.
 	"internal/test/memorysource":          {"connect-api"},
 	"connectors/internal/cdctest":         {"connect-api", "internal/test/shapetest"},
-	"connectors/internal/sinktest":        {"connect-api", "internal/test/testenv"},
+	"connectors/internal/sinktest":        {"internal/plugin/host", "connect-api", "internal/test/testenv"},
 	"connectors/internal/debeziumtest":    {"connect-api", "connectors/internal/cdctest", "internal/test/testenv"},
 	"connectors/sql/internal/dbtest":      {"connect-api", "connectors/sql/internal/sqldb", "internal/test/testenv"},
 	"connectors/mysql/internal/mysqltest": {"connect-api", "connectors/internal/cdctest", "internal/test/testenv"},
@@ -79,80 +105,53 @@ var within = map[string][]string{
 // everywhere lists the helpers that every package may import.
 var everywhere = []string{"internal/wait", "internal/limits/shorten", "internal/settingname", "internal/format/textfile"}
 
-// importers lists the other shared packages, each with the layers that may import it. The names connect-api and connectors
-// include the layers within those folders.
+// importers lists the other shared packages, each with the layers that may import it. A folder includes the layers
+// within it.
 var importers = map[string][]string{
 	"internal/brokerinfo/messages":      {"broker", "cmd/penstock", "rest", "rest/api"},
-	"internal/brokerinfo/mqttfilter":    {"access", "broker"},
+	"internal/brokerinfo/mqttfilter":    {"internal/access", "broker"},
 	"internal/brokerinfo/mqttsessions":  {"broker", "cmd/penstock", "rest", "rest/api"},
 	"internal/brokerinfo/producers":     {"broker", "rest", "rest/api"},
-	"internal/brokerinfo/topicwatch":    {"broker", "runtime", "worker"},
+	"internal/brokerinfo/topicwatch":    {"internal/pipeline/control", "broker", "runtime", "worker"},
 	"internal/eventbus/cloudevent":      {"rest", "runtime"},
 	"internal/eventbus/pattern":         {"runtime"},
 	"internal/eventbus/rawjson":         {"runtime"},
 	"internal/eventbus/shape":           {"runtime"},
 	"internal/eventbus/webhook":         {"connectors", "rest"},
+	"internal/errs":                     {"internal/approvals", "internal/eventbus", "internal/pipeline", "rest", "worker"},
+	"internal/peer":                     {"cmd/penstock", "internal/pipeline/control", "rest", "worker"},
+	"internal/series":                   {"rest"},
+	"internal/format/changeevent":       {"connect-api", "connectors", "internal/pipeline", "runtime"},
+	"internal/format/infer":             {"connect-api", "connectors"},
+	"internal/format/jsonvalue":         {"connect-api", "connectors", "internal/eventbus", "runtime"},
+	"internal/format/repeated":          {"connect-api", "runtime"},
+	"internal/format/truncation":        {"internal/pipeline/topicreader", "runtime"},
 	"internal/format/avroname":          {"connect-api", "connectors", "internal/pipeline", "runtime"},
-	"internal/format/javaregexp":        {"connect-api", "connectors", "internal/pipeline/source", "runtime"},
-	"internal/format/keystore":          {"access", "broker", "cmd/penstock", "connect-api", "runtime"},
+	"internal/format/javaregexp":        {"internal/pipeline/topicreader", "connect-api", "connectors", "internal/pipeline/source", "runtime"},
+	"internal/format/keystore":          {"internal/access", "broker", "cmd/penstock", "connect-api", "runtime"},
 	"internal/format/parquetfile":       {"connect-api", "connectors"},
 	"internal/format/textfile/yamlfile": {"cmd/penstock", "internal/pipeline/pipelinefile"},
 	"internal/format/varint":            {"connect-api", "connectors"},
 	"internal/grants":                   {"connectors", "runtime", "worker"},
-	"internal/installation":             {"cmd/penstock", "internal/pipeline/pipelinefile", "runtime", "worker"},
+	"internal/installation":             {"internal/pipeline/control", "cmd/penstock", "internal/pipeline/pipelinefile", "runtime", "worker"},
 	"internal/kafkaclient":              {"connectors", "runtime"},
-	"internal/legacy":                   {"cmd/penstock", "connect-api", "rest", "rest/api", "runtime", "worker"},
+	"internal/legacy":                   {"internal/pipeline/control", "internal/plugin", "cmd/penstock", "connect-api", "rest", "rest/api", "runtime", "worker"},
 	"internal/limits/cellimits":         {"internal/pipeline/source", "runtime"},
 	"internal/limits/lz4check":          {"broker", "connectors"},
 	"internal/limits/regexpsize":        {"broker", "runtime"},
-	"internal/localuser":                {"access", "broker", "cmd/penstock", "rest", "runtime", "worker"},
+	"internal/localuser":                {"internal/access", "broker", "cmd/penstock", "rest", "runtime", "worker"},
 	"internal/objstore":                 {"broker", "connectors"},
 	"internal/objstore/azure":           {"broker", "connectors"},
 	"internal/objstore/gcs":             {"broker", "connectors"},
 	"internal/objstore/s3":              {"broker", "connectors"},
 	"internal/objstore/traffic":         {"connect-api", "connectors", "internal/pipeline/sink"},
 	"internal/outage":                   {"connect-api", "runtime"},
-	"internal/pipeline/calls": {
-		"connect-api", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
-	},
-	"internal/pipeline/calls/comparisons": {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
-	"internal/pipeline/calls/cutovers":    {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
-	"internal/pipeline/calls/erasures":    {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
-	"internal/pipeline/calls/migrations":  {"internal/pipeline/source", "worker"},
-	"internal/pipeline/calls/plans": {
-		"connect-api", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
-	},
-	"internal/pipeline/calls/tags": {"internal/pipeline/sink", "internal/pipeline/source", "worker"},
-	"internal/pipeline/columntypes": {
-		"cmd/penstock", "connectors", "internal/pipeline/sink", "internal/pipeline/source", "worker",
-	},
-	"internal/pipeline/spec/copies": {
-		"cmd/penstock", "connect-api", "connectors", "internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "worker",
-	},
-	"internal/pipeline/dbobjects": {"connectors", "internal/pipeline/sink", "worker"},
-	"internal/pipeline/follow":    {"internal/pipeline/sink", "runtime"},
-	"internal/pipeline/keyhash":   {"connect-api", "runtime"},
-	"internal/pipeline/load": {
-		"connect-api", "connectors", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "runtime", "worker",
-	},
-	"internal/pipeline/load/loadmagic": {"connect-api"},
-	"internal/pipeline/originals":      {"internal/pipeline/sink", "internal/pipeline/source", "runtime"},
-	"internal/pipeline/namestyle": {
-		"internal/pipeline/features", "internal/pipeline/pipelinefile", "internal/pipeline/sink", "internal/pipeline/source", "worker",
-	},
-	"internal/pipeline/scopes":         {"connect-api", "internal/pipeline/sink", "internal/pipeline/source", "runtime"},
-	"internal/pipeline/spec/eventspec": {"connectors", "internal/pipeline/pipelinefile", "runtime", "worker"},
-	"internal/pipeline/spec/pollspec": {
-		"cmd/penstock", "connect-api", "connectors", "internal/pipeline/features", "internal/pipeline/pipelinefile", "runtime", "worker",
-	},
-	"internal/pipeline/spec/topicspec": {"connect-api", "connectors", "internal/pipeline/source", "runtime", "worker"},
-	"internal/pipeline/tablelimit":     {"connectors", "internal/pipeline/sink", "internal/pipeline/source"},
-	"internal/sandbox":                 {"runtime", "worker"},
-	"internal/sharedmemory":            {"connect-api", "internal/pipeline"},
-	"internal/stack":                   {"connectors", "internal/pipeline/sink"},
+	"internal/sandbox":                  {"runtime", "worker"},
+	"internal/sharedmemory":             {"internal/plugin", "connect-api", "internal/pipeline"},
+	"internal/stack":                    {"connectors", "internal/pipeline/sink"},
 }
 
-// sdkBelowEngines lists the packages of the SDK that internal/pipeline may import. They import nothing of internal/pipeline.
+// sdkBelowEngines lists the packages of the SDK that the engines may import. They import nothing of internal/pipeline.
 var sdkBelowEngines = []string{
 	"connect-api", "connect-api/columns", "connect-api/table", "connect-api/tablescan", "connect-api/tablestream",
 }
@@ -217,7 +216,7 @@ func TestTheEnginesLieBetweenTwoPartsOfTheSDK(t *testing.T) {
 			users, isOfEngine := sdkAboveEngines[engine]
 
 			switch {
-			case isIn(from, "internal/pipeline") && isIn(to, "connect-api") && !slices.Contains(sdkBelowEngines, to):
+			case isIn(from, "internal/pipeline/source", "internal/pipeline/sink") && isIn(to, "connect-api") && !slices.Contains(sdkBelowEngines, to):
 				t.Errorf("%s imports %s, which is not below the engines", from, to)
 			case slices.Contains(sdkBelowEngines, from) && isIn(to, "internal/pipeline"):
 				t.Errorf("%s imports %s, although it is below the engines", from, to)
@@ -267,13 +266,14 @@ func documented(t *testing.T, p pkg) bool {
 }
 
 func mayImport(from, layer, to string) bool {
-	folder, _, _ := strings.Cut(layer, "/")
-	isInListedFolder := strings.HasPrefix(folder, "connect") && slices.Contains(importers[to], folder)
-	if slices.Contains(everywhere, to) || slices.Contains(importers[to], layer) || isInListedFolder {
+	if slices.Contains(everywhere, to) || isIn(layer, importers[to]...) {
 		return true
 	}
 
 	target, _ := layerOf(to)
+	if target == "internal/pipeline" { // what the parts of a pipeline share
+		return !isIn(layer, "broker", "internal/access")
+	}
 	if target == layer {
 		order, ordered := within[layer]
 		if !ordered {
@@ -305,9 +305,6 @@ func layerOf(p string) (string, bool) {
 		if (p == f || strings.HasPrefix(p, f+"/")) && len(f) > len(best) {
 			best = f
 		}
-	}
-	if best == "internal/plugin/connectpb" {
-		best = "connect-api"
 	}
 	return best, best != ""
 }

@@ -29,7 +29,10 @@ var connectorName = regexp.MustCompile(`(?i)elasticsearch|opensearch|iceberg|mys
 func TestTheCoreNamesNoConnector(t *testing.T) {
 	tier.In(t, tier.Full)
 	checked := map[string]int{}
-	for _, folder := range []string{"runtime", "worker", "rest"} {
+	for _, folder := range []string{
+		"runtime", "worker", "rest", "internal/pipeline/control", "internal/pipeline/verify", "internal/pipeline/embedding",
+		"internal/pipeline/eventwriter", "internal/pipeline/topicreader", "internal/pipeline/pipelineconnector",
+	} {
 		err := fs.WalkDir(os.DirFS(projectRoot), folder, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return err
