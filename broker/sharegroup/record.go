@@ -85,21 +85,12 @@ func checksumOf(lists ...[]reference) (sum uint64) {
 	return sum
 }
 
-// A record has version 2 if it has something that a reader of version 1 would not know or would misread: a group of consumers,
-// lanes, a stored lock, or a message that is set aside.
+// Records are written in recordVersion. firstRecordVersion has the same fields, apart from those for groups of consumers, lanes,
+// stored locks, and messages that are set aside.
 const (
-	recordVersion     = 1
-	recordVersionWide = 2
+	firstRecordVersion = 1
+	recordVersion      = 2
 )
-
-func (r *record) version() byte {
-	isGroupWide := r.group != nil && (r.group.hasConsumers || len(r.group.aliveLanes) > 0)
-	hasLocks := r.progress != nil && slices.ContainsFunc(r.progress.runs, func(r run) bool { return r.lock != nil })
-	if isGroupWide || hasLocks || slices.ContainsFunc(r.addedDelays, reference.isSetAside) {
-		return recordVersionWide
-	}
-	return recordVersion
-}
 
 // The fields of a record, as docs/internals/formats/metadata.md describes them.
 const (
@@ -149,7 +140,7 @@ const (
 
 // encode returns the payload of a commitlog.KindShare frame.
 func (r *record) encode() []byte {
-	b := append(make([]byte, 0, 96), r.version())
+	b := append(make([]byte, 0, 96), recordVersion)
 	b = statemachine.AppendFixed64(b, fieldNumber, r.number)
 	b = statemachine.AppendNumberUnlessZero(b, fieldQueue, uint64(r.queue))
 	b = statemachine.AppendBool(b, fieldIsCleared, r.isCleared)
@@ -249,9 +240,9 @@ func readNumbers(b []byte, numbers []int64) (rest []byte, err error) {
 
 // decodeRecord reads the payload of a commitlog.KindShare frame. The record shares no memory with it.
 func decodeRecord(payload []byte) (*record, error) {
-	r, version := new(record), uint8(recordVersionWide)
-	if len(payload) > 0 && payload[0] == recordVersion {
-		version = recordVersion
+	r, version := new(record), uint8(recordVersion)
+	if len(payload) > 0 && payload[0] == firstRecordVersion {
+		version = firstRecordVersion
 	}
 	if err := statemachine.DecodeRecord(payload, version, r.decodeField); err != nil {
 		return nil, fmt.Errorf("decoding the record of a share group: %w", err)

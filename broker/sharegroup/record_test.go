@@ -2,10 +2,10 @@ package sharegroup
 
 import (
 	"bytes"
+	"os"
 	"testing"
 
 	"github.com/penstockio/penstock/broker/topic"
-	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 var sampleLock = &lock{id: 1 << 62, holder: "a", expires: 1_800_000_000_001, isTied: true}
@@ -58,11 +58,16 @@ var sampleRecords = map[string]*record{
 
 func TestRecordBytes(t *testing.T) {
 	for name, r := range sampleRecords {
-		golden.Compare(t, name, r.encode())
+		stored, err := os.ReadFile("testdata/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
 
-		decoded, err := decodeRecord(r.encode())
+		decoded, err := decodeRecord(stored)
 
-		if err != nil || !bytes.Equal(decoded.encode(), r.encode()) {
+		// Some of the files have version 1, which differs only in the first byte.
+		want := append([]byte{recordVersion}, stored[1:]...)
+		if err != nil || !bytes.Equal(decoded.encode(), want) || !bytes.Equal(r.encode(), want) {
 			t.Errorf("%s was decoded as %+v, %v", name, decoded, err)
 		}
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/penstockio/penstock/broker/internal/store"
 )
 
+// keysVersion is the version of the keys that share groups have in the index.
+const keysVersion = 1
+
 // stateMachine writes the metadata records of share groups to the index. The coordinator reads them from there when the
 // store has started.
 type stateMachine struct {
@@ -20,7 +23,7 @@ type stateMachine struct {
 var _ store.StateMachine = stateMachine{}
 
 func newStateMachine(c *Coordinator) stateMachine {
-	return stateMachine{statemachine.Keys{FormatVersion: recordVersion, Prefixes: []index.Prefix{index.PrefixShare}}, c}
+	return stateMachine{statemachine.Keys{FormatVersion: keysVersion, Prefixes: []index.Prefix{index.PrefixShare}}, c}
 }
 
 // Load implements store.StateMachine.

@@ -27,20 +27,15 @@ func recordsWithOriginals(t *testing.T, o tablestream.Original) []tablestream.Re
 func TestStoredOriginalsAreRead(t *testing.T) {
 	const path = "testdata/records-v2.hex"
 	original := tablestream.Original{Column: 1, Form: tablestream.MySQLText + "cp932", Loss: tablestream.LossOfText, Data: []byte{0x87}}
-	if *update {
-		var text []byte
-		for _, record := range recordsWithOriginals(t, original) {
-			text = append(hex.AppendEncode(text, record.Append(nil)), '\n')
-		}
-		if err := os.WriteFile(path, text, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 
 	text, err := os.ReadFile(path)
 	lines := strings.Fields(string(text))
 	if err != nil || len(lines) != 2 {
 		t.Fatalf("%s has %d records: %v", path, len(lines), err)
+	}
+
+	for _, record := range recordsWithOriginals(t, original) {
+		lines = append(lines, hex.EncodeToString(record.Append(nil)))
 	}
 
 	want := fmt.Sprint(row(1, "a"), []tablestream.Original{original}, row(2, "b"), []tablestream.Original(nil))

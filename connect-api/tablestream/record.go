@@ -16,22 +16,19 @@ import (
 // BlockBytes is the size that the data of a record should not exceed, unless it has a single row.
 const BlockBytes = 512 << 10
 
-// One of these begins each record. The last byte is the version of the format. Only a record with originals has version 2,
-// since a plugin that ignored them could take two keys for one.
-const magic, magicWithOriginals = "\x00PTS\x01", "\x00PTS\x02"
+// magic begins each record, and is followed by a byte with the version of the format. Earlier versions only lack members.
+const (
+	magic         = "\x00PTS"
+	recordVersion = 3
+)
 
-// magicOfOnlyCopy begins the records of a table with [Definition.IsOnlyCopy]. A plugin that ignored [Header.Partial]
-// would replace that table by fewer rows.
-const magicOfOnlyCopy = "\x00PTS\x03"
-
-// cutMagic returns what follows the magic of a record, and whether this release knows its version.
+// cutMagic returns what follows the version of a record, and whether this release knows that version.
 func cutMagic(value []byte) (rest []byte, isKnown bool) {
-	for _, known := range [...]string{magic, magicWithOriginals, magicOfOnlyCopy} {
-		if rest, isKnown = bytes.CutPrefix(value, []byte(known)); isKnown {
-			break
-		}
+	rest, isRecord := bytes.CutPrefix(value, []byte(magic))
+	if !isRecord || len(rest) == 0 || rest[0] < 1 || rest[0] > recordVersion {
+		return nil, false
 	}
-	return rest, isKnown
+	return rest[1:], true
 }
 
 // Kind is what a record says.
@@ -178,15 +175,7 @@ type Record struct {
 // Append appends the encoded record. Its definition must be sealed.
 func (r *Record) Append(dst []byte) []byte {
 	header, _ := json.Marshal(r.Header) // strings and numbers always can be
-	switch {
-	case r.Definition.IsOnlyCopy:
-		dst = append(dst, magicOfOnlyCopy...)
-	case r.HasOriginals:
-		dst = append(dst, magicWithOriginals...)
-	default:
-		dst = append(dst, magic...)
-	}
-
+	dst = append(append(dst, magic...), recordVersion)
 	dst = connectapi.AppendBytes(dst, header)
 	dst = connectapi.AppendBytes(dst, r.Definition.encoded)
 	return append(dst, r.Data...)
@@ -194,7 +183,7 @@ func (r *Record) Append(dst []byte) []byte {
 
 // IsRecord reports whether a value begins like a record, of any version.
 func IsRecord(value []byte) bool {
-	return bytes.HasPrefix(value, []byte(magic[:len(magic)-1]))
+	return bytes.HasPrefix(value, []byte(magic))
 }
 
 // Decode returns the record in a value, whose memory its Data refers to. If its definition equals last, which may be nil, it

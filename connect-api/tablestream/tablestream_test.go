@@ -70,15 +70,6 @@ func examples(t *testing.T) (records []tablestream.Record) {
 func TestStoredRecordsAreRead(t *testing.T) {
 	const path = "testdata/records-v1.hex"
 	want := examples(t)
-	if *update {
-		var text []byte
-		for _, record := range want {
-			text = append(hex.AppendEncode(text, record.Append(nil)), '\n')
-		}
-		if err := os.WriteFile(path, text, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 
 	text, err := os.ReadFile(path)
 	lines := strings.Fields(string(text))
@@ -93,7 +84,8 @@ func TestStoredRecordsAreRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		isEqual := reflect.DeepEqual(got.Header, want[i].Header) && got.Definition.RowSchema().Equal(want[i].Definition.RowSchema())
-		if !isEqual || !bytes.Equal(got.Data, want[i].Data) || !bytes.Equal(want[i].Append(nil), value) {
+		latest := slices.Concat([]byte("\x00PTS\x03"), value[5:]) // only the version differs
+		if !isEqual || !bytes.Equal(got.Data, want[i].Data) || !bytes.Equal(want[i].Append(nil), latest) {
 			t.Errorf("record %d is %+v, want %+v", i, got, want[i])
 		}
 		if header, err := tablestream.DecodeHeader(value); err != nil || !reflect.DeepEqual(*header, want[i].Header) {

@@ -54,14 +54,6 @@ func TestEachChangeGetsItsOwnUnchangedColumns(t *testing.T) {
 
 func TestStoredUnchangedColumnsAreRead(t *testing.T) {
 	const path = "testdata/records-v1-unchanged.hex"
-	if *update {
-		change := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{1, 2, 3}, Row: row(1, "a"), Unchanged: []int{1}}
-		record := tablestream.Record{Definition: definition(t), Data: tablestream.AppendChange(nil, change)}
-		record.Kind, record.Unchanged = tablestream.Changes, record.Unchanged.Append(change)
-		if err := os.WriteFile(path, append(hex.AppendEncode(nil, record.Append(nil)), '\n'), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -15,8 +15,7 @@ const (
 	capturedVersion = 1
 )
 
-// capturedRecord has its version as a string. Earlier releases decode a record with an unknown key as a [Status], whose member
-// version is a string, and they would log a warning for each record with a number there.
+// capturedRecord has its version as a string. The member of that name is also a string in a [Status], which is in the same topic.
 type capturedRecord struct {
 	Version         int   `json:"version,string"`
 	Until           int64 `json:"until_ms"`

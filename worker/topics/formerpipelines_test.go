@@ -14,7 +14,7 @@ func TestRecordsOfAConnectorThatIsAPipelineKeepTheirFormats(t *testing.T) {
 	file := api.Pipeline{Name: "shop", Source: api.PipelineSource{URL: "db://u:[hidden]@h/shop"}}
 	secret := map[string]string{"replica.secret": "s"}
 	present := &Pipeline{
-		Version:       connectorVersion,
+		Version:       pipelineVersion,
 		ID:            "klmnopqrst",
 		File:          file,
 		Connectors:    map[string]map[string]string{"shop.source": secret},

@@ -17,27 +17,10 @@ import (
 // A pipeline is a record of the config topic, so it needs no further topic or ACL, and is written in one transaction with its
 // connectors. The key is "penstock-pipeline-<name>". Java's workers ignore it. See docs/internals/formats/pipelines.md.
 const (
-	pipelinePrefix  = "penstock-pipeline-"
-	pipelineVersion = 1
+	pipelinePrefix = "penstock-pipeline-"
 
-	// cutoverVersion is that of a record with a cutover. An earlier worker would let such a pipeline be applied again.
-	cutoverVersion = 2
-
-	// wayBackVersion is that of a record with a way back, or of one that is a way back. An earlier worker would forget either.
-	wayBackVersion = 3
-
-	// serversVersion is that of a record with several sources. An earlier worker would ask none of them for loads.
-	serversVersion = 4
-
-	// columnsVersion is that of a record with columns, rename, extract or names. An earlier worker would drop these keys.
-	columnsVersion = 5
-
-	// hidingVersion is that of a record that hides columns, or awaits a file. An earlier worker would drop the keys for all
-	// tables, and would send the columns that wait.
-	hidingVersion = 6
-
-	// connectorVersion is that of a record with settings or predecessors. An earlier worker would drop them.
-	connectorVersion = 7
+	// pipelineVersion is the version in which records are written. Earlier versions only lack members.
+	pipelineVersion = 7
 )
 
 // Pipeline is what the config topic says about a pipeline.
@@ -137,7 +120,7 @@ func (c *Config) applyPipeline(name string, value []byte) {
 func decodePipeline(name string, value []byte) *Pipeline {
 	p := &Pipeline{}
 	err := json.Unmarshal(value, p)
-	if p.Version > connectorVersion {
+	if p.Version > pipelineVersion {
 		err = fmt.Errorf("it has version %d of the format: upgrade this worker", p.Version)
 	}
 	if err != nil {
@@ -155,24 +138,7 @@ func decodePipeline(name string, value []byte) *Pipeline {
 
 // PutPipeline writes a pipeline, and in the same transaction those of its connectors that are missing or differ.
 func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
-	if p.Version = pipelineVersion; p.Cutover != nil {
-		p.Version = cutoverVersion
-	}
-	if p.WayBack != nil || p.File.IsWayBack {
-		p.Version = wayBackVersion
-	}
-	if len(p.File.Sources) > 0 {
-		p.Version = serversVersion
-	}
-	if hasColumnRules(p.File) {
-		p.Version = columnsVersion
-	}
-	if hidesColumns(p.File) || p.AwaitsFile {
-		p.Version = hidingVersion
-	}
-	if p.IsConnector() || len(p.Predecessors) > 0 {
-		p.Version = connectorVersion
-	}
+	p.Version = pipelineVersion
 	records := []table.Record{{Key: []byte(pipelinePrefix + p.File.Name), Value: encodeJSON(p)}}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Connectors)) {
@@ -186,20 +152,6 @@ func (w *ConfigWriter) PutPipeline(ctx context.Context, p Pipeline) error {
 		records = append(records, table.Record{Key: []byte(connectorPrefix + name), Value: encodeProperties(p.Connectors[name])})
 	}
 	return w.exclusive.WriteApplied(ctx, records...)
-}
-
-func hasColumnRules(file api.Pipeline) bool {
-	for _, target := range file.Targets {
-		if target.Names != "" {
-			return true
-		}
-	}
-	return slices.ContainsFunc(file.Tables, func(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 })
-}
-
-func hidesColumns(file api.Pipeline) bool {
-	hides := func(r api.TableRule) bool { return len(r.Exclude)+len(r.Mask) > 0 }
-	return len(file.Exclude)+len(file.Mask) > 0 || slices.ContainsFunc(file.Tables, hides)
 }
 
 // DeletePipeline deletes the record of a pipeline, but not its connectors.

@@ -165,13 +165,17 @@ func TestRecordWithSeveralServersKeepsItsFormat(t *testing.T) {
 }
 
 func TestRecordWithColumnRulesKeepsItsFormat(t *testing.T) {
+	hasRules := func(file api.Pipeline) bool {
+		isForColumns := func(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 }
+		return file.Targets["t"].Names != "" || slices.ContainsFunc(file.Tables, isForColumns)
+	}
 	for _, file := range []string{
 		`{"tables":[{"match":"t","columns":["a"]}]}`,
 		`{"tables":[{"match":"t","rename":{"a":"b"}}]}`,
 		`{"tables":[{"match":"t","extract":{"a":{"from":"b","path":"c","type":"int"}}}]}`,
 		`{"targets":{"t":{"names":"lower"}}}`,
 	} {
-		if p := decodePipeline("shop", []byte(`{"version":5,"file":`+file+`}`)); p.Problem != nil || !hasColumnRules(p.File) {
+		if p := decodePipeline("shop", []byte(`{"version":5,"file":`+file+`}`)); p.Problem != nil || !hasRules(p.File) {
 			t.Errorf("%s is read as %+v", file, p)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 )
 
-// A state is stored with scopesVersion only while a release without scopes would misread it.
-const stateVersion, scopesVersion = 1, 2
+// stateVersion is the version in which states are written. Version 1 has the same members, apart from scopes.
+const stateVersion = 2
 
 // state is the stored state of a table. The values that it points to are immutable, so a shallow copy is independent.
 type state struct {
@@ -43,9 +43,8 @@ type state struct {
 	IsDropped  bool      `json:"dropped,omitempty"`
 	HasMoved   bool      `json:"moved,omitempty"`
 
-	// Stale has the rows that need a load, or is nil. IsOnlyStale is only set in the stored form, together with NeedsLoad.
-	Stale       *tablestream.Scope `json:"stale,omitempty"`
-	IsOnlyStale bool               `json:"only_stale,omitempty"`
+	// Stale has the rows that need a load, or is nil.
+	Stale *tablestream.Scope `json:"stale,omitempty"`
 
 	// These are for a queue: the offset after its last event, and the size of its recent events.
 	QueueEnd   int64 `json:"queue_end,omitempty"`
@@ -130,27 +129,29 @@ func (s *state) abandonLoad() {
 func (s *state) needsScope() bool { return s.Stale != nil && !s.NeedsLoad && s.Load.Phase == noLoad }
 
 func encodeState(s state) ([]byte, error) {
-	if s.needsScope() {
-		s.NeedsLoad, s.IsOnlyStale = true, true
-	}
-	if s.Load.Scope != nil || s.Stale != nil && s.Load.Phase != noLoad || s.Sweep != nil && s.Sweep.Scope != nil {
-		s.Version = scopesVersion
-	}
+	s.Version = stateVersion
 	return json.Marshal(s)
 }
 
+// decodeState reads a stored state of any version.
 func decodeState(data []byte) (s state, err error) {
-	if err := json.Unmarshal(data, &s); err != nil {
+	var stored struct {
+		state
+		IsOnlyStale bool `json:"only_stale"`
+	}
+	if err := json.Unmarshal(data, &stored); err != nil {
 		return s, err
 	}
-	if s.Version == scopesVersion {
-		s.Version = stateVersion
-	}
-	if s.IsOnlyStale {
-		s.NeedsLoad, s.IsOnlyStale = false, false
-	}
-	if s.Version != stateVersion || s.Definition == nil || s.Sweep != nil && s.Sweep.Definition == nil {
+
+	s = stored.state
+	isKnown := 1 <= s.Version && s.Version <= stateVersion
+	if !isKnown || s.Definition == nil || s.Sweep != nil && s.Sweep.Definition == nil {
 		return s, fmt.Errorf("it has version %d, or is damaged. Upgrade this worker, or give the target another name", s.Version)
+	}
+
+	// Earlier releases also stored needs_load for a table that only needed a scope.
+	if stored.IsOnlyStale {
+		s.NeedsLoad = false
 	}
 
 	if s.Sweep != nil {

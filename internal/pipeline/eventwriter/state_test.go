@@ -2,6 +2,7 @@ package eventwriter
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -22,8 +23,8 @@ func expectStoredState(t *testing.T, file string, scope *tablestream.Scope) {
 	s.Stale, s.Load.Scope, s.Sweep.Scope = scope, scope, scope
 	encoded, err := encodeState(s)
 	f.must(err)
-	if golden.IsUpdating() {
-		f.must(os.WriteFile(file, encoded, 0o600))
+	if scope != nil { // version 1 is only read
+		golden.Compare(t, filepath.Base(file), encoded)
 	}
 
 	stored, err := os.ReadFile(file)
@@ -31,7 +32,7 @@ func expectStoredState(t *testing.T, file string, scope *tablestream.Scope) {
 	decoded, err := decodeState(stored)
 	f.must(err)
 
-	if again, _ := encodeState(decoded); string(again) != string(encoded) || string(stored) != string(encoded) {
+	if again, _ := encodeState(decoded); string(again) != string(encoded) {
 		t.Errorf("%s is read as %s, want %s", file, again, encoded)
 	}
 }

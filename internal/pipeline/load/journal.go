@@ -59,7 +59,7 @@ type progress struct {
 
 	Comparison *comparison `json:"comparison,omitempty"` // nil for a load
 
-	Generation int64  `json:"generation"` // 0 while it is queued, and in a comparison, which an earlier release must not resume
+	Generation int64  `json:"generation"` // 0 while it is queued, and in a comparison, which has its own
 	Digest     string `json:"digest"`
 	Members    int    `json:"members"`
 

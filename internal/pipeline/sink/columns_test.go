@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"testing"
@@ -69,7 +70,7 @@ func TestPastRowsFollowARenameThatComesWithAnotherEpoch(t *testing.T) {
 	}
 }
 
-func TestAStateWithACastHasVersion5(t *testing.T) {
+func TestAStateWithACastIsRead(t *testing.T) {
 	const path = "testdata/state-v5-cast.json"
 	cfg, d := contract.Config{}, define("1:total")
 	d.Columns[0].RenamedFrom = "Amount"
@@ -77,10 +78,7 @@ func TestAStateWithACastHasVersion5(t *testing.T) {
 		t.Fatal(err)
 	}
 	designer := plainParts(cfg).designer
-	want, _ := tablestate.Encode(tablestate.State{Mode: contract.Mirror, Live: designer.Evolve(nil, d).Next})
-	if *update {
-		_ = os.WriteFile(path, want, 0o600)
-	}
+	want, _ := json.Marshal(tablestate.State{Version: 5, Mode: contract.Mirror, Live: designer.Evolve(nil, d).Next})
 
 	stored, err := os.ReadFile(path)
 	if err != nil || !bytes.Equal(stored, want) {

@@ -54,7 +54,6 @@ func (t *replica) resume(ctx context.Context, source contract.Name) error {
 		return err
 	}
 
-	t.table.state.MigrateGap()
 	t.table.stored = t.table.state
 	t.table.state.ChooseLayout(t.designer, source)
 

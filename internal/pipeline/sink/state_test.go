@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"os"
 	"slices"
 	"strings"
@@ -19,8 +18,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
-
-var update = flag.Bool("update", false, "write the fixture of a new version")
 
 // plainTarget has only names and types.
 type plainTarget struct{ contract.Target }
@@ -66,10 +63,8 @@ func TestTheStateOfVersion1(t *testing.T) {
 		Position: tablestream.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
 		MayOverlap: true, HasLoaded: true, Rows: 8, ExpectedRows: 9, NeedsLoad: true, IsRejected: true, Cause: "why", IsDropped: true, MovedTo: "to",
 	}
+	want.IsRejected, want.Gap = false, tablestate.Gap{Cause: "why"} // it has skipped changes since the refusal
 	wantText, _ := json.MarshalIndent(want, "", "  ")
-	if *update {
-		_ = os.WriteFile(path, wantText, 0o600)
-	}
 
 	stored, err := os.ReadFile(path)
 	if err != nil {
@@ -107,9 +102,6 @@ func TestTheStateOfVersion2(t *testing.T) {
 		Done: tablestate.RangeSet{Below: 2, Others: []int64{4}}, FirstID: 8, LastID: 9, End: 10, WasOutdated: true,
 	}
 	wantText, _ := json.MarshalIndent(want, "", "  ")
-	if *update {
-		_ = os.WriteFile(path, wantText, 0o600)
-	}
 
 	stored, err := os.ReadFile(path)
 	if err != nil {
@@ -118,11 +110,6 @@ func TestTheStateOfVersion2(t *testing.T) {
 	got, err := tablestate.Decode(stored)
 	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
 		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
-	}
-
-	got.Load = nil
-	if after, err := tablestate.Encode(got); err != nil || !bytes.HasPrefix(after, []byte(`{"version":1,`)) {
-		t.Errorf("after the load, the state is %s (%v)", after, err)
 	}
 }
 
@@ -190,11 +177,9 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 		Mode:          contract.History,
 		Live:          plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, d).Next,
 		SkipsChanges:  true,
+		Gap:           tablestate.Gap{Cause: tablestate.CauseAdopted},
 	}
 	wantText, _ := json.MarshalIndent(want, "", "  ")
-	if *update {
-		_ = os.WriteFile(path, wantText, 0o600)
-	}
 
 	stored, err := os.ReadFile(path)
 	if err != nil {
@@ -265,9 +250,6 @@ func TestTheStateOfVersion3(t *testing.T) {
 	want.Live.Columns[0].Conversion = contract.Conversion{To: "timestamptz", Zone: "Asia/Tokyo"}
 	want.Live.Columns[0].Lineage = contract.Lineage{Parents: []tablestream.ColumnName{{Table: contract.Name{Table: "p"}, Column: "id"}}, IsCounted: true}
 	wantText, _ := json.MarshalIndent(want, "", "  ")
-	if *update {
-		_ = os.WriteFile(path, wantText, 0o600)
-	}
 
 	stored, err := os.ReadFile(path)
 	if err != nil {
@@ -277,45 +259,14 @@ func TestTheStateOfVersion3(t *testing.T) {
 	if gotText, _ := json.MarshalIndent(got, "", "  "); err != nil || !bytes.Equal(gotText, wantText) {
 		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
 	}
-	if encoded, err := tablestate.Encode(got); err != nil || !bytes.HasPrefix(encoded, []byte(`{"version":3,`)) {
-		t.Errorf("it is stored as %s (%v)", encoded, err)
-	}
 }
 
 func TestAHistoryThatAnEarlierReleaseHasLeftBehindHasAGap(t *testing.T) {
 	for _, flag := range []string{"rejected", "gap"} {
 		got, err := tablestate.Decode([]byte(`{"version": 2, "mode": "history", "live": {}, "needs_load": true, "` + flag + `": true}`))
 
-		got.MigrateGap()
-
 		if err != nil || !got.Gap.IsUnmarked() || got.IsFollowing() != (flag == "rejected") {
 			t.Errorf("with %s, the state is %+v (%v)", flag, got, err)
-		}
-	}
-}
-
-func TestAStateHasVersion2OnlyWithAMemberThatVersion1Lacks(t *testing.T) {
-	for name, c := range map[string]struct {
-		state tablestate.State
-		want  int
-	}{
-		"the members of version 1": {tablestate.State{FormerOwners: []string{"old"}, Live: &shapes.Shape{}, Staged: &shapes.Shape{}}, 1},
-		"fidelity":                 {tablestate.State{Fidelity: "dates"}, 1},
-		"claim":                    {tablestate.State{Claim: tablestate.Claim{Claim: tablestream.Claim{Millis: 1}}}, 2},
-		"created_ms":               {tablestate.State{CreatedMillis: 1}, 2},
-		"gap":                      {tablestate.State{SkipsChanges: true}, 2},
-		"joining":                  {tablestate.State{IsJoining: true}, 2},
-		"prepared":                 {tablestate.State{IsPrepared: true}, 2},
-		"hash_key_id":              {tablestate.State{Live: &shapes.Shape{SecretID: "id"}}, 2},
-		"compact":                  {tablestate.State{Staged: &shapes.Shape{IsCompact: true}}, 2},
-	} {
-		data, err := tablestate.Encode(c.state)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		if got, err := tablestate.Decode(data); err != nil || got.Version != c.want {
-			t.Errorf("with %s the version is %d (%v), want %d", name, got.Version, err, c.want)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (t *storedTable) checkMode() error {
 func (t *storedTable) begin(topic string, source contract.Name) {
 	former := t.state
 	t.state = tablestate.State{
-		Version: tablestate.FirstVersion,
+		Version: tablestate.Version,
 		Owner:   t.cfg.Owner,
 		Mode:    t.cfg.Mode,
 		Topic:   topic,

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"encoding/json"
 	"os"
 	"testing"
 	"time"
@@ -12,15 +13,12 @@ import (
 
 func stateWithSyncedAt() tablestate.State {
 	live := plainParts(contract.Config{Mode: contract.Mirror, HasSyncedAt: true}).designer.Evolve(nil, define("1:a")).Next
-	return tablestate.State{Mode: contract.Mirror, Live: live, Clock: tablestate.Clock{Last: 1_800_000_000_000_009, Loaded: 1}}
+	return tablestate.State{Version: 4, Mode: contract.Mirror, Live: live, Clock: tablestate.Clock{Last: 1_800_000_000_000_009, Loaded: 1}}
 }
 
 func TestAStoredClockDoesNotGoBack(t *testing.T) {
 	const path = "testdata/state-v4.json"
-	want, _ := tablestate.Encode(stateWithSyncedAt())
-	if *update {
-		_ = os.WriteFile(path, want, 0o600)
-	}
+	want, _ := json.Marshal(stateWithSyncedAt())
 	stored, err := os.ReadFile(path)
 	if err != nil || !bytes.Equal(stored, want) {
 		t.Fatalf("the fixture is %s (%v), want %s", stored, err, want)

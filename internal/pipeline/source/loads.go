@@ -186,7 +186,7 @@ func (l *Loads) hasScopes() bool {
 	return hasRanges && !l.isPolled && !l.out.hasNoLog() && !l.settings.LoadsOnRequest
 }
 
-// awaitSuffix follows the topic in the jobs of awaitSnapshot. No topic has it, so a release without scopes removes such jobs.
+// awaitSuffix follows the topic in the jobs of awaitSnapshot. No topic has it.
 const awaitSuffix = " (scope)"
 
 // awaitSnapshot holds the loads of a stream until a snapshot has defined some of its tables. Its changes go on.

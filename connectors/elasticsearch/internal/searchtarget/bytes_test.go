@@ -102,12 +102,12 @@ func TestBase64InAFieldForHexadecimalDigitsIsADifference(t *testing.T) {
 	}
 }
 
-func TestAStoredIndexKeepsItsBase64AndTheVersionOfItsState(t *testing.T) {
+func TestAStoredIndexKeepsItsBase64(t *testing.T) {
 	tier.In(t, tier.Full)
 	rows := [][]any{{"1", []byte{0, 255}}, {"2", []byte{}}, {"3", nil}}
-	for _, c := range []struct{ name, native, value, version string }{
-		{"in_base64", "binary", "AP8=", `{"version":1,`},
-		{"in_hex", "keyword(hex)", "00ff", `{"version":2,`},
+	for _, c := range []struct{ name, native, value string }{
+		{"in_base64", "binary", "AP8="},
+		{"in_hex", "keyword(hex)", "00ff"},
 	} {
 		f := newFixture(t, c.name, connectapi.StringSchema, bytesOfLength("16"))
 		f.table.Columns[1].Native = c.native
@@ -118,7 +118,7 @@ func TestAStoredIndexKeepsItsBase64AndTheVersionOfItsState(t *testing.T) {
 
 		f.expectScanned(rows)
 		state := ask(t, "GET", "/"+StateIndex+"/_source/"+c.name, "")
-		if got := read(t, c.name, "")["1"]["c1"]; got != c.value || !strings.HasPrefix(string(state), c.version) {
+		if got := read(t, c.name, "")["1"]["c1"]; got != c.value || !strings.HasPrefix(string(state), `{"version":2,`) {
 			t.Errorf("%s has the value %s and the state %s", c.name, got, state)
 		}
 	}

@@ -19,11 +19,8 @@ import (
 // StateIndex has the state of each table, in a document whose id is its name.
 const StateIndex = "penstock" + infix + "states"
 
-// These are the versions of the format in docs/internals/formats/replica-state.md.
-const (
-	firstVersion = 1
-	hexVersion   = 2 // the table has had a column in hexadecimal, which an earlier plugin would write in base64
-)
+// stateVersion is the version of the format in docs/internals/formats/replica-state.md. Version 1 has the same members.
+const stateVersion = 2
 
 // record is a document of the StateIndex.
 type record struct {
@@ -51,9 +48,9 @@ func (t *Target) readSlot(ctx context.Context, table string) (*slot, error) {
 	case errors.Is(err, errNotFound):
 	case err != nil:
 		return nil, err
-	case s.Record.Version < firstVersion || s.Record.Version > hexVersion:
+	case s.Record.Version < 1 || s.Record.Version > stateVersion:
 		return nil, fmt.Errorf("the state of %s in index %s has version %d, and this plugin reads up to %d. Upgrade the plugin",
-			table, StateIndex, s.Record.Version, hexVersion)
+			table, StateIndex, s.Record.Version, stateVersion)
 	}
 	return s, nil
 }
@@ -113,7 +110,7 @@ func (t *Target) store(ctx context.Context, s *slot, state replica.State) error 
 		}
 	}
 
-	next := record{Version: max(s.Record.Version, firstVersion), Revision: state.Revision, IsAdopting: s.Record.IsAdopting, State: state.Data}
+	next := record{Version: stateVersion, Revision: state.Revision, IsAdopting: s.Record.IsAdopting, State: state.Data}
 	request := esapi.IndexRequest{
 		Index:         StateIndex,
 		DocumentID:    url.PathEscape(s.table),

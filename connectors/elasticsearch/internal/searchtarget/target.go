@@ -94,9 +94,6 @@ func (t *Target) step(ctx context.Context, s *replica.Step, change func(*slot) e
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(s.Table.Columns, hasHex) {
-		claimed.Record.Version = hexVersion
-	}
 	if err := change(claimed); err != nil {
 		return err
 	}
@@ -307,7 +304,7 @@ func (t *Target) Rename(ctx context.Context, s *replica.Step) error {
 		return err
 	}
 
-	next.Record.IsAdopting, next.Record.Version = false, former.Record.Version
+	next.Record.IsAdopting = false
 	if err := t.store(ctx, next, s.State); err != nil {
 		return err
 	}

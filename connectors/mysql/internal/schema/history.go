@@ -29,12 +29,8 @@ type Record struct {
 	isImported bool
 }
 
-// These are the versions of the members that Penstock adds to Debezium's records. Only a record with ancestries has the
-// second, since a reader that ignored them would send hidden columns.
-const (
-	firstRecordVersion = 1
-	recordVersion      = 2
-)
+// recordVersion is the version of the members that Penstock adds to Debezium's records. Version 1 has no ancestries.
+const recordVersion = 2
 
 // recordJSON is Debezium's history record, with more members that Debezium ignores.
 type recordJSON struct {
@@ -70,12 +66,9 @@ func (r *Record) Marshal() []byte {
 		Database:   r.Database,
 		DDL:        r.DDL,
 		Changes:    []changeJSON{},
-		Version:    firstRecordVersion,
+		Version:    recordVersion,
 		Databases:  r.Databases,
 		Ancestries: r.Ancestries,
-	}
-	if len(r.Ancestries) > 0 {
-		record.Version = recordVersion
 	}
 	record.Source.Server = r.Server
 	if !r.Time.IsZero() {

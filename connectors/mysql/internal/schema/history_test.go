@@ -56,7 +56,7 @@ func TestRecordOfAColumnThatReadsDefaultsMatchesGoldenFile(t *testing.T) {
 	expectGolden(t, "testdata/record-reads-defaults.json", record)
 }
 
-// expectGolden checks that a record is written as a file has it, and is read back from that file.
+// expectGolden checks that a record is written as a file has it, apart from an earlier version, and is read back from that file.
 func expectGolden(t *testing.T, path string, record *Record) {
 	t.Helper()
 
@@ -71,7 +71,8 @@ func expectGolden(t *testing.T, path string, record *Record) {
 	}
 
 	golden := strings.Join(readLines(t, path), "\n") + "\n"
-	if diff := cmp.Diff(golden, got.String()); diff != "" {
+	latest := strings.Replace(golden, `"penstockVersion": 1`, `"penstockVersion": 2`, 1)
+	if diff := cmp.Diff(latest, got.String()); diff != "" {
 		t.Error(diff)
 	}
 	if parsed, err := testMariaDB.ParseRecord([]byte(golden)); !reflect.DeepEqual(parsed, record) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
-	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 // beginRanges gives the part of a server a load in ranges. All servers choose the same generation.
@@ -25,7 +24,7 @@ func TestLoadsOfServersGetGenerationsOfTheirOwn(t *testing.T) {
 	f.beginRanges(t, "eu")
 	f.beginRanges(t, "us")
 
-	golden.Compare(t, "state-v5.json", f.state.Data)
+	expectStored(t, "state-v5.json", f.state.Data)
 	if s, err := decodeState(f.state.Data); err != nil || s.Parts["eu"].Load != 7 || s.Parts["us"].Load != 8 {
 		t.Errorf("the state is %s, with the error %v", f.state.Data, err)
 	}

@@ -57,22 +57,12 @@ func (p *part) shapes() []**shapes.Shape {
 	})
 }
 
-// fitsFirstFormat reports whether a plugin that loads parts only in blocks can go on with the part.
-func (p *part) fitsFirstFormat() bool {
-	hasOptions := func(s **shapes.Shape) bool { return (*s).HasSyncedAt() || (*s).HasConversions() }
-	s := &p.State
-	return s.Load == nil && s.Stale == nil && s.LastID < rowsPerPart && !slices.ContainsFunc(p.shapes(), hasOptions)
-}
-
 func (s *state) encode() ([]byte, error) {
 	stored := storedState{state: *s.clone()}
-	stored.Version = tablestate.SharedVersion
+	stored.Version = tablestate.Version
 
 	for _, server := range s.servers() {
 		p := s.Parts[server]
-		if !p.fitsFirstFormat() {
-			stored.Version = tablestate.SharedRangesVersion
-		}
 		for _, place := range p.shapes() {
 			shape := **place
 			list, err := json.Marshal(shape.Columns)

@@ -3,6 +3,7 @@ package merged
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -109,7 +110,27 @@ func newSharedTable(t *testing.T) *fakeTarget {
 }
 
 func TestStateKeepsItsFormat(t *testing.T) {
-	golden.Compare(t, "state-v4.json", newSharedTable(t).state.Data)
+	stored := newSharedTable(t).state.Data
+
+	golden.Compare(t, "state-v8.json", stored)
+	expectStored(t, "state-v4.json", stored)
+}
+
+// expectStored checks that a file with an earlier version is read as the same state as some bytes of the latest one.
+func expectStored(t *testing.T, file string, want []byte) {
+	t.Helper()
+	stored, err := os.ReadFile("testdata/" + file)
+	must(t, err)
+	s, err := decodeState(stored)
+	must(t, err)
+
+	for server, p := range s.Parts {
+		p.State.Version = tablestate.Version
+		s.Parts[server] = p
+	}
+	if got, err := s.encode(); err != nil || string(got) != string(want) {
+		t.Errorf("%s is read as %s, want %s: %v", file, got, want, err)
+	}
 }
 
 func TestAnotherServerFinishesAnInterruptedAlteration(t *testing.T) {

@@ -150,11 +150,6 @@ func (s *Shape) HasOriginals() bool {
 	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleOriginals })
 }
 
-// HasConversions reports whether a shape, which may be nil, has a converted column.
-func (s *Shape) HasConversions() bool {
-	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Conversion.To != "" })
-}
-
 // WithoutNewMarks returns the definition to which a table with the shape is altered in place. The shape may be nil.
 //
 // A column that was made before its source sent originals can't take those, but goes on taking the fields. So an

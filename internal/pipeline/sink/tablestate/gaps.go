@@ -26,14 +26,5 @@ func (s *State) AddGap(cause string) {
 	s.Gap.UntilMillis = 0
 }
 
-// MigrateGap adds the gap of a state from before version 3. A table with past rows then skipped its changes after a refusal or an
-// adoption, which only its flags showed.
-func (s *State) MigrateGap() {
-	if s.Version < gapsVersion && s.KeepsPastRows() && (s.IsRejected || s.SkipsChanges) {
-		s.AddGap(cmp.Or(s.Cause, CauseAdopted))
-		s.IsRejected = false
-	}
-}
-
 // CauseAdopted is the cause of the gap that an adopted table has.
 const CauseAdopted = "it was adopted, and no pipeline has read these changes"

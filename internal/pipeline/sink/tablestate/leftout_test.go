@@ -7,7 +7,6 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 func leftOutRow(id string) LeftOutRow {
@@ -20,15 +19,7 @@ func TestLeftOutRowsKeepTheirFormat(t *testing.T) {
 	s.LeftOut.Live[1].IsWanted, s.LeftOut.Staged[0].Hash = true, "00112233445566778899aabbccddeeff"
 	s.AwaitChanges(s.LeftOut.Live)
 
-	data, err := Encode(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	golden.Compare(t, "state-v6.json", data)
-
-	if read, err := Decode(data); err != nil || !reflect.DeepEqual(read, s) {
-		t.Errorf("it is read as %+v: %v", read, err)
-	}
+	expectStored(t, "state-v6.json", s)
 }
 
 func TestAfterAScopeTheEarlierLeftOutRowsAreWanted(t *testing.T) {

@@ -25,7 +25,7 @@ func TestAStoredPastSaysWhichHiddenColumnsAreSettled(t *testing.T) {
 	if shown := s.Past.Following(nil); len(shown.Unsettled([]tablestream.HiddenColumn{renamed})) != 1 || !shown.HasHashesIn(renamed) {
 		t.Error("a column that was shown for a while counts as clean, or as one without hashes")
 	}
-	if encoded, _ := Encode(s); !strings.Contains(string(encoded), stored) || !strings.Contains(string(encoded), `"version":7`) {
+	if encoded, _ := Encode(s); !strings.Contains(string(encoded), stored) {
 		t.Errorf("it is written again as %s", encoded)
 	}
 }

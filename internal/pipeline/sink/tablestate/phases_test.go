@@ -1,13 +1,11 @@
 package tablestate
 
 import (
-	"encoding/json"
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
-	"github.com/penstockio/penstock/internal/test/golden"
 )
 
 func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
@@ -68,24 +66,10 @@ func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
 	}
 }
 
-func TestAnEarlierReleaseLoadsATableThatIsBeingCompared(t *testing.T) {
-	s := State{Mode: contract.Mirror, HasLoaded: true, Hidden: "of former rules"}
+func TestAStoredTableThatIsBeingComparedNeedsNoLoad(t *testing.T) {
+	s := State{Version: 1, Mode: contract.Mirror, HasLoaded: true, Hidden: "of former rules"}
 	s.NeedResync("the replication slot is lost")
 	s.BeginComparison(&tablestream.Record{Header: tablestream.Header{Generation: 7, Hidden: "9f2c"}}, nil)
 
-	data, err := Encode(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	golden.Compare(t, "state-v1-comparing.json", data)
-
-	var earlier struct {
-		NeedsLoad bool `json:"needs_load"`
-	}
-	if err := json.Unmarshal(data, &earlier); err != nil || !earlier.NeedsLoad {
-		t.Errorf("an earlier release takes %s for complete: %v", data, err)
-	}
-	if s, err = Decode(data); err != nil || !s.IsComparing || s.NeedsLoad {
-		t.Errorf("it is read as %+v: %v", s, err)
-	}
+	expectStored(t, "state-v1-comparing.json", s)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-// Trace is what a table needs to find its place in a topic that was restored from a backup. An earlier release erases these members
-// when it writes the state. A restore then resyncs the table, and does not notice that the backup has other rules.
+// Trace is what a table needs to find its place in a topic that was restored from a backup. A state without
+// a trace is resynced after a restore, and does not notice that the backup has other rules.
 type Trace struct {
 	Run   int64  `json:"run,omitempty"`   // the ID of the tablestream.Run of the last record
 	Rules string `json:"rules,omitempty"` // of that run
@@ -32,8 +32,8 @@ type Trace struct {
 	Rejoin Rejoin `json:"rejoin,omitzero"`
 }
 
-// Rejoin is set while a table skips the records of a restored topic. Its Offset then counts in this History. The state keeps the
-// former history meanwhile, so that an earlier release resyncs the table.
+// Rejoin is set while a table skips the records of a restored topic. Its Offset then counts in this History. State.History stays
+// the last history in which the table has found its place, so a rename or a successor does not rely on the unproven one.
 type Rejoin struct {
 	History string `json:"history"`
 	HasMet  bool   `json:"met,omitempty"` // the topic has repeated the table's last change, or begins after that

@@ -12,9 +12,6 @@ type Scopes struct {
 	// Stale has the rows that need a load, besides those of a load that is under way. It is nil if there are none.
 	Stale *tablestream.Scope `json:"stale,omitempty"`
 
-	// IsOnlyStale is only set in the stored form, together with NeedsLoad. So a release without scopes resyncs all rows.
-	IsOnlyStale bool `json:"only_stale,omitempty"`
-
 	// LastRescoping lets the table go back to its former epoch, as a source does that is killed before it stores its offset.
 	LastRescoping *Rescoping `json:"rescoping,omitempty"`
 

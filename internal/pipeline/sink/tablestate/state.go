@@ -1,20 +1,10 @@
 package tablestate
 
 import (
-	"encoding/json"
-	"fmt"
-
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
-
-// These are the versions of the format in docs/internals/formats/replica-state.md. A state is stored with the lowest version that can
-// hold it, so that the workers of both releases can write an existing table during a rolling upgrade.
-const FirstVersion, loadsVersion, gapsVersion, stampsVersion, scopesVersion, leftOutVersion, pastVersion, latestVersion = 1, 2, 3, 4, 5, 6, 7, 8
-
-// These are the versions of a table that several servers share. Its state has further members, see package merged.
-const SharedVersion, SharedRangesVersion = 4, 5
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
 type State struct {
@@ -88,7 +78,7 @@ type State struct {
 	FailedLoads   int  `json:"failed_loads,omitempty"` // that the target has spoiled in a row
 	IsSwapRefused bool `json:"swap_refused,omitempty"` // see lateswap.go; it only counts with IsLoading
 
-	// These are for resyncs by comparison. In the stored form, IsComparing comes with NeedsLoad, so an earlier release loads the table.
+	// These are for resyncs by comparison.
 	IsComparing bool   `json:"comparing,omitempty"`
 	MayCompare  bool   `json:"may_compare,omitempty"` // a comparison would meet the need for a load
 	WhyLoaded   string `json:"why_loaded,omitempty"`  // why it would not, for users
@@ -101,7 +91,7 @@ type State struct {
 
 	LeftOut LeftOut `json:"left_out,omitzero"`
 
-	// These are for a [contract.Rebuilder]. A plugin that ignores them lets the table wait for its load.
+	// These are for a [contract.Rebuilder].
 	Feed     Feed   `json:"feed,omitzero"`
 	FieldIDs string `json:"field_ids,omitempty"` // the tablestream.Header.FieldIDs of Live
 
@@ -140,67 +130,6 @@ func (s *State) NeedsEachChange() bool { return s.KeepsPastRows() || s.IsOnlyCop
 
 // KeepsPastRows reports whether the table may have rows that the source no longer has.
 func (s *State) KeepsPastRows() bool { return s.Mode != contract.Mirror && s.Live != nil }
-
-// fitsVersion1 reports whether the state has no member that version 1 lacks. A plugin of that version would ignore such a member,
-// and erase it with its next write. Fidelity does not count, since a table without it is only audited again. Nor do the members
-// without which a table is only loaded again, or describes its next gap less exactly.
-func (s *State) fitsVersion1() bool {
-	fits := func(s *shapes.Shape) bool { return s == nil || !s.IsCompact && s.SecretID == "" && !s.IsFull }
-	hasClaim := s.Claim != Claim{} || s.CreatedMillis != 0
-	return s.Load == nil && !hasClaim && !s.SkipsChanges && !s.IsJoining && !s.IsPrepared && fits(s.Live) && fits(s.Staged)
-}
-
-// fitsVersion2 reports whether a plugin of version 2 would neither hide a gap of the table, nor skip or repeat its changes,
-// nor write them in another way.
-func (s *State) fitsVersion2() bool {
-	hasEarlyChanges := s.Load != nil && s.Load.Snapshot != tablestream.Position{}
-	if s.IsWayBack || s.Live.HasConversions() || s.Staged.HasConversions() {
-		return false
-	}
-	return s.Gap == Gap{} && !hasEarlyChanges && !(s.IsRejected && s.KeepsPastRows())
-}
-
-// Encode returns a state in the lowest version of the format that holds it.
-func Encode(s State) ([]byte, error) {
-	if s.NeedsScope() {
-		s.NeedsLoad, s.IsOnlyStale = true, true
-	}
-	s.NeedsLoad = s.NeedsLoad || s.IsComparing
-
-	switch {
-	case s.Originals.IsNeeded || s.Originals.Members != nil:
-		s.Version = latestVersion
-	case s.Past != nil:
-		s.Version = pastVersion
-	case !s.LeftOut.IsZero():
-		s.Version = leftOutVersion
-	case s.LoadScope() != nil || s.Stale != nil && s.HasLoad(), s.Live.HasCasts() || s.Staged.HasCasts():
-		s.Version = scopesVersion
-	case s.Live.HasSyncedAt() || s.Staged.HasSyncedAt():
-		s.Version = stampsVersion
-	case !s.fitsVersion2():
-		s.Version = gapsVersion
-	case !s.fitsVersion1():
-		s.Version = loadsVersion
-	default:
-		s.Version = FirstVersion
-	}
-	return json.Marshal(s)
-}
-
-// Decode reads a stored state of any version.
-func Decode(data []byte) (s State, err error) {
-	if err := json.Unmarshal(data, &s); err != nil {
-		return s, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
-	}
-	if s.Version < FirstVersion || s.Version > latestVersion {
-		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, latestVersion)
-	}
-	if s.IsOnlyStale || s.IsComparing {
-		s.NeedsLoad, s.IsOnlyStale = false, false
-	}
-	return s, nil
-}
 
 // UnknownOffset is that of a table of which no record was read.
 const UnknownOffset = -1

@@ -84,7 +84,8 @@ func TestTheWayBackWritesTheOldTablesAsTheyAre(t *testing.T) {
 	p.args = []string{moved.url, old.url}
 	p.start()
 	testenv.Eventually(t, patience, "the old tables are resynced", func() bool {
-		_, rows := query(t, old.DB, `SELECT name FROM _penstock_tables WHERE state LIKE '%"needs_load"%' OR state LIKE '%"staged"%'`)
+		_, rows := query(t, old.DB, `SELECT name FROM _penstock_tables WHERE state LIKE '%"needs_load"%' OR state LIKE '%"staged"%'
+			OR state LIKE '%"comparing"%' OR state LIKE '%"stale"%'`)
 		return len(rows) == 0
 	})
 	p.once()
